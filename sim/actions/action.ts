@@ -1,5 +1,9 @@
-import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { Result } from '../../src/base/result.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
+import type { ClusterState } from '../cluster/cluster-state.ts';
+import { selectorKeys, type Role } from '../cluster/roles.ts';
+import type { Task } from '../operator/task.ts';
 import type { Host } from '../core/host.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { World } from '../core/world.ts';
@@ -15,13 +19,17 @@ export interface TargetContext<H extends TargetHost = TargetHost> {
   readonly world: FaultTarget<H>;
   /**
    * Returns the hosts that currently have a role: `leader`, `follower[0]`, `followers`, `servers`, `agents`,
-   * `server-2`, `agent-1`, or a name bound by an earlier step's `as`.
+   * `server-2`, `agent-1`, a selector, or a name bound by an earlier step's `as`.
    *
    * @throws ScenarioError if no host has the role
    */
-  hosts(role: string): readonly H[];
+  hosts(role: Role): readonly H[];
   /** Sleeps on the run's clock, which is virtual in simulation. */
   sleep(millis: number): Promise<void>;
+  /** The step's time limit. */
+  readonly task: Task;
+  /** Adds a notice to the report. */
+  notice(text: string): void;
 }
 
 /** Adds an API client for actions that act as the cluster operator. */
@@ -32,8 +40,7 @@ export interface OperatorContext<H extends TargetHost = TargetHost> extends Targ
 
 export interface SimulationContext extends OperatorContext<Host> {
   readonly world: World;
-  /** The scenario's objects, as originally created. */
-  readonly objects: readonly NewObject<ApiObject>[];
+  readonly state: ClusterState;
 }
 
 /** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */
@@ -44,7 +51,7 @@ interface ActionBase {
   /** Schema of the action's value. */
   readonly schema: Schema;
   /** Returns the roles named in a schema-valid value. Empty if the action does not target hosts. */
-  roles(value: unknown): readonly string[];
+  roles(value: unknown): readonly Role[];
   /** Keywords, such as `all`, that are accepted in place of a role. */
   readonly keywords?: readonly string[];
   /**
@@ -52,6 +59,13 @@ interface ActionBase {
    * sentence whose subject is the location in the scenario file.
    */
   check?(value: unknown, known: ScenarioScope): string | undefined;
+  /**
+   * Like `check`, for an action whose `perform` needs more than the value as written. Returns the value that
+   * `perform` receives. `locate` returns the file and line of a path within the value.
+   */
+  prepare?(value: unknown, known: ScenarioScope, locate: (path: YamlPath) => string): Result<unknown, string>;
+  /** Whether the action uses the API, and so runs in the operation queue (sim/operator/operation-queue.ts). */
+  readonly isOperation?: true;
 }
 
 /** An action that is only available in simulation. */
@@ -110,6 +124,13 @@ export const supportedOnHosts: RealSupport = {
       : 'requires servers and agents; set `servers: 3` and `agents: 2` in cluster',
 };
 
+/** The fields that the actions which use the API have in common. */
+export const operation = {
+  isOperation: true,
+  real: supportedOnHosts,
+  roles: (): readonly Role[] => [],
+} as const;
+
 /** The scenario cannot continue as written. This does not indicate a bug in the cluster. */
 export class ScenarioError extends Error {
   override readonly name = 'ScenarioError';
@@ -120,11 +141,57 @@ export function objectSchema(properties: Schema, required: readonly string[] = [
   return { type: 'object', properties, required, additionalProperties: false };
 }
 
-export const roleSchema: Schema = {
-  type: 'string',
-  description:
-    "a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+export const labelsSchema: Schema = {
+  type: 'object',
+  additionalProperties: {
+    type: 'string',
+    description: 'text, in quotes if it looks like a number or true or false',
+  },
 };
+
+export const podSelectorProperties = {
+  pod: { type: 'string' },
+  pods: labelsSchema,
+  namespace: { type: 'string' },
+  count: { type: 'integer', minimum: 1 },
+} as const;
+
+/** Matches a selector, for an action whose value can also be another map. */
+export const selectorTest: Schema = {
+  type: 'object',
+  anyOf: selectorKeys.map((key) => ({ required: [key] })),
+};
+
+/** The definitions that other schemas refer to. Inlined in every action, they would be slow to compile. */
+export const schemaDefinitions: Schema = {
+  selector: objectSchema({ zone: { type: 'string' }, nodes: labelsSchema, ...podSelectorProperties }),
+};
+
+export const roleSchema: Schema = either(
+  { type: 'object' },
+  { $ref: '#/definitions/selector' },
+  {
+    type: 'string',
+    description:
+      "a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}",
+  },
+);
+
+/** A file or directory of manifests, or an inline object. */
+export const manifestSchema: Schema = either(
+  { type: 'object', required: ['file'] },
+  objectSchema(
+    {
+      file: { type: 'string', minLength: 1, description: 'the path of a manifest or a directory' },
+      namespace: { type: 'string', minLength: 1 },
+    },
+    ['file'],
+  ),
+  {
+    type: 'object',
+    description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
+  },
+);
 
 export const rolesSchema: Schema = either(
   { type: 'array' },
@@ -162,14 +229,14 @@ export function durationMillis(text: string): number {
 }
 
 /** Normalizes a role or a list of roles to a list. */
-export function rolesOf(value: unknown): readonly string[] {
-  return (Array.isArray(value) ? value : [value]) as readonly string[];
+export function rolesOf(value: unknown): readonly Role[] {
+  return (Array.isArray(value) ? value : [value]) as readonly Role[];
 }
 
-/** Returns the hosts of a role or a list of roles. */
+/** Returns the hosts of a role or a list of roles, each of them once. */
 export function hostsOf<H extends TargetHost>(
   value: unknown,
   context: Pick<TargetContext<H>, 'hosts'>,
 ): readonly H[] {
-  return rolesOf(value).flatMap((role) => context.hosts(role));
+  return [...new Set(rolesOf(value).flatMap((role) => context.hosts(role)))];
 }

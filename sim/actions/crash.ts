@@ -1,4 +1,4 @@
-import { either, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import { either, hostsOf, rolesOf, rolesSchema, selectorTest, type PortableAction } from './action.ts';
 import { countRangeSchema, sampleCount, stepRandom } from './ranges.ts';
 
 interface Crash {
@@ -15,7 +15,7 @@ interface Crash {
 export const crash: PortableAction = {
   name: 'crash',
   schema: either(
-    { type: 'object' },
+    { type: 'object', not: selectorTest },
     {
       type: 'object',
       description: '{host: leader, silently: true} or {host: leader, after-events: 1..200}',
@@ -55,7 +55,5 @@ export const crash: PortableAction = {
 };
 
 function crashOf(value: unknown): Crash {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
-    ? (value as Crash)
-    : { host: value };
+  return typeof value === 'object' && value !== null && 'host' in value ? (value as Crash) : { host: value };
 }

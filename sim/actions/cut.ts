@@ -1,21 +1,30 @@
-import { either, supportedEverywhere, roleSchema, rolesOf, type PortableAction } from './action.ts';
+import {
+  either,
+  supportedEverywhere,
+  roleSchema,
+  rolesOf,
+  selectorTest,
+  type PortableAction,
+} from './action.ts';
+import { roleText, type Role } from '../cluster/roles.ts';
 
 interface OneWay {
-  readonly from: string;
-  readonly to: string;
+  readonly from: Role;
+  readonly to: Role;
 }
 
 /**
  * Cuts network paths.
  *
- * - `cut: follower[0]` isolates the host from all others.
+ * - `cut: follower[0]` isolates the host from all others. Several hosts, such as a zone, stay connected to
+ *   each other.
  * - `cut: [leader, follower[0]]` cuts both directions between the two.
  * - `cut: {from: leader, to: follower[0]}` cuts one direction.
  */
 export const cut: PortableAction = {
   name: 'cut',
   schema: either(
-    { type: 'object' },
+    { type: 'object', not: selectorTest },
     {
       type: 'object',
       properties: { from: roleSchema, to: roleSchema },
@@ -37,20 +46,22 @@ export const cut: PortableAction = {
   roles,
   check(value) {
     const [a, b] = roles(value);
-    return a === b ? `cuts ${a} from itself; specify two different hosts` : undefined;
+    return roleText(a) === roleText(b)
+      ? `cuts ${roleText(a)} from itself; specify two different hosts`
+      : undefined;
   },
   real: supportedEverywhere,
   perform(value, context) {
     const { world } = context;
-    if (typeof value === 'string') {
-      const group = context.hosts(value);
+    if (roles(value).length === 1) {
+      const group = context.hosts(value as Role);
       world.partition(group);
       return group;
     }
     const oneWay = !Array.isArray(value);
     const [from, to] = roles(value).map((role) => context.hosts(role));
     for (const one of from!) {
-      for (const other of to!) {
+      for (const other of to!.filter((host) => host !== one)) {
         world.path(one, other).cut(world.now);
         if (!oneWay) world.path(other, one).cut(world.now);
       }
@@ -59,8 +70,8 @@ export const cut: PortableAction = {
   },
 };
 
-function roles(value: unknown): readonly string[] {
-  if (typeof value === 'string' || Array.isArray(value)) return rolesOf(value);
+function roles(value: unknown): readonly Role[] {
+  if (typeof value !== 'object' || value === null || !('from' in value)) return rolesOf(value);
   const { from, to } = value as OneWay;
   return [from, to];
 }

@@ -1,5 +1,6 @@
 import type { Host } from '../core/host.ts';
 import { hostsOf, roleSchema, rolesOf, rolesSchema, ScenarioError, type Action } from './action.ts';
+import { roleText } from '../cluster/roles.ts';
 
 /** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */
 export const wipe: Action = {
@@ -33,11 +34,16 @@ export const swapDisks: Action = {
   roles: rolesOf,
   check(value) {
     const [a, b] = rolesOf(value);
-    return a === b ? `swaps the disk of ${a} with itself; specify two different hosts` : undefined;
+    return roleText(a) === roleText(b)
+      ? `swaps the disk of ${roleText(a)} with itself; specify two different hosts`
+      : undefined;
   },
   perform(value, context) {
     const { atlas } = context.world;
-    const [a, b] = hostsOf(value, context) as [Host, Host];
+    const hosts = rolesOf(value).flatMap((role) => context.hosts(role));
+    if (hosts.length > 2)
+      throw new ScenarioError(`cannot swap ${hosts.length} disks; specify two single hosts`);
+    const [a, b] = hosts as [Host, Host];
     if (a === b)
       throw new ScenarioError(`cannot swap the disk of ${a.name} with itself; specify two different hosts`);
     if (!atlas.mayReplace(a) || !atlas.mayReplace(b)) return [a, b];

@@ -1,69 +1,113 @@
-import { isApiError } from '../../src/api/meta/status.ts';
+import { isNodeReady } from '../../src/api/nodes/node-state.ts';
+import type { Node } from '../../src/api/types/node.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
+import { evictPods } from '../operator/evictions.ts';
+import { find, patchObject, type ObjectRef, type Operator } from '../operator/requests.ts';
 import {
   hostsOf,
-  supportedOnHosts,
+  operation,
   rolesOf,
   rolesSchema,
-  type PortableAction,
+  ScenarioError,
   type OperatorContext,
+  type PortableAction,
 } from './action.ts';
-import { retry } from './retry.ts';
+import { roleText } from '../cluster/roles.ts';
+import type { TargetHost } from './fault-target.ts';
+import { retry, waitUntil } from './retry.ts';
 
-/**
- * `drain: agent-1` cordons the node and evicts its pods, like `kubectl drain`. It does not wait for the pods
- * to terminate.
- */
-export const drain: PortableAction = {
-  name: 'drain',
+const pollMillis = 250;
+
+const nodeOperation = {
+  ...operation,
   schema: rolesSchema,
   roles: rolesOf,
-  real: supportedOnHosts,
+  check(value: unknown): string | undefined {
+    const server = rolesOf(value).find(
+      (role) =>
+        typeof role === 'string' &&
+        /^(((scheduler|controller)-)?leader|servers|server-\d+|follower(s|\[\d+\]))$/.test(role),
+    );
+    return server && `targets ${roleText(server)}, but only agents are nodes; name an agent`;
+  },
+};
+
+/**
+ * `drain: agent-1` acts like `kubectl drain --ignore-daemonsets --delete-emptydir-data --force`. It cordons all
+ * targeted nodes, and then drains one at a time: it evicts the node's pods and waits until they are gone.
+ */
+export const drain: PortableAction = {
+  ...nodeOperation,
+  name: 'drain',
   async perform(value, context) {
-    const hosts = hostsOf(value, context);
+    const hosts = await setUnschedulable(value, true, context);
     for (const { name } of hosts) {
-      await setUnschedulable(name, true, context);
-      const { items } = await retry(`listing the pods of ${name}`, context, () =>
-        context.api.resource(pods).list({ fieldSelector: `spec.nodeName=${name}` }),
-      );
-      for (const { metadata } of items) await evict(metadata, context);
+      const victims = (await podsOn(name, context)).filter(isEvictable);
+      await evictPods(victims, context);
+      await awaitTermination(name, victims, context);
     }
     return hosts;
   },
+};
+
+/** `cordon: agent-1` marks the node unschedulable. */
+export const cordon: PortableAction = {
+  ...nodeOperation,
+  name: 'cordon',
+  perform: (value, context) => setUnschedulable(value, true, context),
 };
 
 /** `uncordon: agent-1` marks the node schedulable again. */
 export const uncordon: PortableAction = {
+  ...nodeOperation,
   name: 'uncordon',
-  schema: rolesSchema,
-  roles: rolesOf,
-  real: supportedOnHosts,
-  async perform(value, context) {
-    const hosts = hostsOf(value, context);
-    for (const { name } of hosts) await setUnschedulable(name, false, context);
-    return hosts;
-  },
+  perform: (value, context) => setUnschedulable(value, false, context),
 };
 
-type Operator = Pick<OperatorContext, 'api' | 'sleep'>;
-
-async function setUnschedulable(node: string, unschedulable: boolean, context: Operator): Promise<void> {
-  await retry(`${unschedulable ? 'cordoning' : 'uncordoning'} ${node}`, context, () =>
-    context.api.resource(nodes).patch(node, { spec: { unschedulable } }, { type: 'merge' }),
-  );
+/** Patches the nodes among the targets and returns them. A zone may also contain servers, which are not nodes. */
+async function setUnschedulable<H extends TargetHost>(
+  targets: unknown,
+  unschedulable: boolean,
+  context: OperatorContext<H>,
+): Promise<readonly H[]> {
+  const servers = context.hosts('servers');
+  const hosts = hostsOf(targets, context).filter((host) => !servers.includes(host));
+  if (hosts.length === 0)
+    throw new ScenarioError('the target has only servers, which are not nodes; name an agent');
+  for (const { name } of hosts) {
+    await patchObject(nodeRef(name), { type: 'merge' }, () => ({ spec: { unschedulable } }), context);
+  }
+  return hosts;
 }
 
-/** Evicts a pod, retrying while a disruption budget rejects the eviction. */
-async function evict(
-  { name, namespace = 'default' }: { readonly name: string; readonly namespace?: string },
-  context: Operator,
-): Promise<void> {
-  const body = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name, namespace } };
-  await retry(`evicting ${name}`, context, async () => {
-    try {
-      await context.api.resource(pods).subresource('POST', name, 'eviction', { namespace, body });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound')) throw error;
-    }
+function nodeRef(name: string): ObjectRef<Node> {
+  return { resource: nodes, name, namespace: undefined };
+}
+
+async function podsOn(node: string, operator: Operator): Promise<readonly Pod[]> {
+  const { items } = await retry(`listing the pods of ${node}`, operator, () =>
+    operator.api.resource(pods).list({ fieldSelector: `spec.nodeName=${node}` }),
+  );
+  return items;
+}
+
+/** DaemonSet pods and mirror pods would be created again on the same node. */
+function isEvictable({ metadata: { ownerReferences = [], annotations = {} } }: Pod): boolean {
+  const isDaemon = ownerReferences.some(
+    ({ kind, controller }) => controller === true && kind === 'DaemonSet',
+  );
+  return !isDaemon && annotations['kubernetes.io/config.mirror'] === undefined;
+}
+
+/** Waits until the pods are gone, or until the node is not Ready, because its kubelet then cannot remove them. */
+async function awaitTermination(name: string, victims: readonly Pod[], operator: Operator): Promise<void> {
+  const uids = new Set(victims.map(({ metadata }) => metadata.uid));
+  await waitUntil(operator, pollMillis, async () => {
+    const left = (await podsOn(name, operator)).find(({ metadata }) => uids.has(metadata.uid));
+    const node = left && (await find(nodeRef(name), operator));
+    return node !== undefined && isNodeReady(node)
+      ? `${left?.metadata.name} is still terminating on ${name}`
+      : undefined;
   });
 }

@@ -1,4 +1,5 @@
 import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext, type Schema } from './action.ts';
+import { roleText, type Role } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
 
 /**
@@ -10,9 +11,9 @@ import type { FaultTarget, TargetHost } from './fault-target.ts';
  */
 export interface PathSelector {
   readonly host?: unknown;
-  readonly between?: readonly string[];
-  readonly from?: string;
-  readonly to?: string;
+  readonly between?: readonly Role[];
+  readonly from?: Role;
+  readonly to?: Role;
 }
 
 export const selectorProperties: Readonly<Record<string, Schema>> = {
@@ -28,7 +29,7 @@ export const selectorProperties: Readonly<Record<string, Schema>> = {
   to: roleSchema,
 };
 
-export function selectorRoles({ host, between, from, to }: PathSelector): readonly string[] {
+export function selectorRoles({ host, between, from, to }: PathSelector): readonly Role[] {
   return [
     ...(host === undefined ? [] : rolesOf(host)),
     ...(between ?? []),
@@ -43,8 +44,8 @@ export function validateSelector({ host, between, from, to }: PathSelector): str
   const remedy = 'use exactly one of `host: leader`, `between: [leader, follower[0]]` or `from` and `to`';
   if (count !== 1) return `has ${count === 0 ? 'no' : 'more than one'} path selector; ${remedy}`;
   const [a, b] = between ?? [from, to];
-  return a !== undefined && a === b
-    ? `selects the path from ${a} to itself; specify two different hosts`
+  return a !== undefined && roleText(a) === roleText(b)
+    ? `selects the path from ${roleText(a)} to itself; specify two different hosts`
     : undefined;
 }
 

@@ -1,7 +1,8 @@
-import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import type { NewObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { isApiError } from '../../src/api/meta/status.ts';
 import { must } from '../../src/base/assert.ts';
+import { err, ok } from '../../src/base/result.ts';
 import { pods } from '../../src/client/resources.ts';
 import type { Action, SimulationContext } from './action.ts';
 import { retry } from './retry.ts';
@@ -23,20 +24,32 @@ export const recreate: Action = {
     additionalProperties: false,
   },
   roles: () => [],
-  check(value, { objects }) {
+  prepare(value, { catalog }) {
     const { pod } = value as { readonly pod: string };
-    if (objects === undefined || podIn(objects, pod) !== undefined) return undefined;
-    return `names ${pod}, but \`objects\` has no such Pod; add it there`;
+    const found = catalog.versions.findLast(
+      ({ object }) => object.kind === 'Pod' && object.metadata.name === pod,
+    );
+    return found !== undefined || !catalog.isComplete
+      ? ok(found?.object)
+      : err(`names ${pod}, but \`objects\` has no such Pod; add it there`);
   },
   perform(value, context) {
-    const { pod: name } = value as { readonly pod: string };
-    const object = must(podIn(context.objects, name)) as NewObject<Pod>;
-    recreatePod(object, name, context).catch((error: unknown) => context.world.loop.fail(undefined, error));
+    const object = value as NewObject<Pod>;
+    const name = must(object.metadata.name);
+    // Without the step's task, there is no time limit: the pod's node may be unreachable for any time.
+    const { api, sleep } = context;
+    recreatePod(object, name, { api, sleep }).catch((error: unknown) =>
+      context.world.loop.fail(undefined, error),
+    );
     return [];
   },
 };
 
-async function recreatePod(object: NewObject<Pod>, name: string, context: SimulationContext): Promise<void> {
+async function recreatePod(
+  object: NewObject<Pod>,
+  name: string,
+  context: Pick<SimulationContext, 'api' | 'sleep'>,
+): Promise<void> {
   const client = context.api.resource<Pod>(pods);
   const namespace = object.metadata.namespace ?? 'default';
   const old = await retry(`reading ${name}`, context, () => client.get(name, namespace));
@@ -67,8 +80,4 @@ async function recreatePod(object: NewObject<Pod>, name: string, context: Simula
       if (!isApiError(error, 'AlreadyExists')) throw error;
     }
   });
-}
-
-function podIn(objects: readonly NewObject<ApiObject>[], name: string): NewObject<ApiObject> | undefined {
-  return objects.find(({ kind, metadata }) => kind === 'Pod' && metadata.name === name);
 }

@@ -1,51 +1,34 @@
-import type { ReplicationController, Scale } from '../../src/api/types/core.ts';
-import { suggestion } from '../../src/base/nearest.ts';
-import { replicationControllers } from '../../src/client/resources.ts';
-import { supportedOnHosts, type PortableAction } from './action.ts';
-import { retry } from './retry.ts';
+import { err, ok } from '../../src/base/result.ts';
+import { readReference, referenceSchema, type NamedObject } from '../operator/object-reference.ts';
+import { patchObject } from '../operator/requests.ts';
+import { operation, type PortableAction } from './action.ts';
 
-interface ScaleTo {
-  readonly rc: string;
+interface Scale {
+  readonly ref: NamedObject;
   readonly replicas: number;
-  readonly namespace?: string;
 }
 
-/** Sets the replicas of a ReplicationController through its scale subresource, as `kubectl scale` does. */
+const schema = referenceSchema(
+  '{deployment: web, replicas: 10}',
+  { replicas: { type: 'integer', minimum: 0 } },
+  ['replicas'],
+);
+
+/** `scale: {deployment: web, replicas: 10}` sets the replicas through the scale subresource, like `kubectl scale`. */
 export const scale: PortableAction = {
+  ...operation,
   name: 'scale',
-  schema: {
-    type: 'object',
-    description: '{rc: hello, replicas: 10}',
-    properties: {
-      rc: { type: 'string' },
-      replicas: { type: 'integer', minimum: 0 },
-      namespace: { type: 'string' },
-    },
-    required: ['rc', 'replicas'],
-    additionalProperties: false,
+  schema,
+  prepare(value, scope) {
+    const ref = readReference(value as object, schema, scope);
+    if (!ref.ok) return ref;
+    const { kind, scaling } = ref.value.resource;
+    if (scaling === undefined) return err(`names a ${kind}, which has no scale subresource; use \`patch\``);
+    return ok({ ref: ref.value, replicas: (value as Scale).replicas } satisfies Scale);
   },
-  roles: () => [],
-  check(value, { objects }) {
-    const { rc, namespace = 'default' } = value as ScaleTo;
-    if (objects === undefined) return undefined;
-    const names = objects
-      .filter(({ kind, metadata }) => {
-        return kind === 'ReplicationController' && (metadata.namespace ?? 'default') === namespace;
-      })
-      .flatMap(({ metadata }) => metadata.name ?? []);
-    if (names.includes(rc)) return undefined;
-    const others = names.length === 0 ? '; add it there' : `; it has ${names.join(', ')}`;
-    return `names ${rc}, but \`objects\` has no such ReplicationController in namespace ${namespace}${others}${suggestion(rc, names)}`;
-  },
-  real: supportedOnHosts,
   async perform(value, context) {
-    const { rc, replicas, namespace = 'default' } = value as ScaleTo;
-    const client = context.api.resource<ReplicationController>(replicationControllers);
-    await retry(`scaling ${rc}`, context, async () => {
-      const current = await client.subresource<Scale>('GET', rc, 'scale', { namespace });
-      const desired = { ...current, spec: { ...current.spec, replicas } };
-      await client.subresource<Scale>('PUT', rc, 'scale', { namespace, body: desired });
-    });
+    const { ref, replicas } = value as Scale;
+    await patchObject(ref, { type: 'merge', subresource: 'scale' }, () => ({ spec: { replicas } }), context);
     return [];
   },
 };

@@ -1,5 +1,7 @@
 import type { Taint } from '../../src/api/types/node.ts';
 
+export const zoneLabel = 'topology.kubernetes.io/zone';
+
 /** What distinguishes one simulated node from another. A node group gives all its nodes the same template. */
 export interface NodeTemplate {
   /** Includes `topology.kubernetes.io/zone` if the group has a zone. */

@@ -1,11 +1,27 @@
+import { deferred } from '../../src/base/deferred.ts';
+import { must } from '../../src/base/assert.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { ScenarioError, type TargetContext } from '../actions/action.ts';
+import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
+import { stepRandom } from '../actions/ranges.ts';
+import type { ClusterState } from '../cluster/cluster-state.ts';
+import { applyManifests } from '../operator/apply-manifests.ts';
+import { OperationQueue } from '../operator/operation-queue.ts';
+import { sampleOf } from '../operator/pod-selection.ts';
+import { Task } from '../operator/task.ts';
+import { leaseHolder, selectHosts } from './host-selection.ts';
 import type { Monitor } from '../assertions/monitor.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
 /** Interval at which a waiting step polls its condition. */
 const pollMillis = 20;
+/** Time allowed for applying the scenario's objects. */
+const installMillisMax = 600_000;
+
+/** A step's `when` did not become true. */
+class ConditionTimeout extends ScenarioError {}
 
 /** The current roles of a cluster's hosts. */
 export interface Roles<H> {
@@ -22,6 +38,12 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly scenario: Scenario;
   readonly world: FaultTarget<H>;
   readonly cluster: Roles<H>;
+  /** The operator's client. Undefined if the cluster has no API servers. */
+  readonly api: ApiClient | undefined;
+  /** The ground truth that selectors are resolved from. Real processes have none. */
+  readonly state?: ClusterState;
+  /** Called with each step that is skipped or continues in the background. */
+  readonly notice: (text: string) => void;
   /** Performs one step on the fault target. */
   readonly perform: (step: Step, context: TargetContext<H>) => readonly H[] | Promise<readonly H[]>;
   /** Called before roles are resolved, for targets that must query which member is the leader. */
@@ -34,82 +56,154 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly stepsEnded?: () => void;
 }
 
-/** Runs a scenario's steps in order from a dedicated host, in simulation or on real processes. */
+/** Applies a scenario's objects and runs its steps in order from a dedicated host, in simulation or on real processes. */
 export class Timeline<H extends TargetHost> {
   readonly #options: TimelineOptions<H>;
   readonly #platform: Platform;
-  readonly #context: TargetContext<H>;
   readonly #named = new Map<string, readonly H[]>();
+  readonly #operations: OperationQueue;
+  /** Rejects when an operation fails, which may be while a later step is running. */
+  readonly #failure = deferred<never>();
 
   constructor(platform: Platform, options: TimelineOptions<H>) {
     this.#options = options;
     this.#platform = platform;
-    this.#context = {
-      world: options.world,
-      hosts: (role) => this.#hosts(role),
-      sleep: async (millis) => {
-        await platform.clock.sleep(millis);
-      },
-    };
+    this.#operations = new OperationQueue(platform.clock);
   }
 
+  /** Resolves when all steps have started and the scenario's duration has passed. */
   async run(): Promise<void> {
-    const { world, scenario, done } = this.#options;
+    await Promise.race([this.#failure.promise, this.#runSteps()]);
+  }
+
+  /** Waits for the operations that still run in the background. */
+  async finish(): Promise<void> {
+    await Promise.race([this.#failure.promise, this.#operations.drained()]);
+  }
+
+  async #runSteps(): Promise<void> {
+    const { world, scenario, api } = this.#options;
+    if (api !== undefined) {
+      const context = this.#contextOf(new Task(this.#platform.clock, installMillisMax));
+      await applyManifests(scenario.manifests, { ...context, api }, { isInstall: true });
+    }
     for (const step of scenario.timeline) {
-      await this.#awaitTrigger(step);
-      const hosts = await this.#perform(step);
-      if (hosts === undefined) continue;
-      const names = hosts.map(({ name }) => name).join(' ');
-      this.#platform.logger.info('step', { action: step.action.name, hosts: names });
-      done(step.action.name, hosts);
-      if (step.as !== undefined) this.#named.set(step.as, hosts);
+      try {
+        await this.#awaitTrigger(step);
+        await this.#options.refreshRoles?.();
+        await (step.action.isOperation === true ? this.#startOperation(step) : this.#perform(step));
+      } catch (error) {
+        this.#skipOrThrow(step, error);
+      }
     }
     this.#options.stepsEnded?.();
     while (world.now < scenario.durationMillis)
-      await this.#context.sleep(Math.max(1, scenario.durationMillis - world.now));
+      await this.#sleep(Math.max(1, scenario.durationMillis - world.now));
   }
 
-  /** Performs a step. Returns undefined if the step is optional and was skipped. */
-  async #perform(step: Step): Promise<readonly H[] | undefined> {
-    const { action, line, optional } = step;
-    const { refreshRoles, perform } = this.#options;
-    try {
-      await refreshRoles?.();
-      return await perform(step, this.#context);
-    } catch (error) {
-      if (!(error instanceof ScenarioError)) throw error;
-      if (optional) return undefined;
-      throw this.#errorAt(line, `${action.name}: ${error.message}`, error);
+  async #perform(step: Step): Promise<void> {
+    const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis));
+    const hosts = await this.#options.perform(step, context);
+    this.#complete(step, hosts);
+    if (step.as !== undefined) this.#named.set(step.as, hosts);
+  }
+
+  async #startOperation(step: Step): Promise<void> {
+    const { action, value, as, wait, timeoutMillis } = step;
+    // Roles are resolved at the step's time, although the operation may start later.
+    const resolved = new Map(action.roles(value).map((role) => [role, this.#hosts(role)]));
+    if (as !== undefined) this.#named.set(as, [...new Set([...resolved.values()].flat())]);
+    const hosts = (role: Role): readonly H[] => resolved.get(role) ?? this.#hosts(role);
+    const ended = this.#operations.start(
+      timeoutMillis,
+      async (task) =>
+        this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task), hosts })),
+      (error) => {
+        try {
+          this.#skipOrThrow(step, error);
+        } catch (failure) {
+          this.#failure.reject(failure);
+        }
+      },
+    );
+    if (wait === true) await ended;
+    else if (
+      wait === undefined &&
+      !(await this.#operations.awaitUnlessStalled(ended, () => this.#hasFaults()))
+    ) {
+      this.#options.notice(
+        this.#locate(step, 'is delayed while faults are in effect, so the next steps do not wait for it'),
+      );
     }
   }
 
-  async #awaitTrigger({ trigger, line }: Step): Promise<void> {
+  /** Reports whether a host is down, or cut off from a server. */
+  #hasFaults(): boolean {
+    const { world, cluster } = this.#options;
+    const isCut = (a: H, b: H): boolean => a !== b && (world.path(a, b).isCut || world.path(b, a).isCut);
+    return [...cluster.servers, ...cluster.agents].some(
+      (host) => !host.isUp || cluster.servers.some((server) => isCut(host, server)),
+    );
+  }
+
+  #complete({ action }: Step, hosts: readonly H[]): void {
+    const names = hosts.map(({ name }) => name).join(' ');
+    this.#platform.logger.info('step', { action: action.name, hosts: names });
+    this.#options.done(action.name, hosts);
+  }
+
+  #skipOrThrow(step: Step, error: unknown): void {
+    if (!(error instanceof ScenarioError)) throw error;
+    if (!step.optional) {
+      const message =
+        error instanceof ConditionTimeout ? error.message : `${step.action.name}: ${error.message}`;
+      throw new ScenarioError(`${this.#options.scenario.file}:${step.line}: ${message}`, { cause: error });
+    }
+    // The remedy follows the first semicolon.
+    this.#options.notice(this.#locate(step, `was skipped: ${error.message.split('; ')[0]}`));
+  }
+
+  #locate({ line, action }: Step, text: string): string {
+    return `${this.#options.scenario.file}:${line}: ${action.name} ${text}`;
+  }
+
+  #contextOf(task: Task): TargetContext<H> {
+    const { world, notice } = this.#options;
+    return {
+      world,
+      task,
+      notice,
+      hosts: (role) => this.#hosts(role),
+      sleep: (millis) => this.#sleep(millis),
+    };
+  }
+
+  async #sleep(millis: number): Promise<void> {
+    await this.#platform.clock.sleep(millis);
+  }
+
+  async #awaitTrigger({ trigger }: Step): Promise<void> {
     const { world, conditions } = this.#options;
     switch (trigger.type) {
       case 'after':
-        await this.#context.sleep(trigger.millis);
+        await this.#sleep(trigger.millis);
         return;
       case 'at':
-        while (world.now < trigger.millis) await this.#context.sleep(Math.max(1, trigger.millis - world.now));
+        while (world.now < trigger.millis) await this.#sleep(Math.max(1, trigger.millis - world.now));
         return;
       case 'when': {
         const deadline = world.now + trigger.withinMillis;
         while (!(await this.#holds(trigger.condition))) {
           if (world.now > deadline) {
             const found = conditions.get(trigger.condition)?.explain().message;
-            throw this.#errorAt(
-              line,
+            throw new ConditionTimeout(
               `the step's condition was not met within ${trigger.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
             );
           }
-          await this.#context.sleep(pollMillis);
+          await this.#sleep(pollMillis);
         }
       }
     }
-  }
-
-  #errorAt(line: number, message: string, cause?: Error): ScenarioError {
-    return new ScenarioError(`${this.#options.scenario.file}:${line}: ${message}`, { cause });
   }
 
   async #holds(condition: Condition): Promise<boolean> {
@@ -123,22 +217,34 @@ export class Timeline<H extends TargetHost> {
     }
   }
 
-  #hosts(role: string): readonly H[] {
-    const { servers, agents } = this.#options.cluster;
+  #hosts(role: Role): readonly H[] {
     const hosts =
-      this.#named.get(role) ??
-      this.#hostsOfRole(role) ??
-      [...servers, ...agents].filter((host) => host.name === role);
-    if (hosts.length === 0) {
-      throw new ScenarioError(
-        `no host currently has the role ${role}; wait for one with \`when: {leader: present}\`, name a host, or skip the step with \`else: skip\``,
-      );
-    }
-    return hosts;
+      typeof role === 'string'
+        ? (this.#named.get(role) ?? this.#hostsOfRole(role) ?? this.#withNames([role]))
+        : this.#select(role);
+    if (hosts.length > 0) return hosts;
+    const condition =
+      typeof role === 'string' && !leaseRoles.has(role) ? '`when: {leader: present}`' : '`when`';
+    throw new ScenarioError(
+      `no host currently has the role ${roleText(role)}; wait for one with ${condition}, name a host, or skip the step with \`else: skip\``,
+    );
+  }
+
+  #select(selector: HostSelector): readonly H[] {
+    const { scenario, state } = this.#options;
+    const hosts = this.#withNames(selectHosts(selector, scenario.cluster, must(state)));
+    return sampleOf(hosts, selector.count, stepRandom('hosts', selector, this.#options));
+  }
+
+  #withNames(names: readonly (string | undefined)[]): readonly H[] {
+    const { servers, agents } = this.#options.cluster;
+    return [...servers, ...agents].filter((host) => names.includes(host.name));
   }
 
   #hostsOfRole(role: string): readonly H[] | undefined {
     const { store, agents } = this.#options.cluster;
+    const lease = leaseRoles.get(role);
+    if (lease !== undefined) return this.#withNames([leaseHolder(lease, must(this.#options.state))]);
     switch (role) {
       case 'servers':
         return store.hosts;

@@ -10,7 +10,6 @@ import { OfflineChecker } from '../checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checkers/offline/supported-checkers.ts';
 import { LiveObjects } from '../checkers/offline/live-objects.ts';
 import { HistoryCollector } from '../checkers/offline/history-collector.ts';
-import { createObjects } from '../scenario/create-objects.ts';
 import { outcomesOf } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { Timeline } from '../core/timeline.ts';
@@ -71,6 +70,7 @@ class LiveRun {
   readonly #platform: Platform;
   readonly #directory = mkdtempSync(join(tmpdir(), 'drydock-real-'));
   readonly #violations: Violation[] = [];
+  readonly #notices: string[] = [];
   readonly #steps = new Map<string, number>();
   readonly #elected = new Set<string>();
   readonly #offlineChecker = new OfflineChecker(() => this.#cluster?.now ?? 0);
@@ -161,6 +161,7 @@ class LiveRun {
       branches: {},
       probes: {},
       realMillis: performance.now() - startedAt,
+      notices: [...this.#scenario.notices, ...this.#notices],
       notJudged,
       notes,
       ...(passed ? {} : { folder: this.#directory }),
@@ -181,12 +182,13 @@ class LiveRun {
     });
     const failed = actors.boot(scenario.workload);
     const api = cluster.apiClient(0);
-    const { clock } = this.#platform;
     const watching = this.#pollContinuously(cluster);
     const timeline = new Timeline<TargetHost>(this.#platform, {
       scenario,
       world: cluster,
       cluster,
+      api,
+      notice: (text) => this.#notices.push(text),
       perform: (step, stage) => performLive(step, stage, api),
       refreshRoles: () => this.#findLeader(cluster),
       conditions: this.#live.conditions,
@@ -195,14 +197,9 @@ class LiveRun {
         this.#progress([action, ...hosts.map(({ name }) => name)].join(' '));
       },
     });
-    const runToEnd = async (): Promise<void> => {
-      const { objects } = scenario;
-      if (api !== undefined) await createObjects(objects, { api, sleep: (millis) => clock.sleep(millis) });
-      await timeline.run();
-    };
     try {
-      await Promise.race([runToEnd(), failed, watching]);
-      await this.#settle(cluster);
+      await Promise.race([timeline.run(), failed, watching]);
+      await this.#settle(cluster, timeline);
     } finally {
       // Do this even after a failed step, or a revision that was not read yet would look lost.
       actors.close();
@@ -210,7 +207,7 @@ class LiveRun {
     }
   }
 
-  async #settle(cluster: LiveCluster): Promise<void> {
+  async #settle(cluster: LiveCluster, timeline: Timeline<TargetHost>): Promise<void> {
     const { expect } = this.#scenario;
     const { livenessMillis } = expect;
     if (livenessMillis !== undefined) {
@@ -220,6 +217,7 @@ class LiveRun {
       if (stuck !== undefined) this.#addViolation('liveness', stuck);
       healAllHosts(cluster);
     }
+    await timeline.finish();
     this.#violations.push(...(await awaitFinals(cluster, expect, this.#live.finals)));
   }
 

@@ -27,6 +27,7 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
     `  trace      ${report.traceHash}`,
     ...outcomeLines(report),
     ...serviceLines(report.services),
+    ...labelled('notice', report.notices),
     ...podProblemLines(report),
     ...violationLines(report),
   ];

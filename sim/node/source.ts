@@ -9,6 +9,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import { generateSwarmScenario, scenarioText } from '../swarm/generate-scenario.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
+import { fileReader } from './manifest-files.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
 
 /** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
@@ -73,16 +74,7 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
 export function readScenario(text: string, file: string, directory: string): Scenario {
-  const readFile = (name: string): string => {
-    const found = readInput(resolve(directory, name));
-    if (found === undefined) {
-      throw new Error(
-        `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
-      );
-    }
-    return found;
-  };
-  const parsed = parseScenario(text, file, readFile);
+  const parsed = parseScenario(text, file, fileReader(directory));
   if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
 }
@@ -100,13 +92,19 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
 
 /** Rewrites relative manifest paths, so that the scenario also runs from the directory `to`. */
 export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
-  if (scenario.objects === undefined) return scenario;
-  const objects = scenario.objects.map((object) =>
-    'file' in object && !isAbsolute(object.file)
-      ? { file: relative(to, resolve(from, object.file)) }
-      : object,
-  );
-  return { ...scenario, objects };
+  const rebase = <T>(item: T): T => {
+    const { file } = item as { readonly file?: unknown };
+    if (typeof file !== 'string' || isAbsolute(file)) return item;
+    return { ...item, file: relative(to, resolve(from, file)) || '.' };
+  };
+  const { objects, timeline } = scenario;
+  return {
+    ...scenario,
+    ...(objects && { objects: objects.map(rebase) }),
+    ...(timeline && {
+      timeline: timeline.map((step) => ('apply' in step ? { ...step, apply: rebase(step['apply']) } : step)),
+    }),
+  };
 }
 
 function readText(path: string): string {

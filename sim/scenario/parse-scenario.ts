@@ -5,15 +5,23 @@
 import { Ajv, type ValidateFunction } from 'ajv';
 import { LineCounter, parseDocument } from 'yaml';
 
-import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import {
+  lineOf,
+  manifestSyntax,
+  toPlain,
+  yamlErrorMessage,
+  type YamlPath,
+} from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
-import { type ScenarioScope } from './scenario-scope.ts';
+import { scopeOf } from './scenario-scope.ts';
 import type { RawCluster, RawScenario } from './raw-scenario.ts';
-import { readObjects, type ReadFile } from './read-objects.ts';
+import { ObjectCatalog } from '../manifests/object-catalog.ts';
+import type { ReadFile } from '../manifests/read-files.ts';
+import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { scenarioSchema } from './scenario-schema.ts';
 import { validateRealMode } from './validate-real-mode.ts';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
@@ -44,7 +52,7 @@ export function parseScenario(
   readFile: ReadFile,
 ): Result<Scenario, readonly string[]> {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, logLevel: 'error' });
+  const document = parseDocument(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
   const errors: ValidationError[] = [];
   const errorAt = (line: number, message: string): void => {
     errors.push({ line, text: `${file}:${line}: ${message}` });
@@ -77,35 +85,40 @@ export function parseScenario(
     errorAt(line, `${formatPath(path)}${message}`);
   };
   const directory = file.slice(0, file.lastIndexOf('/') + 1);
-  const found = readObjects(raw.objects ?? [], directory, readFile, (path) => `${file}:${lineAt(path)}`);
-  for (const { path, text: errorText } of found.errors) errors.push({ line: lineAt(path), text: errorText });
-  // If some objects could not be read, references to objects cannot be checked.
-  const objects = found.errors.length > 0 ? undefined : found.objects;
+  const catalog = new ObjectCatalog({ readFile, directory });
+  const manifests = catalog.add(
+    (raw.objects ?? []).map((item, i) => ({
+      item,
+      locate: (path) => `${file}:${lineAt(['objects', i, ...path])}`,
+    })),
+  );
+  for (const error of manifests.ok ? [] : manifests.error) {
+    errors.push({ line: lineAt(['objects', error.index]), text: error.text });
+  }
   const problem = validateCluster(raw.cluster);
   if (problem !== undefined) {
     report(['cluster'], ` ${problem}`);
     return failure();
   }
-  const cluster = buildCluster(raw.cluster);
-  const scope: ScenarioScope = {
-    servers: cluster.servers,
-    agents: cluster.agents ?? 0,
-    names: new Map(),
-    objects,
-  };
-  const timeline = readTimeline(raw.timeline ?? [], scope, lineAt, report);
+  const cluster = buildCluster(raw.cluster, report);
+  const scope = scopeOf(cluster, catalog);
+  if (scope.isStoreOnly && catalog.versions.length > 0) {
+    report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
+  }
+  const timeline = readTimeline(raw.timeline ?? [], scope, file, lineAt, report);
   const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
   checkWorkloads(raw, report);
   validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
-  if (errors.length > 0) return failure();
+  if (errors.length > 0 || !manifests.ok) return failure();
   return ok({
     name: raw.name,
     about: raw.about,
     file,
     modes: raw.modes ?? ['sim'],
     cluster,
-    objects: found.objects,
+    manifests: manifests.value,
+    notices: catalog.notices,
     workload: raw.workload ?? {},
     timeline,
     expect,
@@ -139,7 +152,9 @@ function validateCluster({ store, servers, agents }: RawCluster): string | undef
     : undefined;
 }
 
-function buildCluster(raw: RawCluster): ScenarioCluster {
+function buildCluster(raw: RawCluster, report: Report): ScenarioCluster {
+  const serverZones = readServerZones(raw.store ?? raw.servers!, report);
+  const nodes = readNodeGroups(raw.agents ?? 0, report);
   const raftTiming = raftTimingOf(raw);
   const settings = {
     ...raftTiming,
@@ -156,10 +171,11 @@ function buildCluster(raw: RawCluster): ScenarioCluster {
     backendCommitMillis: millisOf(raw['backend-commit']),
   };
   return {
-    servers: raw.store ?? raw.servers!,
+    servers: serverZones.length,
+    serverZones,
     spares: raw.spares ?? 0,
-    agents: raw.agents,
-    nodes: Array.from({ length: raw.agents ?? 0 }, () => ({ labels: {}, taints: [], capacity: {} })),
+    agents: raw.agents === undefined ? undefined : nodes.length,
+    nodes,
     timing: raw.timing ?? differences.failover.value,
     hasDefaultRaftTiming: raftTiming === timingOf.default.store,
     release: raw.release ?? 'newer',

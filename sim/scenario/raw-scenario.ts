@@ -1,8 +1,9 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { RawExpectations } from '../assertions/read-expectations.ts';
 import type { Release } from '../cluster/releases.ts';
+import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from '../workloads/registry.ts';
-import type { RawObject } from './read-objects.ts';
+import type { RawNodeGroup, RawServerGroup } from './read-hosts.ts';
 import type { RawStep } from './read-timeline.ts';
 import type { Mode } from './scenario.ts';
 
@@ -23,9 +24,7 @@ export type RawCluster = Readonly<
   Partial<
     Record<
       | 'store'
-      | 'servers'
       | 'spares'
-      | 'agents'
       | 'election-ticks'
       | 'snapshot-entries'
       | 'catch-up-entries'
@@ -38,6 +37,8 @@ export type RawCluster = Readonly<
     > &
       Record<'tick' | 'request-timeout' | 'corrupt-check' | 'backend-commit', string> & {
         readonly 'strict-reconfig-check': boolean;
+        readonly servers: number | readonly RawServerGroup[];
+        readonly agents: number | readonly RawNodeGroup[];
         readonly timing: FailoverProfile;
         readonly release: Release;
       }

@@ -1,12 +1,16 @@
 import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import { ok } from '../../src/base/result.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
-import type { PodsRunningOptions } from '../checkers/pods-running.ts';
-import { validateLabels, validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
+import { readCondition, type RawCondition } from '../assertions/assertion.ts';
+import { validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
 import type { Trigger, Step } from './scenario.ts';
 
 /** Default timeout of a step's `when` and of the final expectations. */
 export const withinMillisDefault = 60_000;
+
+/** Default timeout of an operation. */
+const timeoutMillisDefault = 120_000;
 
 /** Reports an error at a path. The message is appended directly to the text of the path. */
 export type Report = (path: YamlPath, message: string) => void;
@@ -14,22 +18,24 @@ export type Report = (path: YamlPath, message: string) => void;
 /** A schema-valid step, as written in YAML. */
 export interface RawStep {
   readonly at?: string;
-  readonly when?: { readonly leader?: 'present'; readonly 'pods-running'?: PodsRunningOptions };
+  readonly when?: { readonly leader?: 'present' } & RawCondition;
   readonly within?: string;
   readonly as?: string;
   readonly else?: 'skip';
+  readonly wait?: boolean;
+  readonly timeout?: string;
   readonly [action: string]: unknown;
 }
 
 /** Returns the valid steps, and reports the errors of the others. */
 export function readTimeline(
   steps: readonly RawStep[],
-  start: ScenarioScope,
+  scope: ScenarioScope,
+  file: string,
   lineAt: (path: YamlPath) => number,
   report: Report,
 ): readonly Step[] {
-  const names = new Map<string, number>();
-  const scope: ScenarioScope = { ...start, names };
+  const { names } = scope;
   const timeline: Step[] = [];
   /** The earliest time at which the steps so far can have completed. */
   let reachedMillis = 0;
@@ -47,13 +53,17 @@ export function readTimeline(
     if (trigger?.type === 'at') reachedMillis = Math.max(reachedMillis, trigger.millis);
     if (trigger?.type === 'after') reachedMillis += trigger.millis;
     const action = readAction(raw, path, scope, report);
+    const locate = (field: YamlPath): string => `${file}:${lineAt([...path, action?.name ?? '', ...field])}`;
+    const value = action && readValue(action, raw, { path, scope, locate }, report);
     if (raw.as !== undefined) {
       checkName(raw.as, [...path, 'as'], scope, report);
       if (!names.has(raw.as)) names.set(raw.as, line);
     }
     if (trigger !== undefined && action !== undefined) {
       const optional = raw.else === 'skip';
-      timeline.push({ line, trigger, action, value: raw[action.name], as: raw.as, optional });
+      const { as, wait, timeout } = raw;
+      const timeoutMillis = timeout === undefined ? timeoutMillisDefault : durationMillis(timeout);
+      timeline.push({ line, trigger, action, value, as, optional, wait, timeoutMillis });
     }
   }
   return timeline;
@@ -84,6 +94,29 @@ function readAction(raw: RawStep, path: YamlPath, scope: ScenarioScope, report: 
     );
   }
   return action;
+}
+
+/** Checks the keys that only operations have, and returns the value that the action's `perform` receives. */
+function readValue(
+  action: Action,
+  raw: RawStep,
+  { path, scope, locate }: { path: YamlPath; scope: ScenarioScope; locate: (field: YamlPath) => string },
+  report: Report,
+): unknown {
+  for (const key of ['wait', 'timeout'].filter((one) => one in raw && action.isOperation !== true)) {
+    report([...path, key], ` only applies to steps that use the API, not to ${action.name}; remove it`);
+  }
+  if (raw.timeout !== undefined && durationMillis(raw.timeout) === 0) {
+    report([...path, 'timeout'], ` is ${raw.timeout}; expected a positive duration such as 60s`);
+  }
+  const value = raw[action.name];
+  if (action.isOperation === true && scope.isStoreOnly) {
+    report([...path, action.name], ' requires API servers; set `servers: 3` and `agents: 2` in cluster');
+    return value;
+  }
+  const prepared = action.prepare?.(value, scope, locate) ?? ok(value);
+  if (!prepared.ok) report([...path, action.name], ` ${prepared.error}`);
+  return prepared.ok ? prepared.value : value;
 }
 
 function checkName(name: string, path: YamlPath, scope: ScenarioScope, report: Report): void {
@@ -119,9 +152,7 @@ function readTrigger(
   if (withinMillis === 0) {
     report([...path, 'within'], ` is ${within}; expected a positive duration such as 60s`);
   }
-  const running = when?.['pods-running'];
-  if (running === undefined) return { type: 'when', condition: { type: 'leader' }, withinMillis };
-  const problem = validateLabels(running, scope);
-  if (problem !== undefined) report([...path, 'when', 'pods-running'], `: ${problem}`);
-  return { type: 'when', condition: { type: 'pods-running', options: running }, withinMillis };
+  if (when?.leader !== undefined) return { type: 'when', condition: { type: 'leader' }, withinMillis };
+  const condition = readCondition(when ?? {}, { path: [...path, 'when'], scope, report });
+  return { type: 'when', condition, withinMillis };
 }

@@ -29,6 +29,8 @@ export interface SimulationReport {
   readonly branches: Counts;
   /** Hit counts of the coverage probes (sim/probes). */
   readonly probes: Counts;
+  /** What was skipped, or did not take effect as it would on a real cluster. */
+  readonly notices: readonly string[];
   /** The pods that were not running and ready at the end of the run, each with its own reason. */
   readonly podProblems: readonly PodProblem[];
   /** What the clients of the `service` workload observed, if the scenario has one. */

@@ -1,8 +1,15 @@
-import { durationSchema, either, objectSchema, type Schema } from '../actions/action.ts';
+import {
+  durationSchema,
+  manifestSchema,
+  objectSchema,
+  schemaDefinitions,
+  type Schema,
+} from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
 import { expectationsSchema, releaseSchema } from '../assertions/read-expectations.ts';
 import { workloadsSchema } from '../workloads/registry.ts';
+import { agentsSchema, serversSchema } from './read-hosts.ts';
 import { modes } from './scenario.ts';
 
 const members: Schema = { type: 'integer', minimum: 1, maximum: 9 };
@@ -23,13 +30,14 @@ const step = {
     within: durationSchema,
     as: name,
     else: { const: 'skip', description: '`else: skip`, which skips the step if it cannot be performed' },
+    wait: { type: 'boolean' },
+    timeout: durationSchema,
     ...Object.fromEntries(actions.map((action) => [action.name, action.schema])),
   }),
   description: 'a step such as `{at: 10s, crash: leader}`',
 };
 
-/** The JSON Schema (draft 7) of a scenario file. */
-export const scenarioSchema: Schema = objectSchema(
+const scenario = objectSchema(
   {
     name,
     about: { type: 'string' },
@@ -42,9 +50,9 @@ export const scenarioSchema: Schema = objectSchema(
     },
     cluster: objectSchema({
       store: members,
-      servers: members,
+      servers: serversSchema,
       spares: { type: 'integer', minimum: 0, maximum: 9 },
-      agents: { type: 'integer', minimum: 0, maximum: 1000 },
+      agents: agentsSchema,
       timing: {
         enum: ['fast', 'default'],
         description: '`fast`, or `default` for the default timeouts of Kubernetes',
@@ -64,19 +72,7 @@ export const scenarioSchema: Schema = objectSchema(
       'quota-bytes': { type: 'integer', minimum: 0 },
       'corrupt-check': durationSchema,
     }),
-    objects: {
-      type: 'array',
-      items: either(
-        { type: 'object', required: ['file'] },
-        objectSchema({ file: { type: 'string', minLength: 1, description: 'the path of a manifest' } }, [
-          'file',
-        ]),
-        {
-          type: 'object',
-          description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
-        },
-      ),
-    },
+    objects: { type: 'array', items: manifestSchema },
     workload: workloadsSchema,
     timeline: { type: 'array', items: step },
     expect: expectationsSchema,
@@ -84,3 +80,6 @@ export const scenarioSchema: Schema = objectSchema(
   },
   ['name', 'cluster', 'expect', 'duration'],
 );
+
+/** The JSON Schema (draft 7) of a scenario file. */
+export const scenarioSchema: Schema = { ...scenario, definitions: schemaDefinitions };

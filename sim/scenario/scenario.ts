@@ -1,4 +1,3 @@
-import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Action } from '../actions/action.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
@@ -7,6 +6,7 @@ import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
+import type { Manifest } from '../manifests/manifest.ts';
 import type { Workloads } from '../workloads/registry.ts';
 
 /** Where a scenario can run: in simulation, or on real processes on the local machine. */
@@ -21,8 +21,10 @@ export interface Scenario {
   readonly file: string;
   readonly modes: readonly Mode[];
   readonly cluster: ScenarioCluster;
-  /** Objects that the operator creates, in order, as soon as the API is available. */
-  readonly objects: readonly NewObject<ApiObject>[];
+  /** Objects that the operator applies, in order, as soon as the API is available. */
+  readonly manifests: readonly Manifest[];
+  /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */
+  readonly notices: readonly string[];
   readonly workload: Workloads;
   readonly timeline: readonly Step[];
   readonly expect: Expectations;
@@ -32,6 +34,8 @@ export interface Scenario {
 
 export interface ScenarioCluster {
   readonly servers: number;
+  /** The zone of each server, in order. */
+  readonly serverZones: readonly (string | undefined)[];
   /** Number of spare hosts for new members. */
   readonly spares: number;
   /** Undefined for a store-only cluster without API servers. */
@@ -57,6 +61,10 @@ export interface Step {
   readonly as: string | undefined;
   /** Whether the step is skipped if it cannot be performed, for example because there is no leader. */
   readonly optional: boolean;
+  /** Whether the next step waits for this operation. By default it waits unless faults delay the operation. */
+  readonly wait: boolean | undefined;
+  /** Time allowed for an operation. */
+  readonly timeoutMillis: number;
 }
 
 export type Trigger =

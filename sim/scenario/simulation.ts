@@ -19,7 +19,6 @@ import { podProblems } from '../cluster/pod-problems.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
-import { createObjects } from './create-objects.ts';
 import type { Scenario } from './scenario.ts';
 import { Timeline } from '../core/timeline.ts';
 import { compareRuns, type TracedEvent } from '../core/trace.ts';
@@ -119,6 +118,7 @@ class Simulation {
   readonly recorder: Recorder | undefined;
   readonly #untilMillis: number;
   readonly #probes = new Probes();
+  readonly #notices: string[] = [];
   readonly #steps = new Map<string, number>();
   readonly #checkers: readonly Checker[];
   readonly #expectations: RunExpectations;
@@ -183,7 +183,6 @@ class Simulation {
       grpc: needsGrpc(scenario.workload),
       facts: this.#bus,
       observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
-      facts: this.#bus,
       observeClient: (client, user) => observeApiClient(client, this.#bus, user),
       observeStore: (etcd, server) =>
         observeStoreClient(requests.observeStore(etcd, server), this.#bus, server),
@@ -228,6 +227,7 @@ class Simulation {
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
       probes: this.#probes.counts,
+      notices: [...this.#scenario.notices, ...this.#notices],
       podProblems: podProblems(this.#bus.state),
       ...(services !== undefined && { services }),
     };
@@ -260,12 +260,15 @@ class Simulation {
     const world = this.#world;
     const { store } = this.#cluster;
     const api = this.#cluster.apiClient(platform, 'operator');
-    const { objects } = scenario;
+    const { state } = this.#bus;
     const timeline = new Timeline(platform, {
       scenario,
       world,
       cluster: this.#cluster,
-      perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, objects }),
+      api,
+      state,
+      notice: (text) => this.#notices.push(text),
+      perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, state }),
       conditions: this.#expectations.conditions,
       stepsEnded: () => this.#expectations.stepsEnded(world.now),
       ...(scenario.cluster.hasDefaultRaftTiming && {
@@ -277,7 +280,6 @@ class Simulation {
         this.recorder?.step(action, hosts);
       },
     });
-    await createObjects(objects, { api, sleep: (millis) => platform.clock.sleep(millis) });
     await timeline.run();
     const { livenessMillis } = scenario.expect;
     if (livenessMillis !== undefined) {
@@ -293,6 +295,7 @@ class Simulation {
       healAllMembers(world, store);
       healthy = store.hosts;
     }
+    await timeline.finish();
     this.#finishedAtMillis = world.now;
   }
 

@@ -1,4 +1,5 @@
-import type { RealDeployment } from '../actions/action.ts';
+import { type RealDeployment } from '../actions/action.ts';
+import { roleText, leaseRoles } from '../cluster/roles.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import type { Report } from './read-timeline.ts';
 import type { Step } from './scenario.ts';
@@ -13,6 +14,10 @@ export function validateRealMode(
   errorAt: (line: number, message: string) => void,
 ): void {
   const deployment: RealDeployment = cluster.store === undefined ? 'hosts' : 'relays';
+  for (const key of ['servers', 'agents'] as const) {
+    if (!Array.isArray(cluster[key])) continue;
+    report(['cluster', key], ` has groups, which are only available in simulation; use a number, ${remedy}`);
+  }
   if ((cluster.spares ?? 0) > 0) {
     report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);
   }
@@ -36,6 +41,10 @@ export function validateRealMode(
   for (const { line, trigger, action, value } of timeline) {
     if (trigger.type === 'when' && trigger.condition.type === 'cel')
       errorAt(line, `cel is only available in simulation; remove it, ${remedy}`);
+    const role = action.roles(value).find((one) => typeof one !== 'string' || leaseRoles.has(one));
+    if (role !== undefined) {
+      errorAt(line, `the target ${roleText(role)} is only available in simulation; name a host, ${remedy}`);
+    }
     const problem =
       action.real === undefined
         ? 'is only available in simulation; remove it'

@@ -5,16 +5,12 @@ import { checkers } from '../../sim/checkers/registry.ts';
 import { formatErrors, parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../sim/scenario/scenario-schema.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
-import * as resources from '../../src/client/resources.ts';
 import { crashPoints } from '../../src/platform/fault-points.ts';
 import { engine } from './engine.ts';
 
 const { cluster } = scenarioSchema['properties'] as { readonly cluster: { readonly properties: object } };
 const clusterKeys = Object.keys(cluster.properties).join(', ');
 const actionNames = actions.map(({ name }) => name).join(', ');
-const kinds = Object.values(resources)
-  .map(({ kind }) => kind)
-  .join(', ');
 const checkerNames = Object.keys(checkers).join(', ');
 
 /** The manifest that the scenarios below reference. */
@@ -250,7 +246,7 @@ const objects: Row[] = [
   [
     second,
     '{at: 60s, scale: {rc: hello, replicas: 5, namespace: web}}',
-    's.yaml:7: timeline[1].scale names hello, but `objects` has no such ReplicationController in namespace web; add it there',
+    's.yaml:7: timeline[1].scale names hello, but `objects` has no such ReplicationController in namespace web; set `namespace: default`',
   ],
   [
     second,
@@ -276,7 +272,7 @@ const objects: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: hello.yaml, kind: Pod}',
-    's.yaml:3: unknown key kind in objects[0]; expected one of file',
+    's.yaml:3: unknown key kind in objects[0]; expected one of file, namespace',
   ],
   [
     '{file: hello.yaml}',
@@ -291,7 +287,7 @@ const objects: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: hello.yaml},\n {apiVersion: v1, kind: Widget, metadata: {name: f}}',
-    `s.yaml:4: Widget f: a scenario cannot apply this kind; use ${kinds}`,
+    `s.yaml:4: Widget f: the API server does not serve this kind in v1; correct the kind or remove the object`,
   ],
   [
     '{file: hello.yaml}',
@@ -307,11 +303,6 @@ const objects: Row[] = [
     '{file: hello.yaml}',
     '{file: hello.yaml},\n {apiVersion: v1, kind: Pod, metadata: {name: p},\n spec: {containers: []}}',
     's.yaml:5: Pod p: spec.containers is required; add it',
-  ],
-  [
-    '{file: hello.yaml}',
-    '{file: hello.yaml},\n {apiVersion: v1, kind: ConfigMap, metadata: {name: p, namespace: web}}',
-    's.yaml:4: ConfigMap p: namespace web does not exist yet; put a Namespace web before it in `objects`',
   ],
   [
     '{file: hello.yaml}',
@@ -348,7 +339,7 @@ const manifests: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: kind.yaml}',
-    `kind.yaml:2: ReplicaController hello: a scenario cannot apply this kind; use ${kinds}; did you mean ReplicationController?`,
+    `kind.yaml:2: ReplicaController hello: the API server does not serve this kind in v1; correct the kind or remove the object; did you mean ReplicationController?`,
   ],
   [
     '{file: hello.yaml}',
@@ -402,12 +393,12 @@ const values: Row[] = [
   [
     second,
     '{at: 60s, restrat: lost}',
-    `s.yaml:7: unknown key restrat in timeline[1]; expected one of at, when, within, as, else, ${actionNames}; did you mean restart?`,
+    `s.yaml:7: unknown key restrat in timeline[1]; expected one of at, when, within, as, else, wait, timeout, ${actionNames}; did you mean restart?`,
   ],
   [
     second,
     '{at: 60s, restart: 5}',
-    "s.yaml:7: timeline[1].restart is 5; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].restart is 5; expected a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}",
   ],
   [second, '{at: 60s, restart: []}', 's.yaml:7: timeline[1].restart is []; expected one or more roles'],
   [
@@ -423,7 +414,7 @@ const values: Row[] = [
   [
     second,
     '{at: 60s, cut: {from: leader}}',
-    "s.yaml:7: timeline[1].cut is missing the key to; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].cut is missing the key to; expected a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}",
   ],
   [
     second,
@@ -468,7 +459,7 @@ const values: Row[] = [
   [
     second,
     '{at: 60s, crash-point: {point: ready.written}}',
-    "s.yaml:7: timeline[1].crash-point is missing the key host; expected a role such as leader, follower[0], servers or agents, a host's name or a name given with `as`",
+    "s.yaml:7: timeline[1].crash-point is missing the key host; expected a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}",
   ],
   [
     second,

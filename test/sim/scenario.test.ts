@@ -14,9 +14,9 @@ describe('parseScenario', () => {
     const read = (path: string): string => readFileSync(`scenarios/${path}`, 'utf8');
     const parsed = parseScenario(read('leader-crash.yaml'), 'scenarios/leader-crash.yaml', read);
     if (!parsed.ok) throw new Error(parsed.error.join('\n'));
-    const { cluster, objects, timeline, expect: expected, durationMillis: duration } = parsed.value;
+    const { cluster, manifests, timeline, expect: expected, durationMillis: duration } = parsed.value;
     expect(cluster).toMatchObject({ servers: 3, agents: 3 });
-    expect(objects.map(({ kind }) => kind)).toEqual(['ReplicationController', 'Service']);
+    expect(manifests.map(({ object }) => object.kind)).toEqual(['ReplicationController', 'Service']);
     expect(timeline.map(({ action }) => action.name)).toEqual(['scale', 'crash', 'cut', 'heal', 'restart']);
     expect(timeline[1]).toMatchObject({
       trigger: { type: 'after', millis: 100 },

@@ -1,10 +1,12 @@
 import { must } from '../../base/assert.ts';
 import { suggestion } from '../../base/nearest.ts';
 import { fieldErrorBody, type FieldError } from '../validation/field-error.ts';
+import { generateName } from '../validation/names.ts';
 import type { ManifestError } from './manifest.ts';
-import { apiVersionOf } from '../meta/resource.ts';
+import { apiVersionOf, type Resource } from '../meta/resource.ts';
 import { builtinResources, findResource } from '../meta/resources.ts';
-import { canonicalize, findSchemaMismatch, type SchemaMismatch } from '../schema/canonical.ts';
+import { findSchemaMismatch, type SchemaMismatch } from '../schema/canonical.ts';
+import { canonicalizeAs } from '../schema/custom-object.ts';
 import { structNamed } from '../schema/library.ts';
 import { typeName, type FieldType, type Scalar } from '../schema/schema.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
@@ -28,11 +30,8 @@ export function validateManifest(
   kinds: readonly CreatableKind[],
   creator: string,
 ): ManifestError | undefined {
-  const { kind, apiVersion, metadata } = object;
-  const reject = (path: ManifestError['path'], why: string): ManifestError => ({
-    path,
-    message: `${kind} ${metadata.name ?? metadata.generateName}: ${why}`,
-  });
+  const { kind, apiVersion } = object;
+  const reject = (path: ManifestError['path'], why: string): ManifestError => errorIn(object, path, why);
   const known = kinds.find((one) => one.kind === kind);
   if (known === undefined) {
     const names = kinds.map((one) => one.kind);
@@ -45,25 +44,47 @@ export function validateManifest(
   if (apiVersion !== version) {
     return reject(['apiVersion'], `there is no ${kind} in ${apiVersion}; write apiVersion: ${version}`);
   }
-  const type = typeName(known.group, known.version, kind);
-  const invalidField = findSchemaMismatch(object, type);
-  if (invalidField !== undefined) return reject(invalidField.path, fieldMessage(invalidField, object, type));
-  const [error] = ruleErrors(object, known, type);
-  if (error === undefined) return undefined;
-  return reject(pathOf(error.field), validationMessage(error));
+  const resource = findResource(builtinResources, known.group, known.version, known.resource);
+  return validateObject(object, must(resource));
 }
 
-function ruleErrors(object: NewObject<ApiObject>, known: CreatableKind, type: string) {
-  const resource = findResource(builtinResources, known.group, known.version, known.resource);
-  const canonical = canonicalize(object, type);
-  if (resource === undefined || !canonical.ok) return [];
-  const { strategy } = resource;
+/** Returns the first error in the fields of an object of a built-in or custom resource. */
+export function validateObject(object: NewObject<ApiObject>, resource: Resource): ManifestError | undefined {
+  const { group, version, kind, isCustom = false, namespaced, strategy } = resource;
+  const type = isCustom ? resource.schema : typeName(group, version, kind);
+  if (typeof type === 'string') {
+    const mismatch = findSchemaMismatch(object, type);
+    if (mismatch !== undefined) return errorIn(object, mismatch.path, fieldMessage(mismatch, object, type));
+  }
+  const canonical = canonicalizeAs(object, type);
+  if (!canonical.ok) return errorIn(object, [], `${canonical.error}; correct it`);
+  const [unknown] = canonical.value.unknownFields;
+  if (unknown !== undefined) {
+    return errorIn(object, pathOf(unknown), `unknown field ${unknown}; correct its name or remove it`);
+  }
   const { metadata } = object;
-  const namespaced = {
+  // The API server sets these fields before it validates.
+  const completed = {
     ...canonical.value.value,
-    metadata: known.namespaced ? { ...metadata, namespace: metadata.namespace ?? 'default' } : metadata,
+    metadata: {
+      ...metadata,
+      name: metadata.name ?? generateName(metadata.generateName ?? '', () => 0),
+      uid: '00000000-0000-0000-0000-000000000000',
+      ...(namespaced && { namespace: metadata.namespace ?? 'default' }),
+    },
   } as ApiObject;
-  return strategy.validate(strategy.prepareForCreate(strategy.applyDefaults(namespaced), { nowMillis: 0 }));
+  const prepared = strategy.prepareForCreate(strategy.applyDefaults(completed), { nowMillis: 0 });
+  const [error] = strategy.validate(prepared);
+  return error && errorIn(object, pathOf(error.field), validationMessage(error));
+}
+
+/** Returns an error whose message starts with the object's kind and name. */
+export function errorIn(
+  { kind, metadata }: NewObject<ApiObject>,
+  path: ManifestError['path'],
+  why: string,
+): ManifestError {
+  return { path, message: `${kind} ${metadata.name ?? metadata.generateName}: ${why}` };
 }
 
 function validationMessage(error: FieldError): string {

@@ -4,7 +4,14 @@ import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { roundingProblem } from '../formats/rounded-integers.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
-import { lineOf, roundedIn, toPlain, yamlErrorMessage, type YamlPath } from './yaml-positions.ts';
+import {
+  lineOf,
+  manifestSyntax,
+  roundedIn,
+  toPlain,
+  yamlErrorMessage,
+  type YamlPath,
+} from './yaml-positions.ts';
 
 /** The maximum number of documents in a manifest file. Guards against YAML that expands. */
 const documentsMax = 10_000;
@@ -23,35 +30,56 @@ export function parseManifests(
   file: string,
   check: (object: NewObject<ApiObject>) => ManifestError | undefined = () => undefined,
 ): Result<NewObject<ApiObject>[], string> {
+  const found = parseLocatedManifests(text, file);
+  if (!found.ok) return found;
+  for (const { object, locate } of found.value) {
+    const error = check(object);
+    if (error !== undefined) return err(`${locate(error.path)}: ${error.message}`);
+  }
+  return ok(found.value.map(({ object }) => object));
+}
+
+export interface LocatedObject {
+  readonly object: NewObject<ApiObject>;
+  /** Returns the file and line of a field of the object, such as `web.yaml:12`. */
+  readonly locate: (path: YamlPath) => string;
+}
+
+/**
+ * Like `parseManifests`, but also returns where each object is. With `onDuplicateKey`, a repeated key is
+ * reported there and its last value wins, as in Helm. Otherwise it is an error.
+ */
+export function parseLocatedManifests(
+  text: string,
+  file: string,
+  onDuplicateKey?: (location: string) => void,
+): Result<LocatedObject[], string> {
   const lines = new LineCounter();
-  const documents = parseAllDocuments(text, { lineCounter: lines, logLevel: 'error' });
+  const documents = parseAllDocuments(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
   if (!Array.isArray(documents)) return ok([]);
   if (documents.length > documentsMax) {
     return err(`${file}: holds more than ${documentsMax} documents; split it into several files`);
   }
-  const objects: NewObject<ApiObject>[] = [];
+  const objects: LocatedObject[] = [];
   for (const document of documents) {
-    const [problem] = document.errors;
-    if (problem !== undefined) {
-      return err(`${file}:${lines.linePos(problem.pos[0]).line}: ${yamlErrorMessage(problem)}`);
+    for (const problem of document.errors) {
+      const location = `${file}:${lines.linePos(problem.pos[0]).line}`;
+      if (problem.code === 'DUPLICATE_KEY' && onDuplicateKey !== undefined) onDuplicateKey(location);
+      else return err(`${location}: ${yamlErrorMessage(problem)}`);
     }
-    const lineAt = (path: YamlPath): number => lineOf(document, lines, path);
+    const locate = (path: YamlPath): string => `${file}:${lineOf(document, lines, path)}`;
     const value = toPlain(document);
     if (!value.ok) return err(`${file}:${lines.linePos(value.error.offset).line}: ${value.error.message}`);
     if (value.value === null || value.value === undefined) continue;
-    const found = manifestsIn(value.value, `${file}:${lineAt([])}`);
+    const found = manifestsIn(value.value, locate([]));
     if (!found.ok) return found;
     // In a List it is not known which item has the integers, so one CustomResourceDefinition exempts all
     // items.
     const rounded = roundedIn(document);
     const losses = found.value.map(({ object }) => roundingProblem(rounded, object.kind));
-    if (losses.length > 0 && !losses.includes(undefined)) return err(`${file}:${lineAt([])}: ${losses[0]}`);
+    if (losses.length > 0 && !losses.includes(undefined)) return err(`${locate([])}: ${losses[0]}`);
     for (const { object, path } of found.value) {
-      const error = check(object);
-      if (error !== undefined) {
-        return err(`${file}:${lineAt([...path, ...error.path])}: ${error.message}`);
-      }
-      objects.push(object);
+      objects.push({ object, locate: (field) => locate([...path, ...field]) });
     }
   }
   return ok(objects);

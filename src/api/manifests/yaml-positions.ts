@@ -1,5 +1,5 @@
 import { isPair, visit } from 'yaml';
-import type { Alias, Document, ErrorCode, LineCounter, YAMLError } from 'yaml';
+import type { Alias, Document, ErrorCode, LineCounter, ScalarTag, SchemaOptions, YAMLError } from 'yaml';
 
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
@@ -10,6 +10,16 @@ export type YamlPath = readonly (string | number)[];
 
 /** The maximum number of alias expansions. Guards against "billion laughs" documents. */
 const aliasesMax = 100;
+
+const octalInteger: ScalarTag = {
+  tag: 'tag:yaml.org,2002:int',
+  default: true,
+  test: /^0[0-7]+$/,
+  resolve: (text) => Number.parseInt(text, 8),
+};
+
+/** Parser options for the YAML 1.1 syntax that kubectl reads: merge keys, and octal file modes such as 0644. */
+export const manifestSyntax: SchemaOptions = { merge: true, customTags: (tags) => [octalInteger, ...tags] };
 
 const remedies: Readonly<Partial<Record<ErrorCode, string>>> = {
   BAD_INDENT: 'close each bracket, and put the keys of one map under each other',
@@ -70,6 +80,10 @@ export function toPlain(document: Document): Result<unknown, YamlValueError> {
   try {
     return ok(document.toJS({ maxAliasCount: aliasesMax }));
   } catch (error) {
+    if (error instanceof Error && error.message.startsWith('Merge sources')) {
+      const message = 'the value of a merge key (<<) is not a map; merge a map or write the values out';
+      return err<YamlValueError>({ message, offset: document.range?.[0] ?? 0 });
+    }
     if (!(error instanceof ReferenceError)) throw error;
     return err<YamlValueError>({
       message: `more than ${aliasesMax} uses of aliases; write the values out`,

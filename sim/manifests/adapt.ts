@@ -1,0 +1,56 @@
+/** Handles the objects that need a program which a scenario's cluster does not run. */
+
+import { listOf, mapOf, type JsonMap } from '../../src/api/formats/json.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import type { Manifest } from './manifest.ts';
+
+interface Adaptation {
+  /** The object to apply instead, or undefined to skip it. */
+  readonly object: NewObject<ApiObject> | undefined;
+  /** What differs from a real cluster, as a sentence that follows the object's name. */
+  readonly notice?: string;
+}
+
+/** Kinds that the API server responds to but does not store. */
+export function isRequestOnly({ apiVersion }: NewObject<ApiObject>): boolean {
+  return /^(authentication|authorization|metrics)\.k8s\.io\//.test(apiVersion);
+}
+
+export function adapt({ object, resource }: Manifest): Adaptation {
+  const fields = object as unknown as JsonMap;
+  const spec = mapOf(fields['spec']);
+  const changed = (changes: JsonMap, notice: string): Adaptation => ({
+    object: { ...object, ...changes },
+    notice,
+  });
+  if (resource.isCustom === true) return { object, notice: 'is stored, but no controller acts on it' };
+  switch (resource.kind) {
+    case 'ValidatingWebhookConfiguration':
+    case 'MutatingWebhookConfiguration':
+      return changed(
+        { webhooks: listOf(fields['webhooks']).map((webhook) => ({ ...mapOf(webhook), rules: [] })) },
+        'is created without rules, because no container runs the code of its webhooks',
+      );
+    case 'APIService':
+      return spec['service'] === undefined
+        ? { object }
+        : { object: undefined, notice: 'is skipped, because no container runs the code of its API server' };
+    case 'CustomResourceDefinition':
+      return mapOf(spec['conversion'])['strategy'] === 'Webhook'
+        ? changed(
+            { spec: { ...spec, conversion: { strategy: 'None' } } },
+            'is created without its conversion webhook, because no container runs the code of the webhook',
+          )
+        : { object };
+    case 'NetworkPolicy':
+      return { object, notice: 'is stored, but not enforced in simulation' };
+    case 'Ingress':
+      return { object, notice: 'is stored, but no ingress controller routes its traffic' };
+    case 'Service':
+      return spec['type'] === 'LoadBalancer'
+        ? { object, notice: 'gets no load balancer, so it is reached by its cluster IP' }
+        : { object };
+    default:
+      return { object };
+  }
+}

@@ -1,0 +1,205 @@
+import { validateObject } from '../../src/api/manifests/manifest-check.ts';
+import { manifestsIn, type LocatedObject, type ManifestError } from '../../src/api/manifests/manifest.ts';
+import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import { namespaces } from '../../src/api/kinds/namespaces.ts';
+import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { err, ok, type Result } from '../../src/base/result.ts';
+import { adapt, isRequestOnly } from './adapt.ts';
+import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.ts';
+import { isDefinition, Kinds } from './kinds.ts';
+import { identityOf, namespaceOf, titleOf, type Manifest } from './manifest.ts';
+import { normalize } from './normalize.ts';
+import { readFiles, type ManifestFiles } from './read-files.ts';
+
+/** A file or directory of manifests. `namespace` applies to the objects that have none, like `kubectl -n`. */
+export interface FileReference {
+  readonly file: string;
+  readonly namespace?: string;
+}
+
+/** An item of `objects`, or the value of an `apply` step. */
+export type RawObject = FileReference | NewObject<ApiObject>;
+
+/** An item with a function that returns the file and line of its fields in the scenario. */
+export interface LocatedItem {
+  readonly item: RawObject;
+  readonly locate: (path: YamlPath) => string;
+}
+
+export interface ItemError {
+  readonly index: number;
+  /** Starts with a file and line, which may be those of a manifest. */
+  readonly text: string;
+}
+
+const builtinNamespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
+
+/** Kinds without which the API server rejects other objects. They are applied first, whichever item has them. */
+const prerequisites = new Set([
+  'Namespace',
+  'CustomResourceDefinition',
+  'PriorityClass',
+  'RuntimeClass',
+  'ServiceAccount',
+]);
+
+/** Reads a scenario's manifests, and tracks the objects that exist as its steps are validated in order. */
+export class ObjectCatalog {
+  readonly #files: ManifestFiles;
+  readonly #versions: Manifest[] = [];
+  readonly #notices = new Set<string>();
+  #kinds = new Kinds();
+  #isComplete = true;
+
+  constructor(files: ManifestFiles) {
+    this.#files = files;
+  }
+
+  /** Every version of every object so far, oldest first. */
+  get versions(): readonly Manifest[] {
+    return this.#versions;
+  }
+
+  get kinds(): Kinds {
+    return this.#kinds;
+  }
+
+  /** What was skipped, or will not take effect as it would on a real cluster. */
+  get notices(): readonly string[] {
+    return [...this.#notices];
+  }
+
+  /** False if some objects could not be read. No error should then report a missing object. */
+  get isComplete(): boolean {
+    return this.#isComplete;
+  }
+
+  /** Records the result of a patch. */
+  record(manifest: Manifest): void {
+    this.#versions.push(manifest);
+  }
+
+  /** Validates items that are applied together, and returns their objects in the order of installation. */
+  add(items: readonly LocatedItem[]): Result<readonly Manifest[], readonly ItemError[]> {
+    const errors: ItemError[] = [];
+    const orEmpty = <T>(result: Result<readonly T[], string>, index: number): readonly T[] => {
+      if (!result.ok) errors.push({ index, text: result.error });
+      return result.ok ? result.value : [];
+    };
+    const parsed = items.map((item, i) => orEmpty(this.#parse(item), i));
+    const seen = new Set<string>();
+    const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
+      parsed.map((objects, i) => {
+        const wanted = objects.filter(({ object }) => isWanted(object));
+        return orEmpty(this.#check(wanted, items[i]!.item, seen), i);
+      });
+    const definitions = check(isDefinition).flat();
+    for (const { object } of definitions) this.#kinds = this.#kinds.withDefinition(object);
+    // Without its definition, every custom resource would be reported too.
+    const isReadable = (object: NewObject<ApiObject>): boolean =>
+      !isDefinition(object) && (errors.length === 0 || this.#kinds.resourceOf(object).ok);
+    const others = check(isReadable).flatMap(inInstallOrder);
+    if (errors.length > 0) {
+      this.#isComplete = false;
+      return err(errors);
+    }
+    const all = [...definitions, ...others];
+    const isEarly = ({ resource, hook }: Manifest): boolean =>
+      hook === undefined && resource.isCustom !== true && prerequisites.has(resource.kind);
+    const ordered = [
+      ...this.#missingNamespaces(all),
+      ...inInstallOrder(all.filter(isEarly)),
+      ...all.filter((manifest) => !isEarly(manifest)),
+    ];
+    this.#versions.push(...ordered);
+    return ok(ordered);
+  }
+
+  #parse({ item, locate }: LocatedItem): Result<readonly LocatedObject[], string> {
+    if ('file' in item)
+      return readFiles(item.file, locate([]), this.#files, (text) => this.#notices.add(text));
+    const found = manifestsIn(item, locate([]));
+    if (!found.ok) return found;
+    return ok(
+      found.value.map(({ object, path }) => ({ object, locate: (field) => locate([...path, ...field]) })),
+    );
+  }
+
+  /** Validates the objects of one item. `seen` holds the identities of the objects that were checked before. */
+  #check(objects: readonly LocatedObject[], item: RawObject, seen: Set<string>): Result<Manifest[], string> {
+    const namespace = 'file' in item ? item.namespace : undefined;
+    const command = this.#commandFor(objects, namespace);
+    const manifests: Manifest[] = [];
+    for (const { object: raw, locate } of objects) {
+      const location = locate([]);
+      const notice = (text: string): void => void this.#notices.add(`${location}: ${titleOf(raw)} ${text}`);
+      const reject = ({ path, message }: ManifestError) => err(`${locate(path)}: ${message}`);
+      const [events, hooks] = [hookEventsOf(raw), hooksOf(raw, command)];
+      if (events.length > 0 && hooks.length === 0) {
+        notice(`is skipped, because \`helm ${command}\` does not run ${events.join(', ')} hooks`);
+        continue;
+      }
+      if (isRequestOnly(raw)) {
+        notice('is skipped, because the API server does not store this kind');
+        continue;
+      }
+      const resource = this.#kinds.resourceOf(raw);
+      if (!resource.ok) return reject(resource.error);
+      const manifest = {
+        object: normalize(raw, resource.value, namespace),
+        resource: resource.value,
+        location,
+      };
+      const error = validateObject(manifest.object, resource.value);
+      if (error !== undefined) return reject(error);
+      // A hook replaces an existing object of its name.
+      if (hooks.length === 0 && raw.metadata.name !== undefined) {
+        if (seen.has(identityOf(manifest))) {
+          return reject({
+            path: ['metadata', 'name'],
+            message: `${titleOf(raw)} is defined twice; rename or remove one`,
+          });
+        }
+        seen.add(identityOf(manifest));
+      }
+      const { object, notice: difference } = adapt(manifest);
+      if (difference !== undefined) notice(difference);
+      if (object === undefined) continue;
+      // Deleting a definition or a namespace, as for other hooks, would delete the objects in it.
+      const isPermanent = hooks.length === 0 || isDefinition(object) || resource.value === namespaces;
+      if (isPermanent) manifests.push({ ...manifest, object });
+      else manifests.push(...hooks.map((hook) => ({ ...manifest, object, hook })));
+    }
+    return ok(manifests);
+  }
+
+  /** Objects are an upgrade of a chart if one of them was applied before. */
+  #commandFor(objects: readonly LocatedObject[], namespace: string | undefined): HelmCommand {
+    const known = new Set(this.#versions.map(identityOf));
+    const isKnown = ({ object }: LocatedObject): boolean => {
+      const resource = this.#kinds.resourceOf(object);
+      if (!resource.ok || resource.value === namespaces) return false;
+      const metadata = { ...object.metadata, namespace: object.metadata.namespace ?? namespace ?? 'default' };
+      return known.has(identityOf({ object: { ...object, metadata }, resource: resource.value }));
+    };
+    return objects.some(isKnown) ? 'upgrade' : 'install';
+  }
+
+  /** Returns a Namespace for each namespace that is used but not defined, like `helm --create-namespace`. */
+  #missingNamespaces(manifests: readonly Manifest[]): readonly Manifest[] {
+    const defined = [...this.#versions, ...manifests].filter(({ resource }) => resource === namespaces);
+    const names = new Set([...builtinNamespaces, ...defined.map(({ object }) => object.metadata.name)]);
+    return manifests.flatMap((manifest) => {
+      const name = namespaceOf(manifest);
+      if (name === undefined || names.has(name)) return [];
+      names.add(name);
+      const { location } = manifest;
+      this.#notices.add(`${location}: namespace ${name} is created, because no manifest defines it`);
+      return {
+        object: { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
+        resource: namespaces,
+        location,
+      };
+    });
+  }
+}

@@ -1,0 +1,73 @@
+import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { compareStrings } from '../../src/base/order.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { readInput } from '../../src/host/files/input-file.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { ObjectCatalog } from '../manifests/object-catalog.ts';
+import type { ReadFile } from '../manifests/read-files.ts';
+
+/** The number of entries that a manifest directory and its subdirectories may have. */
+const entriesMax = 10_000;
+
+/** Returns a function that reads the manifests of a scenario in `directory`. */
+export function fileReader(directory: string): ReadFile {
+  return (name) => {
+    const path = resolve(directory, name);
+    if (isDirectory(path)) return manifestsBelow(path);
+    const text = readInput(path);
+    if (text !== undefined) return text;
+    throw new Error(
+      `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
+    );
+  };
+}
+
+/**
+ * Reads and validates a file or directory of manifests outside a scenario.
+ *
+ * @throws UserError (exit code 2) with the file and line
+ */
+export function loadManifests(
+  path: string,
+  readFile: ReadFile,
+): { readonly manifests: readonly Manifest[]; readonly notices: readonly string[] } {
+  const catalog = new ObjectCatalog({ readFile, directory: '' });
+  const added = catalog.add([{ item: { file: path }, locate: () => '' }]);
+  if (!added.ok) throw new UserError(added.error.map(({ text }) => text).join('\n'), { exitCode: 2 });
+  return { manifests: added.value, notices: catalog.notices };
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    // Reading the path as a file reports the cause.
+    return false;
+  }
+}
+
+/** Lists the manifests below a directory. Hidden entries, such as `.git` and `.github`, are not manifests. */
+function manifestsBelow(root: string): readonly string[] {
+  const visited = new Set<string>();
+  let entries = 0;
+  const list = (prefix: string): readonly string[] => {
+    // A symbolic link may lead to a directory that was already listed.
+    const path = realpathSync(join(root, prefix));
+    if (visited.has(path)) return [];
+    visited.add(path);
+    const names = readdirSync(path).filter((name) => !name.startsWith('.'));
+    entries += names.length;
+    if (entries > entriesMax) {
+      throw new Error(
+        `cannot read ${root}: it has more than ${entriesMax} entries; name the directory of the manifests`,
+      );
+    }
+    return names.toSorted(compareStrings).flatMap((name) => {
+      if (isDirectory(join(path, name))) return list(`${prefix}${name}/`);
+      return /\.(ya?ml|json)$/i.test(name) ? `${prefix}${name}` : [];
+    });
+  };
+  return list('');
+}

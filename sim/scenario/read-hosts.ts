@@ -1,0 +1,116 @@
+/** Reads `cluster.servers` and `cluster.agents`, each of which is a number or a list of groups. */
+
+import { parseQuantity } from '../../src/api/formats/quantity.ts';
+import type { Taint } from '../../src/api/types/node.ts';
+import { labelValueProblems, qualifiedNameProblems } from '../../src/api/validation/names.ts';
+import { either, labelsSchema, objectSchema, type Schema } from '../actions/action.ts';
+import { zoneLabel, type NodeTemplate } from '../cluster/node-groups.ts';
+import type { Report } from './read-timeline.ts';
+
+export interface RawServerGroup {
+  /** Defaults to 1. */
+  readonly count?: number;
+  readonly zone?: string;
+}
+
+export interface RawNodeGroup extends RawServerGroup {
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly taints?: readonly Taint[];
+  readonly capacity?: Readonly<Record<string, string | number>>;
+}
+
+const serversMax = 9;
+const agentsMax = 1000;
+
+function groupsSchema(minimum: number, maximum: number, properties: Schema): Schema {
+  const count = { type: 'integer', minimum, maximum };
+  const group = objectSchema({ count, zone: { type: 'string', minLength: 1 }, ...properties });
+  return either({ type: 'array' }, { type: 'array', items: group, minItems: minimum }, count);
+}
+
+export const serversSchema = groupsSchema(1, serversMax, {});
+
+export const agentsSchema = groupsSchema(0, agentsMax, {
+  labels: labelsSchema,
+  taints: {
+    type: 'array',
+    items: objectSchema(
+      {
+        key: { type: 'string' },
+        value: { type: 'string' },
+        effect: { enum: ['NoSchedule', 'PreferNoSchedule', 'NoExecute'] },
+      },
+      ['key', 'effect'],
+    ),
+  },
+  capacity: {
+    type: 'object',
+    additionalProperties: { type: ['string', 'number'], description: 'a quantity such as 2, 500m or 4Gi' },
+  },
+});
+
+/** Returns the zone of each server, in order. */
+export function readServerZones(
+  servers: number | readonly RawServerGroup[],
+  report: Report,
+): readonly (string | undefined)[] {
+  return expand(servers, 'servers', serversMax, report).map(({ zone }) => zone);
+}
+
+/** Returns the template of each agent, in order. */
+export function readNodeGroups(
+  agents: number | readonly RawNodeGroup[],
+  report: Report,
+): readonly NodeTemplate[] {
+  for (const [i, group] of (typeof agents === 'number' ? [] : agents).entries()) {
+    for (const problem of problemsOf(group)) report(['cluster', 'agents', i], ` ${problem}`);
+  }
+  return expand(agents, 'agents', agentsMax, report).map(
+    ({ zone, labels = {}, taints = [], capacity = {} }) => ({
+      labels: zone === undefined ? labels : { ...labels, [zoneLabel]: zone },
+      taints,
+      capacity: Object.fromEntries(Object.entries(capacity).map(([name, amount]) => [name, String(amount)])),
+    }),
+  );
+}
+
+/** Returns the group of each host. */
+function expand(
+  hosts: number | readonly RawNodeGroup[],
+  key: string,
+  max: number,
+  report: Report,
+): readonly RawNodeGroup[] {
+  const groups = typeof hosts === 'number' ? [{ count: hosts }] : hosts;
+  const total = groups.reduce((sum, { count = 1 }) => sum + count, 0);
+  if (total <= max) return groups.flatMap((group) => Array.from({ length: group.count ?? 1 }, () => group));
+  report(['cluster', key], ` has ${total} hosts; use at most ${max}`);
+  return Array.from({ length: max }, () => ({}));
+}
+
+function* problemsOf({ zone, labels = {}, taints = [], capacity = {} }: RawNodeGroup): Iterable<string> {
+  if (zone !== undefined && zone !== (labels[zoneLabel] ?? zone)) {
+    yield `has zone ${zone}, but the label ${zoneLabel} is ${labels[zoneLabel]}; remove one`;
+  }
+  const pairs = [
+    ...(zone === undefined ? [] : [['label', zoneLabel, zone] as const]),
+    ...Object.entries(labels).map(([key, value]) => ['label', key, value] as const),
+    ...taints.map(({ key, value = '' }) => ['taint', key, value] as const),
+  ];
+  for (const [what, key, value] of pairs) {
+    if (qualifiedNameProblems(key).length + labelValueProblems(value).length === 0) continue;
+    yield `has the invalid ${what} ${key}=${value}; use at most 63 letters, digits, dashes, dots and underscores, and an optional DNS prefix in the key`;
+  }
+  if (new Set(taints.map(({ key, effect }) => `${key}:${effect}`)).size < taints.length) {
+    yield 'has two taints with the same key and effect; remove one';
+  }
+  for (const [name, amount] of Object.entries(capacity)) {
+    if (!/^(cpu|memory|pods|ephemeral-storage|hugepages-.+|.+\/.+)$/.test(name)) {
+      yield `has the unknown resource ${name}; use cpu, memory, pods, ephemeral-storage or a name such as example.com/gpu`;
+    }
+    const quantity = parseQuantity(String(amount));
+    if (!quantity.ok || quantity.value.nanos < 0n) {
+      yield `has the invalid capacity ${name}: ${amount}; use a quantity such as 2, 500m or 4Gi`;
+    }
+  }
+}
