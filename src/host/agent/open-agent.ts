@@ -2,10 +2,6 @@ import { randomUUID, X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isApiError } from '../../api/meta/status.ts';
-import { must } from '../../base/assert.ts';
-import type { ApiClient } from '../../client/api-client.ts';
-import { createApiClient } from '../../client/http-api-client.ts';
 import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
@@ -16,16 +12,13 @@ import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { integerOption } from '../options.ts';
-import { findApiServers } from '../../cluster/api-servers.ts';
-import { discoverCluster, parseServerUrl, tokenRejectedError } from '../../cluster/join/discovery.ts';
-import { bearerOf, parseJoinToken } from '../../cluster/join/join-token.ts';
+import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
+import { joinAsAgent } from '../../cluster/join/agent-join.ts';
+import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
-import { obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
 import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
-import { claimNode, NodeNameTakenError, type NodeClaim } from '../../cluster/agent/node-claim.ts';
 import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
-import type { Clock } from '../../platform/clock.ts';
 
 /** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -78,8 +71,7 @@ const loopbackPodCidr = '127.112.0.0/24';
 
 /**
  * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts). Without
- * one, joins the cluster at `server`: the token obtains the client certificate, which then obtains the
- * others.
+ * one, joins the cluster at `server`.
  *
  * @throws UserError
  */
@@ -96,57 +88,34 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const host = options.advertiseAddress ?? (await machineAddress());
   const kubeletListen = { host, port: integerOption('--port', options.port, 1, 65_535) };
   const token = parseJoinToken(options.token);
-  const { server, ca, platform, serviceCidr, failover } = await discoverCluster(
-    parseServerUrl('--server', options.server),
-    token,
-    discoveryAdapters,
-  );
+  const cluster = await discoverCluster(parseServerUrl('--server', options.server), token, discoveryAdapters);
+  const { server, ca, platform, serviceCidr, failover } = cluster;
   platform.logger.info('joining cluster', { server: `${server.host}:${server.port}`, node: nodeName });
   const pkiDirectory = join(directory, 'pki');
-  const { clock } = platform;
-  const requester = { clock, store: nodeCertificateFiles(pkiDirectory), nodeName, address: host };
-  const userAgent = `drydock-agent/${nodeName}`;
-  const bootstrapClient = createApiClient(platform, {
-    servers: [server],
-    tls: 'mutual',
-    userAgent,
-    token: () => bearerOf(token),
-  });
   writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
-  try {
-    // Request a certificate only if there is none, because once the Node exists, a token can no longer obtain
-    // one for its name.
-    if (!(await hasClientCertificate(pkiDirectory, nodeName)))
-      await obtainCertificate({ ...requester, client: bootstrapClient }, 'client');
-  } catch (error) {
-    if (isApiError(error, 'Unauthorized')) throw tokenRejectedError(server, token);
-    throw error;
-  }
-  const clientWith = async (certificateDirectory: string): Promise<ApiClient> =>
-    createApiClient(await createComponentPlatform(nodeName, certificateDirectory), {
-      servers: [server],
-      tls: 'mutual',
-      userAgent,
-    });
-  const node = await clientWith(pkiDirectory);
   const podNetwork = process.getuid?.() === 0 ? 'cluster' : 'loopback';
-  const podCidr = await registerNode(clock, node, pkiDirectory, {
-    nodeName,
-    agentId: ensureAgentId(directory),
-    address: host,
-    podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined,
-    podNetwork,
-  });
-  await Promise.all(
-    (['serving', 'proxy'] as const).map((kind) => obtainCertificate({ ...requester, client: node }, kind)),
+  const { apiServers, podCidr } = await joinAsAgent(
+    cluster,
+    token,
+    { nodeName, address: host, podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined, podNetwork },
+    {
+      certificates: nodeCertificateFiles(pkiDirectory),
+      hasClientCertificate: () => hasClientCertificate(pkiDirectory, nodeName),
+      platformWith: (certificate) =>
+        createComponentPlatform(
+          nodeName,
+          certificate === 'proxy' ? join(pkiDirectory, proxyComponent) : pkiDirectory,
+        ),
+      discardCertificates: () => rmSync(pkiDirectory, { recursive: true, force: true }),
+      agentId: () => ensureAgentId(directory),
+    },
   );
-  const proxy = await clientWith(join(pkiDirectory, proxyComponent));
   const config: AgentConfig = {
     nodeName,
     mode: deploymentModeOf(host),
     registration: 'claimed',
     podNetwork,
-    apiServers: (await findApiServers(proxy)) ?? [server],
+    apiServers,
     kubeletListen,
     podCidr,
     serviceCidr,
@@ -168,21 +137,6 @@ async function hasClientCertificate(pkiDirectory: string, nodeName: string): Pro
     );
   } catch (error) {
     if (error instanceof UserError) return false;
-    throw error;
-  }
-}
-
-/** Claims the node name and returns the pod CIDR. A host that loses the name to another keeps no credentials. */
-async function registerNode(
-  clock: Clock,
-  client: ApiClient,
-  pkiDirectory: string,
-  claim: NodeClaim,
-): Promise<string> {
-  try {
-    return must(await claimNode(clock, client, claim));
-  } catch (error) {
-    if (error instanceof NodeNameTakenError) rmSync(pkiDirectory, { recursive: true, force: true });
     throw error;
   }
 }

@@ -10,7 +10,8 @@ import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
-import { createJoinToken, tokenHoursDefault, type JoinRole } from './join-tokens.ts';
+import type { JoinRole } from '../../cluster/join/token-secret.ts';
+import { createJoinToken, tokenHoursDefault } from './join-tokens.ts';
 import { kubeconfigFile } from './server-files.ts';
 
 const retryMillis = 100;

@@ -5,14 +5,11 @@ import {
   readBootstrapToken,
 } from '../../api/tokens/bootstrap-token.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import { formatTime } from '../../api/formats/time.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
 import { serverJoinersGroup, type JoinToken } from '../../cluster/join/join-token.ts';
+import { joinTokenSecret, type JoinRole } from '../../cluster/join/token-secret.ts';
 import { newJoinToken } from '../pki/ca-pin.ts';
-
-/** The role that a token allows a host to join as. */
-export type JoinRole = 'agent' | 'server';
 
 export const tokenHoursDefault = 24;
 
@@ -31,27 +28,8 @@ export async function createJoinToken(
   { ca, joiner, hours }: { readonly ca: string; readonly joiner: JoinRole; readonly hours: number },
 ): Promise<JoinToken> {
   const token = newJoinToken(ca);
-  const groups = joiner === 'server' ? { 'auth-extra-groups': serverJoinersGroup } : {};
-  const expiration = hours === 0 ? {} : { expiration: formatTime(Date.now() + hours * 3_600_000) };
-  const fields = {
-    description: `lets ${joiner}s join`,
-    'token-id': token.id,
-    'token-secret': token.secret,
-    'usage-bootstrap-authentication': 'true',
-    'usage-bootstrap-signing': 'true',
-    ...groups,
-    ...expiration,
-  };
-  const data = Object.fromEntries(
-    Object.entries(fields).map(([key, value]) => [key, Buffer.from(value).toString('base64')]),
-  );
-  await client.resource(secrets).create({
-    apiVersion: 'v1',
-    kind: 'Secret',
-    metadata: { name: bootstrapTokenPrefix + token.id, namespace: bootstrapTokenNamespace },
-    type: bootstrapTokenType,
-    data,
-  });
+  const expiryMillis = hours === 0 ? undefined : Date.now() + hours * 3_600_000;
+  await client.resource(secrets).create(joinTokenSecret(token, joiner, expiryMillis));
   return token;
 }
 
