@@ -1,8 +1,8 @@
 import { hostsOf, supportedOnHosts, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 
 /**
- * `renew: server-1` renews the certificates of a running host, like `drydock certs rotate`. It has no effect
- * in simulation, which does not use TLS.
+ * `renew: agent-1` renews the certificates of a host, like `drydock certs rotate`. A simulated agent requests
+ * them from the cluster. A server issues its own without any request, so in simulation nothing happens.
  */
 export const renew: PortableAction = {
   name: 'renew',

@@ -5,6 +5,10 @@ import { mustParseQuantity, quantityValue } from '../../src/api/formats/quantity
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { nodes } from '../../src/client/resources.ts';
+import { nodeCertificates, obtainCertificate } from '../../src/cluster/certificates/node-certificates.ts';
+import { joinAsAgent } from '../../src/cluster/join/agent-join.ts';
+import type { DiscoveredCluster } from '../../src/cluster/join/discovery.ts';
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import {
   proxyComponent,
   serviceBlockDefault,
@@ -22,6 +26,8 @@ import { NodeContainers } from './containers/node-containers.ts';
 import { openSimulatedRuntime } from './containers/open-runtime.ts';
 import { overrideResource } from './containers/override-resource.ts';
 import { SimulatedImages } from './containers/simulated-images.ts';
+import { isRequestFailure, JoinCommand } from './credentials/join-command.ts';
+import { SimulatedCertificates } from './credentials/simulated-certificates.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import { releases, type Release } from './releases.ts';
@@ -31,17 +37,18 @@ const kubeletPort = 10_250;
 /** How many addresses of its pod CIDR are routed to a node. */
 const podAddressesPerNode = 120;
 const registrationTimeoutMillis = 3000;
+const proxyIdentity = { user: `system:${proxyComponent}`, groups: [] };
 const dataDirectory = '/var/lib/drydock/agent';
 const capacityDefault = { cpu: '4', memory: '8Gi', pods: '110', 'ephemeral-storage': '100Gi' };
 
 interface AgentHostOptions
   extends Pick<AgentSettings, 'failover' | 'apiServers'>, Pick<ServerObservers, 'observeClient'> {
   readonly release: Release;
-  readonly template: NodeTemplate | undefined;
+  readonly template: (NodeTemplate & { readonly joined?: boolean }) | undefined;
   readonly containers: ClusterContainers;
 }
 
-/** The host `agent-N`, which has already joined the cluster. */
+/** The host `agent-N`. Unless its template says otherwise, it has already joined the cluster. */
 export class AgentHost {
   readonly host: Host;
   readonly #world: World;
@@ -49,6 +56,9 @@ export class AgentHost {
   readonly #template: NodeTemplate | undefined;
   readonly #containers: NodeContainers;
   readonly #images: SimulatedImages;
+  readonly #certificates: SimulatedCertificates;
+  /** Undefined once the agent has joined. */
+  #join: JoinCommand | undefined;
   /** What agent.json holds on a real host. It survives restarts. */
   #settings: AgentSettings;
 
@@ -70,6 +80,10 @@ export class AgentHost {
     this.#template = template;
     this.#containers = new NodeContainers(world, this.host, containers, address);
     this.#images = new SimulatedImages(this.#containers, () => world.now);
+    this.#certificates = new SimulatedCertificates(template?.joined !== false);
+    if (template?.joined === false) this.#join = new JoinCommand(() => apiServers);
+    this.host.commands.join = (token) => this.#join?.start(token);
+    this.host.commands.renewCertificates = () => this.#renewCertificates();
     this.#settings = {
       nodeName,
       mode: 'multi-host',
@@ -85,13 +99,15 @@ export class AgentHost {
   }
 
   /** Runs the agent until `signal` aborts. */
-  run(platform: Platform, signal: AbortSignal): Promise<void> {
+  async run(platform: Platform, signal: AbortSignal): Promise<void> {
+    await this.#join?.run(platform, signal, (cluster, token) => this.#joinCluster(cluster, token));
+    if (this.#join !== undefined) return;
     const { host } = this;
     const capacity = { ...capacityDefault, ...this.#template?.capacity };
     const memoryBytes = quantityValue(mustParseQuantity(capacity.memory));
     const adapters: AgentAdapters = {
       dataDirectory,
-      proxyIdentity: host.platformAs({ user: `system:${proxyComponent}`, groups: [] }),
+      proxyIdentity: host.platformAs(proxyIdentity),
       machine: {
         capacity,
         nodeInfo: {
@@ -115,7 +131,7 @@ export class AgentHost {
       datagrams: differences.datagrams.value,
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
       opensTunnels: differences.tunnels.value,
-      certificates: differences.certificates.value,
+      certificates: this.#certificates,
       agentId: () => host.name,
       saveApiServers: (apiServers) => {
         this.#settings = { ...this.#settings, apiServers };
@@ -134,7 +150,49 @@ export class AgentHost {
         return component === 'registration' ? this.#withTemplate(observed) : observed;
       },
     };
-    return startAgent(platform, this.#settings, adapters, signal);
+    await startAgent(platform, this.#settings, adapters, signal);
+  }
+
+  async #joinCluster(cluster: DiscoveredCluster, token: JoinToken): Promise<void> {
+    const { host } = this;
+    const certificates = this.#certificates;
+    const { nodeName, kubeletListen, podNetwork } = this.#settings;
+    const node = { nodeName, address: kubeletListen.host, podCidr: undefined, podNetwork };
+    const { apiServers, podCidr } = await joinAsAgent(cluster, token, node, {
+      certificates,
+      hasClientCertificate: () => Promise.resolve(certificates.has('client')),
+      platformWith: (kind) =>
+        Promise.resolve(kind === 'proxy' ? host.platformAs(proxyIdentity) : host.platform),
+      discardCertificates: () => certificates.discard(),
+      agentId: () => host.name,
+      observeClient: (client) => this.#withTemplate(client),
+    });
+    this.#changePodCidr(podCidr);
+    this.#settings = { ...this.#settings, apiServers };
+    this.#join = undefined;
+  }
+
+  /** Requests new certificates now. Those that it fails to obtain stay due, so the agent retries them. */
+  #renewCertificates(): void {
+    if (this.#join !== undefined) return;
+    const store = this.#certificates;
+    store.age();
+    if (!this.host.isUp) return;
+    const { platform } = this.host;
+    const { clock, logger } = platform;
+    const { nodeName, kubeletListen, apiServers: servers } = this.#settings;
+    const client = createApiClient(platform, { servers, tls: 'mutual', userAgent: 'drydock-certs' });
+    const renew = async (): Promise<void> => {
+      try {
+        for (const kind of nodeCertificates)
+          await obtainCertificate({ clock, client, store, nodeName, address: kubeletListen.host }, kind);
+        logger.info('renewed the node certificates');
+      } catch (error) {
+        if (!isRequestFailure(error)) throw error;
+        logger.warn('failed to renew the node certificates', { problem: error.message });
+      }
+    };
+    this.host.runTask('certs rotate', renew);
   }
 
   /**

@@ -13,6 +13,7 @@ import type { World } from '../core/world.ts';
 import { AgentHost } from './agent-host.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
+import { JoinCommand } from './credentials/join-command.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import type { FactSink } from './observations.ts';
@@ -79,7 +80,9 @@ export class Cluster {
   boot(): void {
     const { store } = this;
     for (const host of store.all) {
-      const server = { host, store, failover: this.#failover, observers: this.#observers };
+      const join = new JoinCommand(() => apiAddressesFrom(this.servers, 0));
+      host.commands.join = (token) => join.start(token);
+      const server = { host, store, join, failover: this.#failover, observers: this.#observers };
       host.boot(
         this.#isStoreOnly
           ? (platform) => store.runStandalone(host, platform)
@@ -114,8 +117,6 @@ function asProcess(host: Host, main: HostMain): HostMain {
     const { epoch } = host;
     try {
       await main(platform, signal);
-      // A spare host has nothing to run, and stays up.
-      if (!signal.aborted) return;
     } catch (error) {
       if (!(error instanceof UserError)) throw error;
       platform.logger.error('process exited', { error: error.message });

@@ -1,5 +1,6 @@
 import { JournalBackends } from '../backend/journal-backend.ts';
 import { simulatedKeyRing } from '../core/simulated-key-ring.ts';
+import { signSimulatedCertificate } from './credentials/simulated-pki.ts';
 
 /**
  * Everything that the simulator sets differently from a real cluster, with the reason.
@@ -32,10 +33,16 @@ export const differences = {
     reason: 'The real default, a /16, has pod CIDRs for 256 nodes. A scenario may have 1,000 agents.',
   },
   certificates: {
+    value: signSimulatedCertificate,
+    reason:
+      'The simulated network carries identities instead of TLS. Agents request certificates, and the controllers approve ' +
+      'and issue them, but without keys or signatures. No peer rejects an expired one, and there is no kubelet serving CA ' +
+      'or front proxy.',
+  },
+  serverCertificates: {
     value: undefined,
     reason:
-      'The simulated network carries identities instead of TLS. No certificate is signed, expires or is renewed, and there ' +
-      'is no kubelet serving CA or front proxy.',
+      'A server issues its own certificates, which involves no other host, so there is nothing to simulate.',
   },
   rootCa: {
     value: '-----BEGIN CERTIFICATE-----\n-----END CERTIFICATE-----\n',
@@ -43,10 +50,10 @@ export const differences = {
       'There is no CA, but pods mount its certificate from kube-root-ca.crt, and cluster-info publishes it.',
   },
   clusterKeys: {
-    value: undefined,
+    value: { authorityKey: '', tokenKey: '' },
     reason:
-      'There are no keys to hand out, so hosts do not join with a token. They boot with the settings that a join writes. ' +
-      'The `membership` workload adds members.',
+      'A server that joins needs no keys. Only the hosts of `join` steps join with a token. The others boot with the ' +
+      'settings that a join writes.',
   },
   tokenKeys: {
     value: simulatedKeyRing,
@@ -72,7 +79,8 @@ export const differences = {
     value: 'userspace',
     reason:
       'Simulated hosts have no kernel. As on a real host without nftables, there is no pod bridge, NetworkPolicies are not ' +
-      'enforced, and containers are plain processes.',
+      'enforced. Containers are processes that follow behaviour models, and containers/adapt-pod.ts lists what their ' +
+      'kubelet is not shown.',
   },
   datagrams: {
     value: undefined,

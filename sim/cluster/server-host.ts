@@ -1,6 +1,7 @@
 /** The settings and adapters with which a simulated host calls `startServer`. */
 
 import type { ApiClient } from '../../src/client/api-client.ts';
+import { requestJoin } from '../../src/cluster/join/join-request.ts';
 import { runControlPlane, type ControlPlaneAdapters } from '../../src/cluster/server/control-plane.ts';
 import { startServer, type ServerAdapters } from '../../src/cluster/server/server.ts';
 import { membershipOf, type ServerMemberOptions, type ServerStore } from '../../src/cluster/server/store.ts';
@@ -13,9 +14,10 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Host } from '../core/host.ts';
 import type { ClientUser } from './cluster-observations.ts';
+import type { JoinCommand } from './credentials/join-command.ts';
 import { differences } from './differences.ts';
 import { releases } from './releases.ts';
-import type { StoreHosts } from './store-hosts.ts';
+import { serverMemberOf, type StoreHosts } from './store-hosts.ts';
 
 const apiPort = 6443;
 
@@ -34,6 +36,7 @@ interface SimulatedServer {
   readonly store: StoreHosts;
   readonly failover: FailoverProfile;
   readonly observers: ServerObservers;
+  readonly join: JoinCommand;
 }
 
 /** Returns a server's IP address. The endpoints of the `kubernetes` Service cannot be host names. */
@@ -50,13 +53,19 @@ function apiAddressOf(host: Host): Address {
   return { host: serverAddressOf(host), port: apiPort };
 }
 
-/** Runs the server until `signal` aborts. Returns at once on a spare host, which has no store member. */
+/** Runs the server until `signal` aborts. A spare host first waits for a token and joins. */
 export async function runServer(
   platform: Platform,
   server: SimulatedServer,
   signal: AbortSignal,
 ): Promise<void> {
   const { host, store, failover } = server;
+  if (!store.hosts.includes(host)) {
+    await server.join.run(platform, signal, async (discovered, token) => {
+      const { cluster } = await requestJoin(discovered, token, serverMemberOf(host));
+      store.joined(host, cluster.members);
+    });
+  }
   const membership = store.membershipAtBoot(host);
   if (membership === undefined) return;
   const settings: ServerSettings = {
@@ -74,7 +83,7 @@ export async function runServer(
   const adapters: ServerAdapters = {
     openStore: (options) => openStore(platform, server, options),
     loadControlPlane: () => Promise.resolve(controlPlane),
-    certificates: differences.certificates.value,
+    certificates: differences.serverCertificates.value,
   };
   await startServer(platform, settings, adapters, signal);
 }
@@ -111,8 +120,14 @@ function controlPlaneAdapters({ host, observers }: SimulatedServer): ControlPlan
     },
     tokenKeys: differences.tokenKeys.value,
     rootCa: differences.rootCa.value,
-    openTrust: differences.certificates.value,
-    readClusterKeys: differences.clusterKeys.value,
+    openTrust: () =>
+      Promise.resolve({
+        apiServer: {},
+        bootstrapObjects: [],
+        signCertificate: differences.certificates.value,
+        run: () => Promise.resolve(),
+      }),
+    readClusterKeys: () => differences.clusterKeys.value,
     openSnapshot: differences.snapshotDownload.value,
     apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
     observeClient: (client, component) =>

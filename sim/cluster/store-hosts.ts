@@ -81,6 +81,8 @@ export class StoreHosts implements MembershipControl {
   readonly all: readonly Host[];
   /** The hosts that have a member, and whether that member bootstrapped the cluster or joined it. */
   readonly #origins = new Map<Host, 'founder' | 'joiner'>();
+  /** The members that the cluster reported to each server that joined it with a token. */
+  readonly #membersAtJoin = new Map<Host, readonly ServerMember[]>();
   /** The host name of every current and former member ID. */
   readonly #ids = new Map<MemberId, string>();
   /** Removed members whose hosts were wiped for a new member. A lagging peer may still list them. */
@@ -151,6 +153,12 @@ export class StoreHosts implements MembershipControl {
     host.restart();
   }
 
+  /** Records that the cluster has accepted the join request of a spare host. */
+  joined(host: Host, members: readonly ServerMember[]): void {
+    this.#origins.set(host, 'joiner');
+    this.#membersAtJoin.set(host, members);
+  }
+
   retire(name: string): void {
     const host = this.#hostNamed(name);
     this.#origins.delete(host);
@@ -208,7 +216,11 @@ export class StoreHosts implements MembershipControl {
     const origin = this.#origins.get(host);
     if (origin === undefined) return undefined;
     const members = origin === 'founder' ? this.all.slice(0, this.#options.servers) : this.hosts;
-    return { clusterToken, members: members.map(configured), hasJoined: origin === 'joiner' };
+    return {
+      clusterToken,
+      members: this.#membersAtJoin.get(host) ?? members.map(serverMemberOf),
+      hasJoined: origin === 'joiner',
+    };
   }
 
   /** Starts the host's member, if it has one, without a control plane. */
@@ -319,6 +331,6 @@ function whileAlive(host: Host, observer: MemberObserver): MemberObserver {
   };
 }
 
-function configured({ name }: Host): ServerMember {
+export function serverMemberOf({ name }: Host): ServerMember {
   return { name, peerAddress: { host: name, port: peerPort }, user: serverUser(name) };
 }

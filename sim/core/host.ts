@@ -1,4 +1,5 @@
 import { assert, must } from '../../src/base/assert.ts';
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import { noContainment } from '../../src/platform/containment.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
@@ -40,6 +41,12 @@ export interface HostWorld {
   readonly programs: ReadonlyMap<string, Program>;
 }
 
+/** The commands that an operator can run on a host, if it supports them. */
+interface HostCommands {
+  join?(token: JoinToken): void;
+  renewCertificates?(): void;
+}
+
 export interface HostOptions {
   readonly index: number;
   readonly identity: Identity | undefined;
@@ -57,6 +64,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly disk: HostDisk;
   /** The host's armed crash points and active rare branches. */
   readonly points: HostFaultPoints;
+  readonly commands: HostCommands = {};
   crashCountdown = 0;
   /** The release that the next boot starts. */
   release: Release = 'newer';
@@ -140,6 +148,12 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     incarnation.after(0, 'boot', () => incarnation.guard(main(platform, stopping.signal)));
   }
 
+  /** Runs a task in the main process, if it is up. A rejection fails the run. */
+  runTask(kind: string, task: () => Promise<void>): void {
+    const incarnation = this.#incarnation;
+    incarnation?.after(0, kind, () => incarnation.guard(task()));
+  }
+
   /** Requests a graceful shutdown. The main process runs until it finishes, is killed or crashes. */
   stop(): void {
     const stopping = this.#stopping;
@@ -209,8 +223,9 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.disk.faults.capacityBytes = full ? this.disk.usedBytes : undefined;
   }
 
-  /** Does nothing, because the simulation does not use TLS. */
-  renewCertificates(): void {}
+  renewCertificates(): void {
+    this.commands.renewCertificates?.();
+  }
 
   newIncarnation(name: string): Incarnation {
     return new Incarnation(name, this, this.#world.loop);

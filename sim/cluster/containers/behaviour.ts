@@ -55,7 +55,7 @@ export interface Behaviour {
 
 /** A pod, or the template of one. */
 export interface PodLike {
-  readonly metadata?: { readonly labels?: Readonly<Record<string, string>> };
+  readonly metadata?: { readonly namespace?: string; readonly labels?: Readonly<Record<string, string>> };
   readonly spec: PodSpec;
 }
 
@@ -78,7 +78,7 @@ export function hasLabels({ metadata }: PodLike, labels: Readonly<Record<string,
 }
 
 /** A pattern may omit the image's registry and leading directories, and its tag and digest. */
-function matchesImage(pattern: string, image: string): boolean {
+export function matchesImage(pattern: string, image: string): boolean {
   const withoutDigest = image.replace(/@.*$/, '');
   return [image, withoutDigest, withoutDigest.replace(/:[^/]*$/, '')].some((name) => {
     const parts = name.split('/');
