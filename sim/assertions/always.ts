@@ -1,5 +1,12 @@
+import { operationOf } from '../cluster/api-request.ts';
 import { objectLabel, type ClusterState } from '../cluster/cluster-state.ts';
-import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import type {
+  Checker,
+  FactType,
+  InvolvedOperation,
+  Observation,
+  Violation,
+} from '../cluster/observations.ts';
 import { secondsText, violationOf, type Monitor } from './monitor.ts';
 
 /**
@@ -31,7 +38,7 @@ export class Always implements Checker {
     return {
       ...violation,
       objects: [...new Set([change.object, ...(violation.objects ?? [])])],
-      operations: [{ atMillis, description: change.description }],
+      operations: [change.operation],
     };
   }
 
@@ -49,15 +56,24 @@ export class Always implements Checker {
 }
 
 /** Describes the change after which a condition stopped holding. */
-function changeOf(observation: Observation): { object: string; description: string } | undefined {
+function changeOf(observation: Observation): { object: string; operation: InvolvedOperation } | undefined {
+  const { atMillis } = observation;
   if (observation.type === 'object-changed') {
     const object = objectLabel(observation.object);
-    return { object, description: `${object} was ${observation.change.toLowerCase()}` };
+    const { request, change } = observation;
+    const description = `${object} was ${change.toLowerCase()}`;
+    return {
+      object,
+      operation: request === undefined ? { atMillis, description } : operationOf(request, object),
+    };
   }
   if (observation.type !== 'container-changed') return undefined;
   const { namespace, pod, container, node, ready } = observation.process;
   const object = `Pod ${namespace}/${pod}`;
   const change =
     observation.change === 'readiness' ? `became ${ready ? 'ready' : 'unready'}` : observation.change;
-  return { object, description: `container ${container} of ${object} ${change} on ${node}` };
+  return {
+    object,
+    operation: { atMillis, description: `container ${container} of ${object} ${change} on ${node}` },
+  };
 }

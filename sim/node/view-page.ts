@@ -1,16 +1,18 @@
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 
 import { stringify } from 'yaml';
 
 import { UserError } from '../../src/base/user-error.ts';
-import { readInput } from '../../src/host/files/input-file.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../recording/recording.ts';
+import type { ReadFile } from '../manifests/read-files.ts';
+import { parseScenario } from '../scenario/parse-scenario.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
+import { fileReader } from './manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
 import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
 
@@ -24,14 +26,10 @@ export async function recordRun(source: ScenarioSource, seed: number): Promise<R
 /** Renders a recording as a self-contained HTML page, which can also rerun the scenario. */
 export function renderViewPage(source: ScenarioSource, recording: Recording): string {
   const raw = loadRawScenario(source, recording.report.seed);
-  const directory = baseDirectoryOf(source);
-  const files = Object.fromEntries(
-    (raw.objects ?? []).flatMap((object) => {
-      const { file: name } = object as { readonly file?: string };
-      const found = name === undefined ? undefined : readInput(resolve(directory, name));
-      return name === undefined || found === undefined ? [] : [[name, found]];
-    }),
-  );
+  // The page reruns the scenario, so it needs every file that parsing reads.
+  const files: Record<string, ReturnType<ReadFile>> = {};
+  const readFile = fileReader(baseDirectoryOf(source));
+  parseScenario(recording.scenario, 'scenario.yaml', (name) => (files[name] = readFile(name)));
   const steps = (raw.timeline ?? []).map((step) =>
     stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
   );

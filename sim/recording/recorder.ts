@@ -7,13 +7,17 @@ import type { Checker, Observation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import type { World } from '../core/world.ts';
+import { actorOf, type ApiRequest } from '../cluster/api-request.ts';
+import { objectLabel, type ClusterState } from '../cluster/cluster-state.ts';
 import { messageText } from './message-text.ts';
+import { summarize, type ObjectSummary } from './object-summary.ts';
 import type {
   RecordedCache,
   RecordedCall,
   RecordedHost,
   RecordedLog,
   RecordedMessage,
+  RecordedObject,
   RecordedPod,
   RecordedPower,
   RecordedProgress,
@@ -48,6 +52,9 @@ export class Recorder implements Checker, PacketListener {
   readonly #watches: RecordedWatch[] = [];
   readonly #steps: RecordedStep[] = [];
   readonly #pods: RecordedPod[] = [];
+  readonly #objects: RecordedObject[] = [];
+  /** The last recorded state of each object. */
+  readonly #objectStates = new Map<string, string>();
   readonly #caches: RecordedCache[] = [];
   readonly #omitted = new Set<string>();
   readonly #open = new Map<string, Writable<RecordedCall>>();
@@ -61,7 +68,7 @@ export class Recorder implements Checker, PacketListener {
     world.fabric.tap.listener = this;
   }
 
-  observe(observation: Observation): undefined {
+  observe(observation: Observation, state: ClusterState): undefined {
     const { atMillis: at } = observation;
     switch (observation.type) {
       case 'role-changed': {
@@ -132,7 +139,13 @@ export class Recorder implements Checker, PacketListener {
         this.#newestVersion = observation.revision;
         if (observation.object.kind === 'Pod')
           this.#pod(at, observation.object, observation.change === 'DELETED');
+        this.#object(at, observation.object, state, observation.request);
         break;
+      case 'container-changed': {
+        const pod = state.byUid(observation.process.podUid);
+        if (pod !== undefined) this.#object(at, pod, state, undefined);
+        break;
+      }
       case 'cache-moved': {
         const { cache, resourceVersion: version } = observation;
         this.#record(this.#caches, { at, cache, version, newest: this.#newestVersion }, 'caches');
@@ -187,6 +200,7 @@ export class Recorder implements Checker, PacketListener {
       watches: this.#watches,
       steps: this.#steps,
       pods: this.#pods,
+      objects: this.#objects,
       caches: this.#caches,
       left: [...this.#omitted],
     };
@@ -244,6 +258,9 @@ export class Recorder implements Checker, PacketListener {
     else if (host.pausedUntilMillis > at) {
       const pausedUntil = host.pausedUntilMillis;
       this.#record(this.#power, { at, host: index, up: true, pausedUntil }, 'restarts');
+    } else if (this.#hosts[index]?.kind === 'agent') {
+      // A server is up again when its member has opened its log.
+      this.#record(this.#power, { at, host: index, up: true }, 'restarts');
     }
   }
 
@@ -255,6 +272,22 @@ export class Recorder implements Checker, PacketListener {
     const pod = `${metadata.namespace}/${metadata.name}`;
     const phase = gone ? '' : (status?.phase ?? 'Pending');
     this.#record(this.#pods, { at, pod, node: spec?.nodeName ?? '', phase }, 'pod changes');
+  }
+
+  /** Records an object's summary if it has changed. */
+  #object(at: number, changed: ApiObject, state: ClusterState, request: ApiRequest | undefined): void {
+    const object = objectLabel(changed);
+    const summary: ObjectSummary =
+      state.byUid(changed.metadata.uid) === undefined
+        ? { state: 'deleted', health: 'deleted' }
+        : summarize(changed, state);
+    if (this.#objectStates.get(object) === summary.state) return;
+    this.#objectStates.set(object, summary.state);
+    this.#record(
+      this.#objects,
+      { at, object, ...summary, ...(request && { actor: actorOf(request) }) },
+      'object changes',
+    );
   }
 
   #index(name: string): number {

@@ -23,6 +23,7 @@ export interface Recording {
   readonly watches: readonly RecordedWatch[];
   readonly steps: readonly RecordedStep[];
   readonly pods: readonly RecordedPod[];
+  readonly objects: readonly RecordedObject[];
   readonly caches: readonly RecordedCache[];
   /** Notes about data that was omitted because the run was too long. */
   readonly left: readonly string[];
@@ -31,8 +32,8 @@ export interface Recording {
 /** The data embedded in the page that `drydock sim view` writes. */
 export interface PageData {
   readonly recording: Recording;
-  /** The manifests that the scenario references, by path. */
-  readonly files: Readonly<Record<string, string>>;
+  /** The manifests that the scenario references, by path: a file's text, or a directory's files. */
+  readonly files: Readonly<Record<string, string | readonly string[]>>;
   /** One line of text per timeline step. */
   readonly steps: readonly string[];
   /** The simulator, bundled as a Web Worker script. */
@@ -124,6 +125,17 @@ export interface RecordedPod {
   readonly pod: string;
   readonly node: string;
   readonly phase: string;
+}
+
+/** A change of an object's summary. */
+export interface RecordedObject {
+  readonly at: number;
+  /** As `objectLabel` names it. */
+  readonly object: string;
+  readonly state: string;
+  readonly health: 'healthy' | 'waiting' | 'failed' | 'idle' | 'deleted';
+  /** The sender of the request that made the change, if a request did. */
+  readonly actor?: string;
 }
 
 /** A component's cache reaching `version`, when the store's newest version was `newest`. */

@@ -169,7 +169,7 @@ export class Lanes {
       const thick = member.up && member.role?.role === 'leader' ? barHeight : barHeight / 2;
       context.fillRect(x(at), y - thick / 2, Math.max(1, x(until) - x(at)), thick);
       context.globalAlpha = 1;
-      const state = !member.up ? 'down' : member.paused ? 'paused' : (member.role?.role ?? 'starting');
+      const state = !member.up ? 'down' : member.paused ? 'paused' : (member.role?.role ?? 'up');
       const term = member.role === undefined ? '' : ` in term ${member.role.term}`;
       this.#tooltips.push({ x: x(at), y, text: `${name} is ${state}${term} from ${secondsText(at)}` });
     }
@@ -234,6 +234,7 @@ export class Lanes {
     x: (at: number) => number,
     colors: Colors,
   ): void {
+    const involved = violations.flatMap(({ operations = [] }) => operations);
     for (const { client, called, returned, operation, outcome, revision } of calls) {
       const until = returned < 0 ? endMillis : returned;
       if (until < span.from || called > span.to) continue;
@@ -244,10 +245,7 @@ export class Lanes {
       const end = unknown ? x(called) + 10 : x(returned);
       context.fillRect(x(called), y + 3, Math.max(2, end - x(called)), callHeight - 6);
       context.globalAlpha = 1;
-      const violation = violations.find(
-        ({ message }) => message.includes(`${operation.split(' ')[0]} of `) && message.includes(client),
-      );
-      if (violation !== undefined && Math.abs(violation.atMillis - until) < 1) {
+      if (involved.some(({ actor, atMillis }) => actor === client && atMillis === called)) {
         context.strokeStyle = colors.bad;
         context.lineWidth = 2;
         context.strokeRect(x(called) - 3, y, Math.max(8, end - x(called) + 6), callHeight);

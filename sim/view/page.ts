@@ -1,6 +1,6 @@
 /**
  * The viewer for a recorded run: one self-contained page with a time slider, a lane for each member, packets,
- * logs, clients and pods. It includes the simulator in a Web Worker, to run other seeds, reseeded
+ * logs, clients, objects and Service availability. It includes the simulator in a Web Worker, to run other seeds, reseeded
  * continuations, or the same seed without some faults.
  *
  * It uses only sim/ and the browser, never Node. It displays a Recording and runs recordSimulation.
@@ -10,7 +10,16 @@ import type { PageData, Recording } from '../recording/recording.ts';
 import { colorsOf } from './colors.ts';
 import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';
-import { firstDifference, lowerBound, eventTimesOf, secondsText } from './recording-queries.ts';
+import {
+  firstDifference,
+  lowerBound,
+  eventTimesOf,
+  firstOutageMillis,
+  secondsText,
+} from './recording-queries.ts';
+import { availabilityChart } from './availability-chart.ts';
+import { ObjectTimeline } from './object-timeline.ts';
+import type { Tracks } from './tracks.ts';
 import { Overview } from './overview.ts';
 import { cachesPanel, logsPanel, membersPanel, podsPanel, stepsPanel, violationsPanel } from './panels.ts';
 import type { RunResponse, RunRequest } from './worker.ts';
@@ -35,6 +44,9 @@ class Page {
   readonly #otherLanes = new Lanes('the comparison run');
   readonly #otherTitle = element('h2');
   readonly #otherSection = element('section', { hidden: true }, this.#otherTitle, this.#otherLanes.canvas);
+  readonly #availability: Tracks;
+  readonly #objects: ObjectTimeline;
+  readonly #violations: HTMLElement;
   readonly #side = element('div');
   readonly #clock = element('span', { className: 'clock', id: 'clock' });
   readonly #status = element('p', { role: 'status', className: 'note', id: 'status' });
@@ -47,7 +59,11 @@ class Page {
     this.#data = data;
     this.#recording = data.recording;
     this.#eventTimes = eventTimesOf(data.recording).map((at) => ({ at }));
-    const first = data.recording.violations[0]?.atMillis;
+    const moveTo = (at: number): void => this.#moveTo(at, true);
+    this.#availability = availabilityChart(data.recording, moveTo);
+    this.#objects = new ObjectTimeline(data.recording, moveTo);
+    this.#violations = violationsPanel(data.recording, moveTo);
+    const first = data.recording.violations[0]?.atMillis ?? firstOutageMillis(data.recording);
     const { t, from, to } = readHash();
     this.#cursor = t ?? first ?? 0;
     const end = data.recording.endMillis;
@@ -120,6 +136,8 @@ class Page {
         element(
           'div',
           {},
+          this.#availability.section,
+          this.#objects.section,
           element(
             'section',
             {},
@@ -137,7 +155,7 @@ class Page {
             ...this.#recording.left.map((text) => ` ${text}.`),
           ),
         ),
-        this.#side,
+        element('div', {}, this.#violations, this.#side),
       ),
     );
   }
@@ -209,8 +227,9 @@ class Page {
     this.#overview.draw(this.#recording, this.#span, at, colors);
     this.#lanes.draw(this.#recording, this.#span, at, colors);
     if (this.#other !== undefined) this.#otherLanes.draw(this.#other, this.#span, at, colors);
+    this.#availability.showCursor(at);
+    this.#objects.showAt(at);
     const panels = [
-      violationsPanel(this.#recording),
       membersPanel(this.#recording, at, colors),
       logsPanel(this.#recording, at),
       podsPanel(this.#recording, at),

@@ -71,17 +71,30 @@ export function logsPanel(recording: Recording, at: number): HTMLElement {
   return section('Logs', box);
 }
 
-export function violationsPanel({ violations }: Recording): HTMLElement {
+/** Shows the violations with their objects and operations. A click on a time moves the cursor there. */
+export function violationsPanel({ violations }: Recording, moveTo: (at: number) => void): HTMLElement {
   if (violations.length === 0)
     return section('Verdict', element('p', { className: 'note' }, 'All checks passed.'));
+  const time = (at: number): HTMLElement =>
+    element('button', { type: 'button', className: 'time', onclick: () => moveTo(at) }, secondsText(at));
   return section(
     'Violations',
-    ...violations.map(({ checker, atMillis, where, message }) =>
+    ...violations.map(({ checker, atMillis, where, message, objects = [], operations = [] }) =>
       element(
         'div',
         { className: 'violation' },
         element('b', {}, checker),
-        ` at ${secondsText(atMillis)}${where === undefined ? '' : ` on ${where}`}: ${message}`,
+        ' at ',
+        time(atMillis),
+        `${where === undefined ? '' : ` on ${where}`}: ${message}`,
+        element('ul', { className: 'involved' }, ...objects.map((object) => element('li', {}, object))),
+        element(
+          'ul',
+          { className: 'operations' },
+          ...operations.map(({ atMillis: at, actor, description }) =>
+            element('li', {}, time(at), ` ${actor === undefined ? '' : `${actor}: `}${description}`),
+          ),
+        ),
       ),
     ),
   );
@@ -127,11 +140,12 @@ export function cachesPanel({ caches }: Recording, at: number): HTMLElement | un
     version >= newest ? 'fresh' : `${newest - version} behind`,
     `${((at - since) / 1000).toFixed(1)} s ago`,
   ]);
-  return section('Informer caches', table('Informers', ['', 'version', '', 'moved'], rows));
+  const informers = table('Informers', ['', 'version', '', 'moved'], rows);
+  return section('Informer caches', element('div', { className: 'caches' }, informers));
 }
 
 /** Shows the pods on each node, and those that are unscheduled. */
-export function podsPanel({ pods }: Recording, at: number): HTMLElement | undefined {
+export function podsPanel({ pods, violations }: Recording, at: number): HTMLElement | undefined {
   const now = new Map<string, { readonly node: string; readonly phase: string }>();
   for (const pod of pods.slice(0, lowerBound(pods, at, true))) {
     if (pod.phase === '') now.delete(pod.pod);
@@ -141,10 +155,11 @@ export function podsPanel({ pods }: Recording, at: number): HTMLElement | undefi
   const nodes = new Map<string, Child[]>([['(waiting)', []]]);
   for (const { node } of pods) if (node !== '' && !nodes.has(node)) nodes.set(node, []);
   for (const [name, { node, phase }] of now) {
+    const mark = violations.some(({ objects }) => objects?.includes(`Pod ${name}`)) ? ' marked' : '';
     const short = name.slice(name.indexOf('/') + 1);
     nodes
       .get(node === '' ? '(waiting)' : node)!
-      .push(element('span', { className: `pod ${phase}`, title: `${name}: ${phase}` }, short));
+      .push(element('span', { className: `pod ${phase}${mark}`, title: `${name}: ${phase}` }, short));
   }
   const rows = [...nodes].map(([node, cells]): readonly Child[] => [node, element('span', {}, ...cells)]);
   return section('Pods', table('Pods by node', ['node', 'pods'], rows));

@@ -39,7 +39,7 @@ export function lowerBound(
 export function memberAt(recording: Recording, host: number, at: number): MemberState {
   const power = lastOf(recording.power, host, at);
   return {
-    up: power?.up ?? false,
+    up: power?.up ?? recording.hosts[host]?.kind === 'agent',
     paused: (power?.pausedUntil ?? 0) > at,
     role: lastOf(recording.roles, host, at),
     progress: lastOf(recording.progress, host, at),
@@ -80,6 +80,7 @@ export function eventTimesOf(recording: Recording): readonly number[] {
   for (const { at } of recording.power) times.add(at);
   for (const { at } of recording.progress) times.add(at);
   for (const { at } of recording.steps) times.add(at);
+  for (const { at } of recording.objects) times.add(at);
   for (const { at, arrived } of recording.messages) {
     times.add(at);
     if (arrived >= 0) times.add(arrived);
@@ -89,6 +90,14 @@ export function eventTimesOf(recording: Recording): readonly number[] {
     if (returned >= 0) times.add(returned);
   }
   return [...times].toSorted((a, b) => a - b);
+}
+
+/** Returns the start of the first outage of any Service. */
+export function firstOutageMillis({ report: { services = [] } }: Recording): number | undefined {
+  const starts = services.flatMap((one) =>
+    one.status === 'measured' ? (one.outages[0]?.startMillis ?? []) : [],
+  );
+  return starts.length === 0 ? undefined : Math.min(...starts);
 }
 
 /** Returns when two runs diverge: the time of the first packet, role change or step that differs. */

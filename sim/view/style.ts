@@ -10,6 +10,7 @@ input[type=number] { width: 110px; }
 main { display: grid; grid-template-columns: minmax(0, 1fr) 400px; gap: 16px; padding: 16px 20px; }
 @media (max-width: 1100px) { main { grid-template-columns: minmax(0, 1fr); } }
 td:first-child { white-space: nowrap; }
+.caches td { white-space: nowrap; font-size: 12px; } .caches td:first-child { white-space: normal; overflow-wrap: anywhere; }
 .violation { border: 2px solid var(--bad); border-radius: 8px; padding: 8px 12px; margin-bottom: 8px; overflow-wrap: anywhere; }
 .violation b { color: var(--bad); }
 .logs { overflow-x: auto; white-space: nowrap; }
@@ -18,6 +19,22 @@ td:first-child { white-space: nowrap; }
 .entry.differs { outline: 2px solid var(--bad); }
 .pod { display: inline-block; margin: 1px; padding: 0 6px; border-radius: 4px; font-size: 12px; background: var(--follower); color: #fff; }
 .pod.Running { background: var(--leader); } .pod.Failed { background: var(--bad); } .pod.Pending { background: var(--candidate); }
+.pod.marked { outline: 2px solid var(--bad); }
+.violation ul { margin: 4px 0 0; padding-left: 18px; } .violation ul:empty { display: none; }
+button.time { padding: 0 4px; font-variant-numeric: tabular-nums; }
+.tracks { max-height: 420px; overflow-y: auto; } .tracks, .axis { scrollbar-gutter: stable; overflow-x: hidden; }
+.track-row { display: grid; grid-template-columns: 24% minmax(0, 1fr) 30%; gap: 8px; align-items: center; font-size: 12px; }
+.track-row > span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+.track-row.marked { background: color-mix(in srgb, var(--bad) 14%, transparent); font-weight: 600; }
+.track-row.outage > span { white-space: normal; } .track-row.outage > span:first-child { padding-left: 16px; color: var(--faint); }
+.axis > div { display: flex; justify-content: space-between; }
+.track { position: relative; height: 17px; cursor: pointer; } .chart .track { height: 44px; }
+.track i { position: absolute; top: 3px; bottom: 3px; min-width: 2px; }
+.track::after { content: ''; position: absolute; top: 0; bottom: 0; left: var(--cursor); border-left: 2px solid var(--accent); margin-left: -2px; pointer-events: none; }
+.track .healthy { background: var(--leader); } .track .waiting { background: var(--candidate); }
+.track .failed { background: var(--bad); } .track .idle { background: var(--down); } .track .deleted { background: var(--text); }
+.track .requests { background: linear-gradient(to top, var(--leader) var(--share), var(--bad) var(--share)); }
+.track .violation-mark { top: 0; bottom: 0; margin-left: -2px; background: var(--bad); }
 ol.steps { list-style: none; margin: 0; padding: 0; max-height: 260px; overflow: auto; }
 ol.steps li { display: flex; gap: 8px; align-items: baseline; }
 ol.steps li.past { color: var(--faint); }

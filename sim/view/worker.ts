@@ -2,15 +2,14 @@ import { parseDocument } from 'yaml';
 
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
-import type { Recording } from '../recording/recording.ts';
+import type { PageData, Recording } from '../recording/recording.ts';
 import { workerEngine } from './engine.ts';
 
 /** A request to run a scenario with a seed, optionally reseeded from some time on. */
 export interface RunRequest {
   readonly id: number;
   readonly scenario: string;
-  /** The manifests that the scenario references, by path. */
-  readonly files: Readonly<Record<string, string>>;
+  readonly files: PageData['files'];
   readonly seed: number;
   /** The indexes of the timeline steps to omit. */
   readonly without: readonly number[];

@@ -37,6 +37,27 @@ expect: {always: [linearizable]}
 duration: 6s
 `;
 
+/** The only replica of a Service is lost, and its replacement violates an assertion. */
+const lostReplica = `
+name: lost-replica
+cluster: {servers: 1, agents: 2}
+objects:
+  - apiVersion: apps/v1
+    kind: Deployment
+    metadata: {name: web}
+    spec:
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web, image: nginx}]}}
+  - {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [{port: 80}]}}
+workload: {service: [{name: web}]}
+timeline:
+  - {at: 5s, crash: {pods: {app: web}}}
+expect:
+  always:
+    - {name: no-replacement, cel: "size(pods.filter(p, has(p.spec.nodeName))) < 2 && '<img>' != ''"}
+duration: 20s
+`;
+
 describe('the simulation viewer', requires('chromium'), () => {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-view-'));
   let browser: Browser;
@@ -128,6 +149,38 @@ describe('the simulation viewer', requires('chromium'), () => {
       await traceOf();
       expect(await page.textContent('#status')).toMatch(/seed 5 without 1 of the steps: passed/);
       await saveScreenshot(page, 'sim-view-futures');
+    },
+  );
+
+  it(
+    "opens at a cluster's violation, with its objects and the outage before it",
+    { timeout: 120_000 },
+    async () => {
+      const page = await open(view(lostReplica, 1));
+      const violation = page.locator('.violation');
+      expect(await page.textContent('#clock')).toBe(await violation.locator('.time').first().textContent());
+      expect(await violation.textContent()).toContain("'<img>' != ''` is false");
+      const replacement = await violation.locator('.involved li').textContent();
+      expect(replacement).toMatch(/^Pod default\/web-/);
+      expect(await page.getAttribute('#objects .marked', 'data-name')).toBe(replacement);
+      expect(`Pod default/${await page.textContent('.pod.marked')}`).toBe(replacement);
+      expect(await page.textContent('#availability .outage')).toMatch(/^full outage.*only replica of web/);
+      const titles = await page
+        .locator('#availability .requests')
+        .evaluateAll((bars) => bars.map(({ title }) => title));
+      expect(titles[0]).toMatch(/: (\d+) of \1 requests succeeded$/);
+      expect(titles.at(-1)).toMatch(/: 0 of \d+ requests succeeded$/);
+      await saveScreenshot(page, 'sim-view-objects');
+
+      const deployment = page.locator('[data-name="Deployment default/web"]');
+      expect(await deployment.locator('.state').textContent()).toMatch(/^0 of 1 ready/);
+      await deployment.locator('.healthy').click();
+      await deployment.locator('.state', { hasText: '1 of 1 ready' }).waitFor();
+      expect(await page.textContent('#objects .marked .state')).toBe('');
+
+      await page.click('#run');
+      await page.waitForSelector('section[data-trace]', { timeout: 60_000 });
+      expect(await page.textContent('#status')).toContain('the same history, to the last packet');
     },
   );
 
