@@ -15,6 +15,7 @@ import { copyDisk, oldDisk, swapDisks, wipe } from './disks.ts';
 import { flap } from './flap.ts';
 import { halfOpen } from './half-open.ts';
 import { heal } from './heal.ts';
+import { join } from './join.ts';
 import { kill } from './kill.ts';
 import { killContainers } from './kill-containers.ts';
 import { mend } from './mend.ts';
@@ -47,6 +48,7 @@ export const actions: readonly Action[] = [
   upgrade,
   rollBack,
   renew,
+  join,
   pause,
   cut,
   partition,

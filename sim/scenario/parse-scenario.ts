@@ -16,6 +16,7 @@ import { err, ok, type Result } from '../../src/base/result.ts';
 import { durationMillis } from '../actions/action.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
+import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
 import { scopeOf } from './scenario-scope.ts';
 import type { RawCluster, RawScenario } from './raw-scenario.ts';
@@ -23,6 +24,7 @@ import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { scenarioSchema } from './scenario-schema.ts';
+import { validateJoins } from './validate-joins.ts';
 import { validateRealMode } from './validate-real-mode.ts';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
 import { formatPath, schemaErrors } from './schema-errors.ts';
@@ -100,13 +102,15 @@ export function parseScenario(
     report(['cluster'], ` ${problem}`);
     return failure();
   }
-  const cluster = buildCluster(raw.cluster, report);
+  const cluster = { ...buildCluster(raw.cluster, report), behaviours: raw.behaviours ?? [] };
   const scope = scopeOf(cluster, catalog);
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
   }
   const timeline = readTimeline(raw.timeline ?? [], scope, file, lineAt, report);
   const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
+  validateBehaviours(cluster.behaviours, scope, report);
+  validateJoins(raw, cluster, report);
   checkWorkloads(raw, report);
   validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
@@ -152,7 +156,7 @@ function validateCluster({ store, servers, agents }: RawCluster): string | undef
     : undefined;
 }
 
-function buildCluster(raw: RawCluster, report: Report): ScenarioCluster {
+function buildCluster(raw: RawCluster, report: Report): Omit<ScenarioCluster, 'behaviours'> {
   const serverZones = readServerZones(raw.store ?? raw.servers!, report);
   const nodes = readNodeGroups(raw.agents ?? 0, report);
   const raftTiming = raftTimingOf(raw);

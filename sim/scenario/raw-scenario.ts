@@ -1,5 +1,6 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { RawExpectations } from '../assertions/read-expectations.ts';
+import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from '../workloads/registry.ts';
@@ -14,6 +15,7 @@ export interface RawScenario {
   readonly modes?: readonly Mode[];
   readonly cluster: RawCluster;
   readonly objects?: readonly RawObject[];
+  readonly behaviours?: readonly Behaviour[];
   readonly workload?: Workloads;
   readonly timeline?: readonly RawStep[];
   readonly expect: RawExpectations;

@@ -17,6 +17,7 @@ export interface RawNodeGroup extends RawServerGroup {
   readonly labels?: Readonly<Record<string, string>>;
   readonly taints?: readonly Taint[];
   readonly capacity?: Readonly<Record<string, string | number>>;
+  readonly joined?: boolean;
 }
 
 const serversMax = 9;
@@ -31,6 +32,7 @@ function groupsSchema(minimum: number, maximum: number, properties: Schema): Sch
 export const serversSchema = groupsSchema(1, serversMax, {});
 
 export const agentsSchema = groupsSchema(0, agentsMax, {
+  joined: { type: 'boolean' },
   labels: labelsSchema,
   taints: {
     type: 'array',
@@ -66,7 +68,8 @@ export function readNodeGroups(
     for (const problem of problemsOf(group)) report(['cluster', 'agents', i], ` ${problem}`);
   }
   return expand(agents, 'agents', agentsMax, report).map(
-    ({ zone, labels = {}, taints = [], capacity = {} }) => ({
+    ({ zone, labels = {}, taints = [], capacity = {}, joined }) => ({
+      ...(joined === false && { joined }),
       labels: zone === undefined ? labels : { ...labels, [zoneLabel]: zone },
       taints,
       capacity: Object.fromEntries(Object.entries(capacity).map(([name, amount]) => [name, String(amount)])),

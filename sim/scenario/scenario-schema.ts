@@ -8,6 +8,7 @@ import {
 import { actions } from '../actions/registry.ts';
 import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
 import { expectationsSchema, releaseSchema } from '../assertions/read-expectations.ts';
+import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
 import { workloadsSchema } from '../workloads/registry.ts';
 import { agentsSchema, serversSchema } from './read-hosts.ts';
 import { modes } from './scenario.ts';
@@ -73,6 +74,7 @@ const scenario = objectSchema(
       'corrupt-check': durationSchema,
     }),
     objects: { type: 'array', items: manifestSchema },
+    behaviours: behavioursSchema,
     workload: workloadsSchema,
     timeline: { type: 'array', items: step },
     expect: expectationsSchema,

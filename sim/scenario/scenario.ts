@@ -3,6 +3,7 @@ import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
@@ -42,6 +43,8 @@ export interface ScenarioCluster {
   readonly agents: number | undefined;
   /** The template of each agent, in order. */
   readonly nodes: readonly NodeTemplate[];
+  /** How containers behave. The first match applies. */
+  readonly behaviours: readonly Behaviour[];
   /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
   /** The release that all hosts start with. */

@@ -1,0 +1,36 @@
+import { isApiError } from '../../src/api/meta/status.ts';
+import { secrets } from '../../src/client/resources.ts';
+import { joinTokenSecret } from '../../src/cluster/join/token-secret.ts';
+import { joinTokenFor } from '../cluster/credentials/join-command.ts';
+import { must } from '../../src/base/assert.ts';
+import type { SimulatedAction } from './action.ts';
+import { retry } from './retry.ts';
+
+/**
+ * `join: agent-4` creates a token and starts `drydock agent` or `drydock server --join` with it on the host. The
+ * step does not wait for the join, so that later steps can disturb it. validate-joins.ts checks the host.
+ */
+export const join: SimulatedAction = {
+  name: 'join',
+  schema: {
+    type: 'string',
+    pattern: '^(agent|server)-[1-9][0-9]*$',
+    description: 'an agent of a group with `joined: false` such as agent-4, or a spare such as server-4',
+  },
+  roles: () => [],
+  async perform(value, context) {
+    const host = context.world.host(value as string);
+    const token = joinTokenFor(host.name);
+    const secret = joinTokenSecret(token, host.name.startsWith('server-') ? 'server' : 'agent');
+    await retry(`creating the join token of ${host.name}`, context, async () => {
+      try {
+        await context.api.resource(secrets).create(secret);
+      } catch (error) {
+        // An earlier attempt may have succeeded although its response was lost.
+        if (!isApiError(error, 'AlreadyExists')) throw error;
+      }
+    });
+    must(host.commands.join)(token);
+    return [host];
+  },
+};

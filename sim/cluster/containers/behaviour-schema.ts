@@ -1,0 +1,67 @@
+import { either, objectSchema, type Schema } from '../../actions/action.ts';
+import { durationRangeSchema } from '../../actions/ranges.ts';
+import { probeKinds } from './behaviour.ts';
+
+const behavioursMax = 200;
+const listMax = 100;
+
+const name: Schema = { type: 'string', minLength: 1, maxLength: 512 };
+const port: Schema = { type: 'integer', minimum: 1, maximum: 65_535, description: 'a port from 1 to 65535' };
+const times: Schema = { type: 'integer', minimum: 1, description: 'a count of at least 1' };
+const onset = { at: durationRangeSchema, after: durationRangeSchema };
+
+function listOf(items: Schema): Schema {
+  return { type: 'array', items, minItems: 1, maxItems: listMax };
+}
+
+/** Accepts a keyword, or an object with these properties. */
+function keywordOr(keyword: string, properties: Schema, example: string): Schema {
+  const description = `\`${keyword}\`, or an object such as \`${example}\``;
+  return either({ type: 'object' }, objectSchema(properties), { const: keyword, description });
+}
+
+function usageSchema(examples: string): Schema {
+  const quantity: Schema = {
+    type: ['string', 'number'],
+    minimum: 0,
+    maximum: 1e15,
+    pattern: '^[0-9]{1,15}(\\.[0-9]{1,6})?(m|k|[MGT]|[KMGT]i)?$',
+    description: `a quantity such as ${examples}`,
+  };
+  const step = objectSchema({ ...onset, use: quantity, shared: { type: 'boolean' } }, ['use']);
+  return either({ type: 'array' }, listOf(step), quantity);
+}
+
+const probeFailure = keywordOr('always', { ...onset, for: durationRangeSchema }, '{after: 10s, for: 5s}');
+
+/** The JSON Schema of a list of behaviours. */
+export const behavioursSchema: Schema = {
+  type: 'array',
+  maxItems: behavioursMax,
+  items: objectSchema({
+    image: name,
+    labels: { type: 'object', additionalProperties: { type: 'string' } },
+    container: name,
+    pull: durationRangeSchema,
+    start: durationRangeSchema,
+    ready: durationRangeSchema,
+    stop: durationRangeSchema,
+    port: either({ type: 'array' }, listOf(port), port),
+    exit: keywordOr(
+      'never',
+      { ...onset, code: { type: 'integer', minimum: 0, maximum: 255 }, times },
+      '{after: 20s, code: 1}',
+    ),
+    fail: objectSchema({
+      pull: keywordOr('always', { at: durationRangeSchema, for: durationRangeSchema, times }, '{times: 2}'),
+      ...Object.fromEntries(probeKinds.map((kind) => [kind, probeFailure])),
+    }),
+    cpu: usageSchema('500m or 2'),
+    memory: usageSchema('256Mi or 1Gi'),
+    'depends-on': listOf(
+      objectSchema({ service: name, namespace: name, port: either({ type: 'string' }, name, port) }, [
+        'service',
+      ]),
+    ),
+  }),
+};

@@ -1,0 +1,126 @@
+import type { YamlPath } from '../../../src/api/manifests/yaml-positions.ts';
+import { allContainers } from '../../../src/api/pods/all-containers.ts';
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import type { Container } from '../../../src/api/types/pod.ts';
+import type { Service } from '../../../src/api/types/service.ts';
+import { suggestion } from '../../../src/base/nearest.ts';
+import { millisBounds, validateRange } from '../../actions/ranges.ts';
+import type { Manifest } from '../../manifests/manifest.ts';
+import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
+import type { Report } from '../../scenario/read-timeline.ts';
+import { validateLabels, type ScenarioScope } from '../../scenario/scenario-scope.ts';
+import { findBehaviour, type Behaviour, type Dependency, type PodLike } from './behaviour.ts';
+
+/** How many of the scenario's containers an error lists. */
+const listedMax = 8;
+const durationKeys = new Set(['pull', 'start', 'ready', 'stop', 'at', 'after', 'for']);
+
+interface Candidate {
+  readonly pod: PodLike;
+  readonly container: Container;
+}
+
+/**
+ * Reports what the schema cannot: contradictions, and behaviours that can have no effect. `scope` must include
+ * the objects of all steps.
+ */
+export function validateBehaviours(
+  behaviours: readonly Behaviour[],
+  scope: ScenarioScope,
+  report: Report,
+): void {
+  const { objects, catalog } = scope;
+  const candidates = catalog.versions.flatMap(containersOf);
+  for (const [i, behaviour] of behaviours.entries()) {
+    const path = ['behaviours', i];
+    validateTimes({ ...behaviour, labels: {} }, path, report);
+    if (objects === undefined) continue;
+    const { labels = {} } = behaviour;
+    const labelProblem = validateLabels({ labels }, scope);
+    if (labelProblem !== undefined) {
+      report([...path, 'labels'], `: ${labelProblem}`);
+      continue;
+    }
+    // The labels are valid, so controllers add those that no template has.
+    const declared = Object.entries(labels).filter(([key]) =>
+      candidates.some(({ pod }) => key in (pod.metadata?.labels ?? {})),
+    );
+    const selector = { ...behaviour, labels: Object.fromEntries(declared) };
+    const matches = candidates.filter(({ pod, container }) => findBehaviour([selector], pod, container));
+    const earlier = behaviours.slice(0, i);
+    const winners = matches.map(({ pod, container }) => findBehaviour(earlier, pod, container));
+    if (matches.length === 0) report(path, ` matches no container: ${describe(behaviour, candidates)}`);
+    else if (!winners.includes(undefined) && !isFallback(behaviour)) {
+      const winner = `behaviours[${behaviours.indexOf(winners[0]!)}]`;
+      report(path, ` never applies, because the first match wins; move it before ${winner}, or merge them`);
+    }
+    for (const [j, dependency] of (behaviour['depends-on'] ?? []).entries()) {
+      const problem = validateDependency(dependency, matches, objects);
+      if (problem !== undefined) report([...path, 'depends-on', j], `: ${problem}`);
+    }
+  }
+}
+
+/** A behaviour for all other containers is valid even if there are none. */
+function isFallback({ image = '*', labels = {}, container }: Behaviour): boolean {
+  return image === '*' && container === undefined && Object.keys(labels).length === 0;
+}
+
+function validateTimes(value: unknown, path: YamlPath, report: Report): void {
+  if (typeof value !== 'object' || value === null) return;
+  if ('at' in value && 'after' in value)
+    report(path, " sets both `at` (the time of the run) and `after` (the container's age); remove one");
+  for (const [key, child] of Object.entries(value)) {
+    const at = [...path, Array.isArray(value) ? Number(key) : key];
+    const problem = durationKeys.has(key) ? validateRange(child, millisBounds) : undefined;
+    if (problem !== undefined) report(at, ` ${problem}`);
+    validateTimes(child, at, report);
+  }
+}
+
+function validateDependency(
+  { service: name, namespace, port }: Dependency,
+  clients: readonly Candidate[],
+  objects: readonly NewObject<ApiObject>[],
+): string | undefined {
+  const services = objects.filter(
+    ({ kind, apiVersion }) => kind === 'Service' && apiVersion === 'v1',
+  ) as Service[];
+  const named = services.filter(({ metadata }) => metadata.name === name);
+  if (named.length === 0) {
+    const names = services.map(({ metadata }) => metadata.name);
+    return `the scenario has no Service ${name}; add it to \`objects\`${suggestion(name, names)}`;
+  }
+  for (const wanted of namespace === undefined ? clients.map(({ pod }) => namespaceOf(pod)) : [namespace]) {
+    const service = named.find((one) => namespaceOf(one) === wanted);
+    if (service === undefined)
+      return `there is no Service ${name} in the namespace ${wanted}; set \`namespace: ${namespaceOf(named[0]!)}\``;
+    const ports = (service.spec?.ports ?? []).filter(({ protocol = 'TCP' }) => protocol === 'TCP');
+    if (service.spec?.type === 'ExternalName' || ports.length === 0)
+      return `Service ${name} has no TCP port in the cluster; depend on another Service`;
+    if (port !== undefined && !ports.some((one) => one.port === port || one.name === port))
+      return `Service ${name} has no TCP port ${port}; use ${ports.map((one) => one.port).join(', ')}`;
+  }
+  return undefined;
+}
+
+function describe({ image }: Behaviour, candidates: readonly Candidate[]): string {
+  if (candidates.length === 0) return 'the scenario has no pods; add one to `objects`';
+  const all = [...new Set(candidates.map(({ container }) => `${container.name} (image ${container.image})`))];
+  const texts = all.slice(0, listedMax);
+  const more = all.length > listedMax ? ` and ${all.length - listedMax} more` : '';
+  const images = candidates.map(({ container }) => container.image);
+  return `all its selectors must hold for one of ${texts.join(', ')}${more}${image === undefined ? '' : suggestion(image, images)}`;
+}
+
+function containersOf(manifest: Manifest): readonly Candidate[] {
+  const template = podTemplateOf(manifest);
+  if (template?.['spec'] === undefined) return [];
+  const metadata = { labels: labelsOf(template), namespace: namespaceOf(manifest.object) };
+  const pod = { metadata, spec: template['spec'] as unknown as PodLike['spec'] };
+  return allContainers(pod.spec).map((container) => ({ pod, container }));
+}
+
+function namespaceOf({ metadata }: Pick<PodLike, 'metadata'>): string {
+  return metadata?.namespace ?? 'default';
+}
