@@ -2,6 +2,8 @@ import { writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 
 import { UserError } from '../../src/base/user-error.ts';
+
+import { checkers } from '../checkers/registry.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { shrink } from '../shrink/shrink.ts';
 import { scenarioText } from '../swarm/generate-scenario.ts';
@@ -14,6 +16,9 @@ import {
   rebaseManifests,
   type ScenarioSource,
 } from './source.ts';
+
+/** The names under which a run reports that drydock's own code threw. */
+const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
 
 interface ShrinkToFileOptions {
   readonly seed: number;
@@ -35,7 +40,8 @@ interface ShrinkResult {
 }
 
 /**
- * Shrinks the scenario of a failing seed while it still violates the same checker, and writes the result.
+ * Shrinks the scenario of a failing seed while it still violates the same checker. The file always holds the
+ * smallest failing scenario so far, so that an interruption loses nothing.
  *
  * @throws UserError if the seed passes
  */
@@ -55,7 +61,14 @@ export async function shrinkToFile(
       `seed ${seed} passes, so there is nothing to shrink; find a failing seed with --seeds`,
     );
   }
-  onProgress(`seed ${seed} violates ${checker}; shrinking the scenario`);
+  const save = (scenario: RawScenario): void => {
+    const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
+    writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(scenario, directory, dirname(path)))}`);
+  };
+  save(original);
+  onProgress(
+    `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`,
+  );
   const stillFails = async (candidate: RawScenario): Promise<boolean> => {
     try {
       return (await run(candidate)).violations[0]?.checker === checker;
@@ -67,13 +80,14 @@ export async function shrinkToFile(
   };
   const { scenario, runs, minimal } = await shrink(original, stillFails, {
     runsMax,
+    keepsCluster: !(checker in checkers || internalFailures.has(checker)),
     tried: (smallest, done, failed) => {
-      if (failed) onProgress(`run ${done}: ${stepCount(smallest)} steps, ${smallest.duration}`);
+      if (!failed) return;
+      save(smallest);
+      onProgress(`run ${done}: ${stepCount(smallest)} steps, ${smallest.duration}`);
     },
   });
   const report = await run(scenario);
-  const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
-  writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(scenario, directory, dirname(path)))}`);
   return { path, stepsBefore: stepCount(original), stepsAfter: stepCount(scenario), runs, minimal, report };
 }
 

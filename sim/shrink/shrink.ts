@@ -1,4 +1,5 @@
 import type { RawScenario } from '../scenario/raw-scenario.ts';
+import { clusterSimplifications } from './cluster-simplifications.ts';
 import { simplifications } from './simplifications.ts';
 
 /** Reports whether a candidate scenario still has the failure being shrunk. */
@@ -7,6 +8,11 @@ export type StillFails = (candidate: RawScenario) => Promise<boolean>;
 export interface ShrinkOptions {
   /** Maximum number of candidate runs. */
   readonly runsMax: number;
+  /**
+   * Keeps the objects, nodes and behaviours. A scenario's own expectation would fail without them for another
+   * reason.
+   */
+  readonly keepsCluster?: boolean;
   /** Called after each candidate has run. */
   readonly tried?: (smallest: RawScenario, runs: number, failed: boolean) => void;
 }
@@ -19,7 +25,7 @@ export interface Shrunk {
 }
 
 /**
- * Returns the smallest failing scenario that it can find. It removes timeline steps by delta debugging
+ * Returns the smallest failing scenario that it can find. It removes steps and objects by delta debugging
  * (Zeller and Hildebrandt, 2002), then applies each simplification, and repeats until nothing more preserves
  * the failure.
  *
@@ -28,7 +34,7 @@ export interface Shrunk {
 export async function shrink(
   failing: RawScenario,
   stillFails: StillFails,
-  { runsMax, tried }: ShrinkOptions,
+  { runsMax, keepsCluster = false, tried }: ShrinkOptions,
 ): Promise<Shrunk> {
   let smallest = failing;
   let runs = 0;
@@ -40,10 +46,12 @@ export async function shrink(
     tried?.(smallest, runs, failed);
     return failed;
   };
+  const lists: readonly ListKey[] = keepsCluster ? ['timeline'] : ['timeline', 'objects', 'behaviours'];
+  const applicable = keepsCluster ? simplifications : [...clusterSimplifications, ...simplifications];
   for (;;) {
     const before = smallest;
-    await dropSteps(() => smallest, attempt);
-    for (const simplify of simplifications) {
+    for (const list of lists) await dropItems(list, () => smallest, attempt);
+    for (const simplify of applicable) {
       // Repeat a successful simplification, for example to halve the clients again.
       for (let next = simplify(smallest); next !== undefined; next = simplify(smallest)) {
         if (!(await attempt(next))) break;
@@ -54,20 +62,19 @@ export async function shrink(
   return { scenario: smallest, runs, minimal: runs < runsMax };
 }
 
-/** Tries to remove halves of the timeline, then quarters, and so on down to single steps. */
-async function dropSteps(
+type ListKey = 'timeline' | 'objects' | 'behaviours';
+
+/** Tries to remove halves of a list, then quarters, and so on down to single items. */
+async function dropItems(
+  key: ListKey,
   current: () => RawScenario,
   attempt: (candidate: RawScenario) => Promise<boolean>,
 ): Promise<void> {
-  for (
-    let chunk = Math.ceil((current().timeline ?? []).length / 2);
-    chunk >= 1;
-    chunk = Math.floor(chunk / 2)
-  ) {
-    for (let from = 0; from < (current().timeline ?? []).length;) {
-      const timeline = current().timeline ?? [];
-      const without = [...timeline.slice(0, from), ...timeline.slice(from + chunk)];
-      if (!(await attempt({ ...current(), timeline: without }))) from += chunk;
+  const items = (): readonly unknown[] => current()[key] ?? [];
+  for (let chunk = Math.ceil(items().length / 2); chunk >= 1; chunk = Math.floor(chunk / 2)) {
+    for (let from = 0; from < items().length;) {
+      const without = [...items().slice(0, from), ...items().slice(from + chunk)];
+      if (!(await attempt({ ...current(), [key]: without }))) from += chunk;
     }
   }
 }

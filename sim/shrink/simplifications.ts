@@ -11,6 +11,10 @@ const shortestMillis = 250;
  * Member settings that have defaults. Removing a setting gives a simpler scenario than reducing its value.
  */
 const optionalSettings = [
+  'append-bytes',
+  'inflight-appends',
+  'strict-reconfig-check',
+  'max-learners',
   'backend-commit',
   'segment-bytes',
   'catch-up-entries',
@@ -20,7 +24,17 @@ const optionalSettings = [
   'tick',
 ] as const;
 
-const otherWorkloads = ['membership', 'snapshot', 'auth', 'compact', 'lock', 'lease', 'watch'] as const;
+const otherWorkloads = [
+  'membership',
+  'snapshot',
+  'auth',
+  'compact',
+  'lock',
+  'lease',
+  'watch',
+  'api',
+  'service',
+] as const;
 
 export const simplifications: readonly Simplification[] = [
   halveStepTimes,

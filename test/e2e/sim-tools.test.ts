@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -121,6 +122,20 @@ describe('drydock sim', () => {
       expect((await sim('shrink', '--swarm', '--seed', '2')).stderr).toContain('seed 2 passes');
     },
   );
+
+  it('leaves its best result when shrinking is interrupted', { timeout: 120_000 }, async () => {
+    const out = join(directory, 'interrupted.yaml');
+    const child = execFile(process.execPath, [drydock, 'sim', 'shrink', file, '--seed', '1', '--out', out]);
+    child.stderr.on('data', (text) => /^run \d+: /m.test(text) && child.kill('SIGINT'));
+    expect(await once(child, 'exit')).not.toEqual([0, null]);
+    expect(readFileSync(out, 'utf8').match(/\{at: /g).length).toBeLessThan(4);
+    expect((await sim(out, '--seed', '1')).stdout).toContain('violated   leader-changes');
+  });
+
+  it('stops a sweep at the first failure with --fail-fast', { timeout: 120_000 }, async () => {
+    const { code, stdout } = await sim(file, '--seeds', '1..1000', '--jobs', '1', '--fail-fast', '--json');
+    expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 1, seeds: 1, passed: 0 });
+  });
 
   it(
     'replays reseeded continuations, and shows when the failure became inevitable',

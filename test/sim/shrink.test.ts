@@ -36,6 +36,25 @@ describe('shrinking', () => {
     expect(await needs('kill')(scenario)).toBe(true);
   });
 
+  it('removes objects and hosts of a cluster, unless they must be kept', async () => {
+    const cluster = {
+      name: 'cluster',
+      cluster: { servers: 3, agents: [{ count: 2, zone: 'a' }, { zone: 'b' }] },
+      objects: ['a', 'b', 'c'].map((name) => ({ file: name })),
+      behaviours: [{ image: 'nginx' }],
+      expect: {},
+      duration: '250ms',
+    };
+    const needsB = ({ objects }) => Promise.resolve(objects.some(({ file }) => file === 'b'));
+    expect((await shrink(cluster, needsB, { runsMax: 100 })).scenario).toEqual({
+      ...cluster,
+      cluster: { servers: 1, agents: [{ count: 1, zone: 'a' }] },
+      objects: [{ file: 'b' }],
+      behaviours: [],
+    });
+    expect((await shrink(cluster, needsB, { runsMax: 100, keepsCluster: true })).scenario).toEqual(cluster);
+  });
+
   it('keeps members that steps refer to', async () => {
     const five = {
       ...generateSwarmScenario(1),

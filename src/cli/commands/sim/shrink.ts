@@ -27,8 +27,9 @@ export function addShrinkCommand(sim: Command): void {
     .addHelpText(
       'after',
       `
-Steps, clients, members and time are removed as long as the same checker still reports a violation.
-The first line of the output file is the command that reproduces the failure.
+Steps, objects, clients, hosts and time are removed as long as the same checker still reports a violation.
+The output file is rewritten after each improvement, so an interrupted run leaves its best result. Its first
+line is the command that reproduces the failure.
 
 Examples:
   drydock sim shrink --swarm --seed 4711
