@@ -1,5 +1,5 @@
-# The leader's fsync stalls for two seconds (etcd issue 15247), and later its disk fills up. A member that
-# cannot write must stop, and must recover once there is space again.
+# The leader's fsync stalls for two seconds, and later its disk fills up. A member that cannot write must
+# stop, and must recover once there is space again.
 name: bad-disk
 about: With a slow or full leader disk, no write is acknowledged before it is durable.
 cluster: {servers: 3, agents: 2}

@@ -9,6 +9,7 @@ timeline:
   - {at: 3s, crash: {host: server-2, after-events: 1..300}}
   - {at: 4s, restart: servers}
   - {at: 6s, crash-point: {host: servers, point: apply.after-commit, nth: 1..100, restart-after: 10ms..500ms}}
+  - {at: 7s, crash-point: {host: servers, point: backend.defragmented, restart-after: 10ms..500ms}}
   - {at: 9s, crash: servers}
   - {at: +200ms, restart: servers}
 expect:

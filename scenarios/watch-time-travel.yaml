@@ -11,6 +11,8 @@ timeline:
   - {at: +4s, heal: late}
   - {at: +3s, cut: leader, as: old}
   - {at: +5s, heal: old}
+  - {at: +1s, partition: {kind: isolate}}
+  - {at: +3s, heal: all}
   - {at: +2s, pause: {host: 'follower[1]', for: 3s}}
 expect:
   always: [election-safety, log-matching, state-machine-safety, leader-completeness, durable-before-ack, monotonic, hash-kv-equal, no-lost-ack, linearizable, no-time-travel, watch-guarantees]

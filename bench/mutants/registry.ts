@@ -1,10 +1,12 @@
 import { controllerMutants } from './definitions/controllers.ts';
 import { componentMutants } from './definitions/components.ts';
+import { keyspaceMutants } from './definitions/keyspace.ts';
 import { raftMutants } from './definitions/raft.ts';
+import { storageMutants } from './definitions/storage.ts';
 import type { Mutant } from './mutant.ts';
 
 /** Bugs in the store. */
-export const storeMutants: readonly Mutant[] = [...raftMutants];
+export const storeMutants: readonly Mutant[] = [...raftMutants, ...storageMutants, ...keyspaceMutants];
 
 /** Bugs above the store. */
 export const clusterMutants: readonly Mutant[] = [...controllerMutants, ...componentMutants];

@@ -19,6 +19,7 @@ type DiskRead = Observation & { readonly type: 'disk-read' };
  * - acknowledge entries only once they are durable on its disk;
  * - request or grant a vote only once the vote and its term are durable;
  * - apply an entry, and so respond to a client, only once it is durable on its own disk and on a majority;
+ * - remove entries from the end of its log only if they conflict with the leader's;
  * - replace entries by a snapshot only once the snapshot's state is durable;
  * - restart only with the term, the vote and the log that are durable.
  */
@@ -43,8 +44,12 @@ export class DurableBeforeAck implements Checker {
   #newestApplied = 0;
 
   observe(observation: Observation): Violation | undefined {
+    const truncation =
+      observation.type === 'entries-saved'
+        ? this.#checkTruncation(observation.member, observation.entries)
+        : undefined;
     this.#logs.observe(observation);
-    const message = this.#check(observation);
+    const message = truncation ?? this.#check(observation);
     return message === undefined
       ? undefined
       : { checker: this.name, atMillis: observation.atMillis, message };
@@ -109,6 +114,13 @@ export class DurableBeforeAck implements Checker {
     const sentTerm = this.#sentTerms.get(term)?.get(index);
     if (sentTerm === undefined || log.holds(index, sentTerm)) return undefined;
     return `${from} acknowledged entry ${index} of term ${sentTerm} to ${to}, but its disk has an entry of term ${log.at(index)} at that index`;
+  }
+
+  #checkTruncation(member: MemberId, entries: readonly Entry[]): string | undefined {
+    const log = this.#logs.of(member);
+    const { index, term } = entries.at(-1)!;
+    if (index >= log.lastIndex || log.at(index) !== term) return undefined;
+    return `${member} removed entries ${index + 1} to ${log.lastIndex} from its disk without a conflict, although it may have acknowledged them`;
   }
 
   #checkVote(voter: MemberId, candidate: MemberId, term: number): string | undefined {

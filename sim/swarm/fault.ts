@@ -8,6 +8,8 @@ export interface SwarmContext {
   readonly servers: readonly string[];
   /** The fault's start, in virtual milliseconds since the start of the run. */
   readonly atMillis: number;
+  /** The store's election timeout. Defaults to that of `drydock server`. */
+  readonly electionMillis?: number;
 }
 
 /**

@@ -6,7 +6,7 @@ import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
 import type { MembershipWorkload } from '../workloads/membership-workload.ts';
 import type { RawCluster, RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
-import { formatMillis, type SwarmFault } from './fault.ts';
+import { formatMillis, type SwarmContext, type SwarmFault } from './fault.ts';
 import { consensusFaults } from './faults/consensus.ts';
 import { swarmFaults } from './registry.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
@@ -14,11 +14,7 @@ import { timingOf } from '../../src/cluster/timing.ts';
 /** Duration of the fault phase of a generated scenario. */
 export const swarmMillis = 10_000;
 
-/** The Raft timing that `drydock server` ships with, and the share of scenarios that use it. */
-const shippedTiming = {
-  tick: formatMillis(timingOf.default.store.tickMillis),
-  'election-ticks': timingOf.default.store.electionTicks,
-};
+/** The share of scenarios that use the Raft timing that `drydock server` ships with. */
 const shippedTimingShare = 0.25;
 /** The share of replicated stores whose scenario concentrates on leader and membership changes. */
 const consensusShare = 0.5;
@@ -37,17 +33,21 @@ export function generateSwarmScenario(seed: number): RawScenario {
   const isAboutConsensus = members > 1 && raft.chance(consensusShare);
   const workload = generateWorkloads(streams.stream('swarm/workloads'), isAboutConsensus);
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
-  const timeline = generateTimeline(streams, servers, workload.membership !== undefined, isAboutConsensus);
+  const timing = streams.stream('swarm/timing').chance(shippedTimingShare)
+    ? timingOf.default.store
+    : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
+  const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
+  const timeline = generateTimeline(streams, target, workload.membership !== undefined, isAboutConsensus);
   return {
     name: `swarm-${seed}`,
     cluster: {
       store: members,
       ...(workload.membership === undefined ? {} : generateMembershipSettings(workload.membership, shape)),
       ...(timeline.some((each) => 'upgrade' in each) ? { release: 'older' } : {}),
-      tick: formatMillis(shape.pick([20, 50, 100])),
-      'election-ticks': shape.pick([5, 10]),
-      ...(streams.stream('swarm/timing').chance(shippedTimingShare) && shippedTiming),
-      'request-timeout': '3s',
+      tick: formatMillis(timing.tickMillis),
+      'election-ticks': timing.electionTicks,
+      // Clients that time out early retry, so that a leader without a quorum collects uncommitted entries.
+      'request-timeout': raft.chance(isAboutConsensus ? 0.5 : 0.1) ? raft.pick(['100ms', '500ms']) : '3s',
       // Usually choose small thresholds, so that snapshots, log compaction and snapshot transfers happen
       // often.
       'snapshot-entries': shape.pick([2 + shape.integer(20), 50, 1000]),
@@ -147,7 +147,7 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
  */
 function generateTimeline(
   streams: RandomStreams,
-  servers: readonly string[],
+  target: Omit<SwarmContext, 'random' | 'atMillis'>,
   membersChange: boolean,
   isAboutConsensus: boolean,
 ): readonly RawStep[] {
@@ -156,13 +156,15 @@ function generateTimeline(
   const share = chooser.pick([0.1, 0.3, 0.6]);
   const enabled = [
     ...swarmFaults.filter(() => chooser.chance(isAboutConsensus ? share / 4 : share)),
-    ...consensusFaults.filter(() => servers.length > 1 && chooser.chance(isAboutConsensus ? 0.5 : share / 4)),
+    ...consensusFaults.filter(
+      () => target.servers.length > 1 && chooser.chance(isAboutConsensus ? 0.5 : share / 4),
+    ),
   ];
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
   const chosen = enabled.filter(({ destroysData }) => !(membersChange && destroysData === true));
   const steps = chosen.flatMap((fault) =>
-    generateSteps(fault, streams, servers, meanPauseMillis * chosen.length),
+    generateSteps(fault, streams, target, meanPauseMillis * chosen.length),
   );
   return steps.toSorted((a, b) => millisOf(a) - millisOf(b));
 }
@@ -170,7 +172,7 @@ function generateTimeline(
 function generateSteps(
   fault: SwarmFault,
   streams: RandomStreams,
-  servers: readonly string[],
+  target: Omit<SwarmContext, 'random' | 'atMillis'>,
   meanPauseMillis: number,
 ): readonly RawStep[] {
   const random = streams.stream(`swarm/${fault.name}`);
@@ -181,7 +183,7 @@ function generateSteps(
     at += 1 + random.exponential(meanPauseMillis)
   ) {
     steps.push(
-      ...fault.generate({ random, servers, atMillis: at }).filter((step) => millisOf(step) < swarmMillis),
+      ...fault.generate({ ...target, random, atMillis: at }).filter((step) => millisOf(step) < swarmMillis),
     );
   }
   return steps;

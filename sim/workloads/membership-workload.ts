@@ -25,8 +25,8 @@ export interface MembershipWorkload {
 
 /** The longest pause between two steps of a replacement. */
 const stepMillisMax = 300;
-/** A call that takes longer continues while the next steps are taken. */
-const waitMillisMax = 700;
+/** A member that takes longer to list the members is skipped. */
+const listMillisMax = 700;
 
 export const membershipWorkload: Workload = {
   name: 'membership',
@@ -73,12 +73,16 @@ class Operator {
     while (!this.#context.stopped()) {
       const pauseMillis = isReplacing ? Math.min(stepMillisMax, this.#everyMillis) : this.#everyMillis;
       await clock.sleep(pauseMillis * (0.5 + random.float()));
-      const listed = await this.#call(['MemberList', MemberListRequest.encode({ linearizable: true })]);
+      const listed = await Promise.race([
+        this.#call(['MemberList', MemberListRequest.encode({ linearizable: true })]),
+        clock.sleep(listMillisMax).then(() => undefined),
+      ]);
       if (listed === undefined || this.#context.stopped()) continue;
       const { members } = MemberListResponse.decode(listed);
       this.#updateHosts(members);
       const calls = [...this.#removals(members), ...promotions(members), ...this.#additions(members)];
-      await Promise.all(calls.map((call) => this.#call(call)));
+      // The next step does not wait, as with a client that times out and retries at another member.
+      for (const call of calls) void this.#call(call);
       isReplacing = calls.some(([method]) => method !== 'MemberRemove');
     }
   }
@@ -118,16 +122,13 @@ class Operator {
       });
   }
 
-  /** Calls a random member. Returns undefined if the call fails or is still in progress. */
+  /** Calls a random member. Returns undefined if the call fails. */
   async #call([method, message]: Call): Promise<Uint8Array | undefined> {
-    const { clock, random } = this.#platform;
+    const { random } = this.#platform;
     const { grpcAddresses } = this.#context;
     const address = grpcAddresses[random.integer(grpcAddresses.length)]!;
-    const result = await Promise.race([
-      callMember(this.#platform, address, `Cluster/${method}`, message),
-      clock.sleep(waitMillisMax).then(() => undefined),
-    ]);
-    return result?.ok === true ? result.value : undefined;
+    const result = await callMember(this.#platform, address, `Cluster/${method}`, message);
+    return result.ok ? result.value : undefined;
   }
 }
 

@@ -1,7 +1,9 @@
+import { timingOf } from '../../../src/cluster/timing.ts';
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import { pointFaults } from '../../actions/at-point.ts';
 import { formatMillis, pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
 
+const { tickMillis, electionTicks } = timingOf.default.store;
 const raftPoints = crashPoints.filter((point) => point.startsWith('raft.'));
 /** Points that only servers with controllers reach are left out. */
 const storePoints = crashPoints.filter((point) => !/^(client|leader-elector)\./.test(point));
@@ -54,6 +56,14 @@ export const consensusFaults: readonly SwarmFault[] = [
       ...cutFromPeers(context, 'leader'),
     ],
   },
+  {
+    // The leader collects a long uncommitted suffix, and returns before its successor has appended as much.
+    name: 'leader cut for one election',
+    generate: ({ random, atMillis, electionMillis = tickMillis * electionTicks }) => [
+      step(atMillis, { cut: ['leader', 'followers'] }),
+      step(atMillis + electionMillis * random.between(1.1, 2.2), { heal: 'all' }),
+    ],
+  },
   { name: 'cut from peers', generate: (context) => cutFromPeers(context, pickHost(context)) },
   {
     name: 'leader without acknowledgements',
@@ -67,6 +77,19 @@ export const consensusFaults: readonly SwarmFault[] = [
     generate: ({ random, atMillis }) => [
       step(atMillis, {
         rare: { host: 'servers', branch: 'leader.transfer', fires: `${5 + random.integer(40)}%` },
+      }),
+      step(atMillis + random.between(500, 4000), { mend: 'servers' }),
+    ],
+  },
+  {
+    name: 'lost or repeated messages',
+    generate: ({ random, atMillis }) => [
+      step(atMillis, {
+        rare: {
+          host: 'servers',
+          branch: random.pick(['peers.drop', 'peers.twice']),
+          fires: `${1 + random.integer(20)}%`,
+        },
       }),
       step(atMillis + random.between(500, 4000), { mend: 'servers' }),
     ],

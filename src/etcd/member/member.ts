@@ -402,6 +402,7 @@ export class Member implements EtcdServer {
     this.metrics.defragmenting++;
     try {
       await this.metrics.time(this.metrics.defragSeconds, () => this.#state.machine.backend.flush());
+      this.platform.faults.reach('backend.defragmented');
     } catch (error) {
       // A disk failure also stops the member.
       if (error instanceof WalError || error instanceof DiskError) throw stoppedError();

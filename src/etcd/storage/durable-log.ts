@@ -219,7 +219,10 @@ export class DurableLog {
   }
 
   #updateStorage(entries: readonly Entry[], hardState: HardState | undefined): void {
-    if (entries.length > 0) this.storage.append(entries);
+    if (entries.length > 0) {
+      if (entries[0]!.index <= this.storage.lastIndex()) this.#platform.faults.reach('raft.suffix-replaced');
+      this.storage.append(entries);
+    }
     if (hardState !== undefined) this.storage.setHardState(hardState);
   }
 
