@@ -119,6 +119,8 @@ class LoopEvent implements Timer {
 
 /** Number of events per macrotask, which bounds how long the engine's other work is delayed. */
 const eventsPerMacrotask = 4096;
+/** A queue with fewer events is never purged. */
+const purgeSizeMin = 512;
 
 /**
  * The virtual event loop. It runs events from a single queue one at a time, and drains microtasks after each.
@@ -131,6 +133,8 @@ export class EventLoop {
   readonly #traps: boolean;
   readonly #tieSeed: number;
   readonly #queue = new EventQueue<LoopEvent>();
+  /** The queue size at which cancelled events are removed. Most timeouts are cancelled long before they are due. */
+  #purgeSize = purgeSizeMin;
   #nowMillis = 0;
   #sequence = 0;
   #running = false;
@@ -175,7 +179,13 @@ export class EventLoop {
     const atMillis = this.#nowMillis + delayMillis;
     const event = new LoopEvent(atMillis, this.#tie(owner, atMillis), this.#sequence++, owner, kind, fire);
     this.#queue.push(event);
+    if (this.#queue.size >= this.#purgeSize) this.#purge();
     return event;
+  }
+
+  #purge(): void {
+    this.#queue.retain(({ fire, owner }) => fire !== undefined && owner?.alive !== false);
+    this.#purgeSize = Math.max(purgeSizeMin, 2 * this.#queue.size);
   }
 
   /**

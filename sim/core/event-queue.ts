@@ -16,7 +16,7 @@ export interface Queued {
  * path: the loop compares more than ten times per event, and calling a comparator is measurably slower.
  */
 export class EventQueue<T extends Queued> {
-  readonly #items: T[] = [];
+  #items: T[] = [];
 
   get size(): number {
     return this.#items.length;
@@ -37,6 +37,13 @@ export class EventQueue<T extends Queued> {
       child = parent;
     }
     items[child] = item;
+  }
+
+  /** Removes the items for which `keep` returns false. */
+  retain(keep: (item: T) => boolean): void {
+    const items = this.#items;
+    this.#items = [];
+    for (const item of items) if (keep(item)) this.push(item);
   }
 
   /** Removes and returns the earliest item. @throws AssertionError if the queue is empty */

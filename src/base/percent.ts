@@ -22,5 +22,6 @@ export function percentEncoded(target: string): string {
  * `encodeURIComponent` rejects, become U+FFFD.
  */
 export function urlComponent(text: string): string {
+  if (/^[\w.-]*$/.test(text)) return text;
   return encodeURIComponent(text.replaceAll(/\p{Surrogate}/gu, '\ufffd'));
 }

@@ -243,12 +243,12 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
     if (name !== undefined) parts.push(name);
     // A subresource may have several segments, such as `proxy/metrics`.
     if (subresource !== undefined) parts.push(...subresource.split('/'));
-    const search = new URLSearchParams();
+    let search: URLSearchParams | undefined;
     for (const [key, value] of Object.entries(query)) {
-      if (value !== undefined) search.append(key, String(value));
+      if (value !== undefined) (search ??= new URLSearchParams()).append(key, String(value));
     }
     const path = `/${parts.map(urlComponent).join('/')}`;
-    return search.toString() === '' ? path : `${path}?${search.toString()}`;
+    return search === undefined ? path : `${path}?${search.toString()}`;
   }
 
   #request(method: string, path: string, body?: unknown, contentType = 'application/json'): HttpRequest {

@@ -1,5 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 
+/** Without a reason, `abort` creates a DOMException with a stack trace, which no caller reads. */
+const abortReason = 'the stream was closed';
+
 /**
  * Aborts a stream when its caller's signal aborts, when `break` is called, or when it is idle for too long.
  */
@@ -37,13 +40,13 @@ export class StreamGuard {
 
   break(reason: string): void {
     this.breakReason = reason;
-    this.#abort.abort();
+    this.#abort.abort(abortReason);
   }
 
   /** Releases the timer and aborts the request. Idempotent. */
   close(): void {
     this.complete();
-    this.#abort.abort();
+    this.#abort.abort(abortReason);
   }
 
   /** Releases the timer after the response has been fully read, when there is nothing to abort. */
@@ -55,7 +58,7 @@ export class StreamGuard {
 
   readonly #onCaller = (): void => {
     this.endedByCaller = true;
-    this.#abort.abort();
+    this.#abort.abort(abortReason);
   };
 
   /** Checks for idleness with one self-renewing timer, so that a chunk does not have to reset it. */

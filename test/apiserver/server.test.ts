@@ -1,11 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { noMember } from '../../src/etcd/client/client.ts';
 import { parseRequestInfo } from '../../src/apiserver/requests/request-info.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { Harness, configMap, configMaps, pods } from './harness.ts';
 import { StoreClient, unavailable } from './store-client.ts';
-import { settle, testPlatform } from './test-platform.ts';
+import { testPlatform } from './test-platform.ts';
 
 describe('request lines', () => {
   const cases: readonly (readonly [string, string, object])[] = [
@@ -59,10 +59,16 @@ describe('anonymous access', () => {
 describe('the server', () => {
   it('creates the system namespaces once when several servers start', async () => {
     const etcd = new StoreClient();
+    const txn = vi.spyOn(etcd, 'txn');
     const servers = await Promise.all(
       [1, 2, 3].map((seed) => Harness.start({ etcd, platform: testPlatform(seed) })),
     );
-    await settle();
+    for (const { platform } of servers) await platform.clock.advance(100);
+    const roles = txn.mock.calls
+      .map(([{ compare }]) => compare[0]?.key)
+      .filter((key) => key?.startsWith('/registry/clusterroles/'));
+    expect(roles.length, 'one server writes the roles').toBe(new Set(roles).size);
+    expect(roles).toContain('/registry/clusterroles/admin');
     const list = await servers[0]!.must('GET', '/api/v1/namespaces');
     expect(list['items'].map((item: { metadata: { name: string } }) => item.metadata.name)).toEqual([
       'default',

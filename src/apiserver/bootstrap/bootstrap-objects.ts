@@ -90,23 +90,26 @@ export function apiService(address: string, port: number, nodePort?: number): Bo
   };
 }
 
-/** Creates or completes a bootstrap object. Rejects with EtcdError if the store is unavailable. */
+/**
+ * Creates or completes a bootstrap object. Resolves `raced` if another server created it at the same time.
+ * Rejects with EtcdError if the store is unavailable.
+ */
 export async function ensureObject(
   registries: Registries,
   { place, metadata, fields, missingIn }: BootstrapObject,
-): Promise<void> {
+): Promise<'done' | 'raced'> {
   const resource = registries.find(place.group, place.version, place.resource);
-  if (resource === undefined) return;
+  if (resource === undefined) return 'done';
   const registry = registries.of(resource);
   const { namespace, name } = metadata;
   try {
     // Read first, so that an existing object does not cost a write at every start.
     const existing = await registry.get(namespace, name);
-    if (missingIn?.(existing as unknown as JsonMap) === undefined) return;
+    if (missingIn?.(existing as unknown as JsonMap) === undefined) return 'done';
     const complete = (current: ApiObject | undefined): ApiObject =>
       ({ ...current, ...missingIn(current as unknown as JsonMap) }) as ApiObject;
     await registry.update(namespace, name, complete, ownWrites);
-    return;
+    return 'done';
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }
@@ -118,8 +121,9 @@ export async function ensureObject(
   };
   try {
     await registry.create(object, namespace, ownWrites);
+    return 'done';
   } catch (error) {
-    // Another server created it first.
     if (!isApiError(error, 'AlreadyExists')) throw error;
+    return 'raced';
   }
 }

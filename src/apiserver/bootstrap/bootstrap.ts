@@ -17,6 +17,11 @@ export interface BootstrapOptions {
 }
 
 const retryMillis = 500;
+/**
+ * How long a server waits for another that is bootstrapping the same cluster. Otherwise both would send most
+ * of the 200 objects through Raft, and one of each pair of writes would fail.
+ */
+const yieldMillis = 100;
 
 /**
  * Creates the objects that every cluster has, plus those in `own`, as soon as the store is writable. Several
@@ -30,14 +35,17 @@ export async function bootstrap(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { clock, logger } = platform;
-  const ensureAll = async (objects: readonly BootstrapObject[]): Promise<void> => {
-    // Concurrent writes share the store's disk syncs.
-    await Promise.all(objects.map((object) => ensureObject(registries, object)));
-  };
+  // Concurrent writes share the store's disk syncs.
+  const ensureAll = (objects: readonly BootstrapObject[]) =>
+    Promise.all(objects.map((object) => ensureObject(registries, object)));
   // The order matters, because later objects are created in the system namespaces.
-  const steps: Readonly<Record<string, () => Promise<void>>> = {
+  const steps: Readonly<Record<string, () => Promise<unknown>>> = {
     'node ports': () => repairNodePorts(etcd),
-    'system namespaces': () => ensureAll(namespaces),
+    'system namespaces': async () => {
+      // Only the first object decides, so that exactly one of the racing servers continues at once.
+      const [first] = await ensureAll(namespaces);
+      if (first === 'raced') await clock.sleep(yieldMillis, signal);
+    },
     'roles and bindings': () => ensureRbacPolicy(registries, platform.random),
     'priority classes': () => ensureAll(priorityClasses),
     'priority levels and flow schemas': () => ensureAll(flowControlObjects),

@@ -66,7 +66,8 @@ export class EndpointReconciler {
       if (Object.entries(wanted.fields).every(([field, value]) => equalJson(found[field], value))) return;
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
-      return ensureObject(this.#registries, wanted);
+      await ensureObject(this.#registries, wanted);
+      return;
     }
     const update = (current: ApiObject | undefined): ApiObject => ({ ...current!, ...wanted.fields });
     await registry.update(namespace, name, update, ownWrites);

@@ -44,7 +44,7 @@ export class ValueCodec {
    */
   write(object: ApiObject): { readonly value: Uint8Array; readonly object?: ApiObject } {
     const stored = this.#storedAs?.toStored(object) ?? object;
-    const bare = { ...stored, metadata: inOrder({ ...stored.metadata, resourceVersion: '' }) };
+    const bare = { ...stored, metadata: inOrder(stored.metadata, '') };
     const value = bare as unknown as JsonMap;
     if (this.#isProtobuf) return { value: encodeProtobuf(value, schemaTypeOfObject(stored)) };
     const text = storedJsonOf(value);
@@ -146,7 +146,7 @@ function startsAt(text: Uint8Array, word: Uint8Array, at: number): boolean {
 /** Returns `object` with `revision` as its resourceVersion, or with none if it is 0. */
 export function withResourceVersion(object: ApiObject, revision: number): ApiObject {
   const resourceVersion = revision === 0 ? '' : String(revision);
-  return { ...object, metadata: inOrder({ ...object.metadata, resourceVersion }) };
+  return { ...object, metadata: inOrder(object.metadata, resourceVersion) };
 }
 
 const metadataOrder = [
@@ -167,14 +167,15 @@ const metadataOrder = [
 ] as const satisfies readonly (keyof ObjectMeta)[];
 
 /**
- * Puts metadata in Kubernetes' field order and drops empty fields. Equal objects then have equal bytes, which
- * makes no-op updates detectable.
+ * Returns metadata with the given resourceVersion, in Kubernetes' field order and without empty fields. Equal
+ * objects then have equal bytes, which makes no-op updates detectable.
  */
-function inOrder(metadata: ObjectMeta): ObjectMeta {
+function inOrder(metadata: ObjectMeta, resourceVersion: string): ObjectMeta {
   const ordered: Record<string, unknown> = {};
   const given = metadata as unknown as Readonly<Record<string, unknown>>;
   for (const field of metadataOrder) {
-    if (given[field] !== undefined && given[field] !== '') ordered[field] = given[field];
+    const value = field === 'resourceVersion' ? resourceVersion : given[field];
+    if (value !== undefined && value !== '') ordered[field] = value;
   }
   return ordered as unknown as ObjectMeta;
 }

@@ -27,8 +27,16 @@ const aggregateTo = (role: string): Readonly<Record<string, string>> => ({
 /** Each of these roles includes the next one. */
 const aggregated = ['admin', 'edit', 'view'] as const;
 
-/** Returns all default roles and bindings, by resource. */
-export function bootstrapPolicy(): Readonly<Record<string, readonly PolicyObject[]>> {
+type Policy = Readonly<Record<string, readonly PolicyObject[]>>;
+
+let policy: Policy | undefined;
+
+/** Returns all default roles and bindings, by resource. The result is shared and must not be modified. */
+export function bootstrapPolicy(): Policy {
+  return (policy ??= buildPolicy());
+}
+
+function buildPolicy(): Policy {
   const controllers = [...parseRoles(controllerRoles)].map(
     ([name, rules]) => [`${controllerPrefix}${name}`, rules] as const,
   );

@@ -39,10 +39,15 @@ export async function ensureRbacPolicy(registries: Registries, random: Random): 
 async function ensure(registry: Registry, expected: PolicyObject): Promise<void> {
   const { namespace, name } = expected.metadata;
   try {
-    const existing = await registry.get(namespace, name, 0);
-    if (reconciled(existing, expected) === existing) return;
-    await registry.update(namespace, name, (current) => reconciled(must(current), expected), ownWrites);
-    return;
+    // On a new cluster all objects are missing, and `get` would throw an error for each.
+    const existing = registry.cache.ready
+      ? registry.peek(namespace, name)
+      : await registry.get(namespace, name);
+    if (existing !== undefined) {
+      if (reconciled(existing, expected) === existing) return;
+      await registry.update(namespace, name, (current) => reconciled(must(current), expected), ownWrites);
+      return;
+    }
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }
@@ -63,7 +68,8 @@ export function reconciled(existing: ApiObject, expected: PolicyObject): ApiObje
   if (annotations?.[protection] === 'false') return existing;
   const [object, wanted] = [existing as unknown as JsonMap, expected as unknown as JsonMap];
   const rules = listOf(object['rules']) as readonly PolicyRule[];
-  const missing = missingRules(rules, listOf(wanted['rules']) as readonly PolicyRule[]);
+  const wantedRules = listOf(wanted['rules']) as readonly PolicyRule[];
+  const missing = equalJson(rules, wantedRules) ? [] : missingRules(rules, wantedRules);
   const subjects = listOf(object['subjects']);
   const missingSubjects = listOf(wanted['subjects']).filter(
     (one) => !subjects.some((each) => equalJson(each, one)),
