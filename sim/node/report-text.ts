@@ -1,7 +1,9 @@
 import Table from 'cli-table3';
 
 import { serviceLines } from '../availability/service-text.ts';
-import { probes } from '../probes/registry.ts';
+import type { Probe } from '../probes/probe.ts';
+import { probesByScope } from '../probes/registry.ts';
+import { swarmScopes } from '../swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
@@ -11,7 +13,7 @@ import type { SweepReport, OccurrenceCounts } from './sweep.ts';
 import { invocation } from '../../src/host/program.ts';
 
 /**
- * Swarm sweeps with fewer seeds than this may miss a probe at random, so they are not required to hit all.
+ * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
  */
 const fullCoverageSeedsMin = 200;
 /** Number of failures reported in full. The rest are listed by seed. */
@@ -40,9 +42,12 @@ export function verdictText({ verdict }: Pick<TimedReport, 'verdict'>): string {
 
 export function renderSweep(source: ScenarioSource, report: SweepReport): string {
   const { seeds, passed, simulatedMillis, cpuMillis, realMillis } = report;
-  const missed = missedProbes(source, report);
+  const missed = missedProbes(report);
   const mark = passed === seeds && missed.length === 0 ? stdoutColors.green('✔') : stdoutColors.red('✘');
-  const name = source.type === 'file' ? source.file : 'swarm';
+  const name =
+    source.type === 'file'
+      ? source.file
+      : `swarm (${report.scopes.store} store and ${report.scopes.cluster} cluster seeds)`;
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds passed; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
@@ -80,9 +85,10 @@ export function renderFailures(
 }
 
 /** Returns the probes that a large swarm sweep should have hit but did not. Each one is a gap in coverage. */
-export function missedProbes(source: ScenarioSource, { seeds, probes: seen }: SweepReport): typeof probes {
-  if (source.type !== 'swarm' || seeds < fullCoverageSeedsMin) return [];
-  return probes.filter(({ name }) => seen[name]!.runs === 0);
+export function missedProbes({ scopes, probes: seen }: SweepReport): readonly Probe[] {
+  return swarmScopes
+    .flatMap((scope) => (scopes[scope] < fullCoverageSeedsMin ? [] : probesByScope[scope]))
+    .filter(({ name }) => seen[name]!.runs === 0);
 }
 
 /** Formats each violation with its time and the objects and operations involved. */

@@ -6,7 +6,8 @@ import { parse as parseYaml } from 'yaml';
 import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { generateSwarmScenario, scenarioText } from '../swarm/generate-scenario.ts';
+import { scenarioText } from '../swarm/generate-scenario.ts';
+import { generateScenario, swarmScopes, type SwarmScope } from '../swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { fileReader } from './manifest-files.ts';
@@ -16,29 +17,54 @@ import { shippedScenarioPath } from './shipped-scenarios.ts';
 export type ScenarioSource =
   /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
   | { readonly type: 'file'; readonly file: string }
-  /** Each seed generates its own scenario. */
-  | { readonly type: 'swarm' };
+  /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
+  | { readonly type: 'swarm'; readonly scope?: SwarmScope };
 
-/** @throws UserError (exit code 2) unless exactly one of the two arguments is given */
-export function selectSource(file: string | undefined, swarm: boolean | undefined): ScenarioSource {
+/** The flags that select generated scenarios. */
+export interface SwarmFlags {
+  readonly swarm?: boolean;
+  readonly scope?: string;
+}
+
+/** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
+export function selectSource(
+  file: string | undefined,
+  swarm: boolean | undefined,
+  scope?: string,
+): ScenarioSource {
   if ((file === undefined) !== (swarm === true)) {
     throw new UserError(
       'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
       { exitCode: 2 },
     );
   }
-  return file === undefined ? { type: 'swarm' } : { type: 'file', file };
+  if (scope === undefined) return file === undefined ? { type: 'swarm' } : { type: 'file', file };
+  if (file !== undefined) {
+    throw new UserError('--scope selects what --swarm generates, and cannot be combined with a scenario', {
+      exitCode: 2,
+    });
+  }
+  const known = swarmScopes.find((each) => each === scope);
+  if (known !== undefined) return { type: 'swarm', scope: known };
+  throw new UserError(`invalid --scope ${JSON.stringify(scope)}: expected ${swarmScopes.join(' or ')}`, {
+    exitCode: 2,
+  });
 }
 
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
-  return source.type === 'file' ? source.file : '--swarm';
+  if (source.type === 'file') return source.file;
+  return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}`;
 }
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number): Scenario {
   if (source.type === 'swarm') {
-    return readScenario(scenarioText(generateSwarmScenario(seed)), `swarm-${seed}.yaml`, process.cwd());
+    return readScenario(
+      scenarioText(generateScenario(seed, source.scope)),
+      `swarm-${seed}.yaml`,
+      process.cwd(),
+    );
   }
   const { path, isShipped } = locateScenario(source.file);
   return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
@@ -46,7 +72,7 @@ export function loadScenario(source: ScenarioSource, seed: number): Scenario {
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
-  if (source.type === 'swarm') return generateSwarmScenario(seed);
+  if (source.type === 'swarm') return generateScenario(seed, source.scope);
   loadScenario(source, seed);
   return parseYaml(readText(locateScenario(source.file).path)) as RawScenario;
 }

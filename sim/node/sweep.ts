@@ -7,6 +7,7 @@ import type { TimedReport } from './scenario-run.ts';
 import { seedCount, seedsIn, type Seeds } from './seeds.ts';
 import { loadRawScenario, type ScenarioSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
+import { scopeOf, type SwarmScope } from '../swarm/scopes.ts';
 import { Steering } from '../swarm/steering.ts';
 
 export interface SweepOptions {
@@ -35,6 +36,8 @@ export type OccurrenceCounts = Readonly<Record<string, { readonly runs: number; 
 export interface SweepReport {
   readonly seeds: number;
   readonly passed: number;
+  /** The number of seeds of each scope. Both are 0 unless the swarm generated the scenarios. */
+  readonly scopes: Readonly<Record<SwarmScope, number>>;
   /** The reports of the lowest failed seeds, up to a limit. `seeds` minus `passed` is the full count. */
   readonly failed: readonly TimedReport[];
   readonly simulatedMillis: number;
@@ -84,6 +87,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
         if (seed === undefined) return;
         const report = await thread.run(seed);
         totals.add(report);
+        if (options.source.type === 'swarm') totals.scopes[options.source.scope ?? scopeOf(seed)]++;
         steering?.record(seed, report);
         options.onReport?.(report);
         if (report.verdict === 'failed') progress?.failed(report);
@@ -104,6 +108,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 
 class Totals {
   seeds = 0;
+  readonly scopes = { store: 0, cluster: 0 };
   failed: TimedReport[] = [];
   failures = 0;
   simulatedMillis = 0;
@@ -139,6 +144,7 @@ class Totals {
     return {
       seeds: this.seeds,
       passed: this.seeds - this.failures,
+      scopes: this.scopes,
       failed: this.failed,
       simulatedMillis: this.simulatedMillis,
       cpuMillis,

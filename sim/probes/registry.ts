@@ -1,6 +1,7 @@
 import { isOlder } from '../../src/etcd/membership/cluster-version.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
+import { clusterProbes } from './cluster-probes.ts';
 import type { Probe } from './probe.ts';
 import { raftProbes } from './raft-probes.ts';
 
@@ -112,7 +113,7 @@ const versionRaised: Probe = {
 };
 
 /** The probes that every sweep of the store must hit. */
-export const probes: readonly Probe[] = [
+const storeProbes: readonly Probe[] = [
   fact('role-changed', 'leader-elected', 'a leader was elected', ({ role }) => role === 'leader'),
   steppedDown,
   fact('snapshot-installed', 'snapshot-installed', 'a member installed a snapshot'),
@@ -147,3 +148,7 @@ export const probes: readonly Probe[] = [
   versionRaised,
   ...raftProbes,
 ];
+
+export const probesByScope = { store: storeProbes, cluster: clusterProbes };
+
+export const probes: readonly Probe[] = [...storeProbes, ...clusterProbes];

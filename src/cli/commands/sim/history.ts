@@ -3,11 +3,10 @@ import { writeFileSync } from 'node:fs';
 import { Option, type Command } from 'commander';
 
 import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/node/history-export.ts';
-import { loadScenario, selectSource } from '../../../../sim/node/source.ts';
+import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
-interface HistoryOptions {
-  readonly swarm?: boolean;
+interface HistoryOptions extends SwarmFlags {
   readonly seed: string;
   readonly format: HistoryFormat;
   readonly out?: string;
@@ -32,12 +31,12 @@ export function addHistoryCommand(sim: Command): void {
       `
 Examples:
   drydock sim history leader-crash --seed 7 --format edn --out history.edn
-  drydock sim history --swarm --seed 11 --format raft --out trace.ndjson`,
+  drydock sim history --swarm --scope store --seed 11 --format raft --out trace.ndjson`,
     )
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
       const text = await exportHistory(
-        loadScenario(selectSource(file, options.swarm), seed),
+        loadScenario(selectSource(file, options.swarm, options.scope), seed),
         seed,
         options.format,
       );

@@ -7,12 +7,11 @@ import { failureRates, type FailureRate } from '../../../../sim/node/continuatio
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { renderRun } from '../../../../sim/node/report-text.ts';
 import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
-import { loadScenario, selectSource } from '../../../../sim/node/source.ts';
+import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
-interface ReplayOptions {
-  readonly swarm?: boolean;
+interface ReplayOptions extends SwarmFlags {
   readonly seed: string;
   readonly from?: string;
   readonly until?: string;
@@ -54,7 +53,7 @@ Examples:
   drydock sim replay --swarm --seed 4711 --continuations 20`,
     )
     .action(async (file: string | undefined, options: ReplayOptions) => {
-      const source = selectSource(file, options.swarm);
+      const source = selectSource(file, options.swarm, options.scope);
       const seed = parseSeed(options.seed);
       const scenario = loadScenario(source, seed);
       if (options.continuations !== undefined) {

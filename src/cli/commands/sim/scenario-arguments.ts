@@ -2,11 +2,18 @@ import type { Command } from 'commander';
 
 import { integerOption } from '../../../host/options.ts';
 
-/** Adds the argument and the flag that select a scenario. */
+/** Adds the argument and the flags that select a scenario. */
 export function addScenarioArguments(command: Command): Command {
   return command
     .argument('[scenario]', 'path of a YAML file, or the name of a shipped scenario (see `drydock sim list`)')
-    .option('--swarm', 'generate the scenario from the seed: store size, clients and faults');
+    .option(
+      '--swarm',
+      'generate the scenario from the seed: a store or a cluster, its workloads and its faults',
+    )
+    .option(
+      '--scope <scope>',
+      'with --swarm, generate only this kind of scenario: store or cluster (default: both)',
+    );
 }
 
 /** @throws UserError (exit code 2) */

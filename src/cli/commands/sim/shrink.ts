@@ -2,13 +2,12 @@ import type { Command } from 'commander';
 
 import { violationLines } from '../../../../sim/node/report-text.ts';
 import { shrinkToFile } from '../../../../sim/node/shrink-to-file.ts';
-import { selectSource } from '../../../../sim/node/source.ts';
+import { selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
-interface ShrinkOptions {
-  readonly swarm?: boolean;
+interface ShrinkOptions extends SwarmFlags {
   readonly seed: string;
   readonly runs: string;
   readonly out?: string;
@@ -36,7 +35,7 @@ Examples:
   drydock sim shrink leader-crash --seed 12 --runs 100 --out smaller.yaml`,
     )
     .action(async (file: string | undefined, options: ShrinkOptions) => {
-      const source = selectSource(file, options.swarm);
+      const source = selectSource(file, options.swarm, options.scope);
       const { path, stepsBefore, stepsAfter, runs, minimal, report } = await shrinkToFile(source, {
         seed: parseSeed(options.seed),
         runsMax: integerOption('--runs', options.runs, 1, 1_000_000),

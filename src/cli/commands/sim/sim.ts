@@ -28,12 +28,12 @@ import {
   loadScenario,
   selectSource,
   type ScenarioSource,
+  type SwarmFlags,
 } from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
 import { addViewCommand } from './view.ts';
 
-interface SimOptions {
-  readonly swarm?: boolean;
+interface SimOptions extends SwarmFlags {
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
@@ -96,6 +96,7 @@ Examples:
   drydock sim byzantine-switch --real
   sudo drydock sim host-reboot --real
   drydock sim --swarm --minutes 10
+  drydock sim --swarm --scope cluster --seeds 1..100
   drydock sim --swarm --seeds 1..20 --check-determinism
   drydock sim --swarm --seed 4711 --print
   drydock sim shrink --swarm --seed 4711
@@ -109,7 +110,7 @@ Exit codes:
   2  the scenario or a flag is invalid`,
     )
     .action(async (file: string | undefined, options: SimOptions) => {
-      const source = selectSource(file, options.swarm);
+      const source = selectSource(file, options.swarm, options.scope);
       if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
       else await runOne(source, options);
     });
@@ -201,7 +202,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   process.stdout.write(
     options.json === true ? `${JSON.stringify(report, null, 2)}\n` : renderSweep(source, report),
   );
-  if (report.failed.length > 0 || missedProbes(source, report).length > 0) process.exitCode = 1;
+  if (report.failed.length > 0 || missedProbes(report).length > 0) process.exitCode = 1;
 }
 
 function parseMinutes(text: string): number {

@@ -1,0 +1,123 @@
+/** Applications without pods, for the garbage collector and the namespace, quota and CRD machinery. */
+
+import {
+  deleteAndRecreate,
+  gapMillis,
+  inTurn,
+  manifest,
+  mergePatch,
+  referenceTo,
+  type Actions,
+  type Application,
+  type ApplicationContext,
+  type Fields,
+  type Manifest,
+} from './application.ts';
+import { count, sometimes } from './features.ts';
+
+const finalizer = 'example.com/hold';
+
+/** A random graph of owner references among ConfigMaps and, in some seeds, custom resources. */
+export function ownerGraph(context: ApplicationContext): Application {
+  const { random, features, name, namespace } = context;
+  const definition = features.has('custom resources', 0.4) ? widgetDefinition : undefined;
+  const members: Manifest[] = [];
+  for (let i = 0, size = count(random, 3, 6); i < size; i++) {
+    const owners = members.filter(() => random.chance(1.5 / members.length)).slice(0, 2);
+    const ownerReferences = owners.map(({ apiVersion, kind, metadata }) => ({
+      apiVersion,
+      kind,
+      name: metadata.name,
+      blockOwnerDeletion: random.chance(0.6),
+    }));
+    const type = definition !== undefined && random.chance(0.5) ? 'example.com/v1 Widget' : 'v1 ConfigMap';
+    const metadata = {
+      ...(owners.length > 0 && { ownerReferences }),
+      ...sometimes(random, 0.25, { finalizers: [finalizer] }),
+    };
+    members.push(manifest(type, { name: `${name}-${i}`, namespace }, {}, metadata));
+  }
+  const held = members.filter(({ metadata }) => 'finalizers' in metadata);
+  const release = (object: Manifest): Fields => ({
+    patch: {
+      ...referenceTo(object),
+      json: [
+        { op: 'test', path: '/metadata/finalizers/0', value: finalizer },
+        { op: 'remove', path: '/metadata/finalizers/0' },
+      ],
+    },
+  });
+  const later = (millis: number, actions: readonly Fields[]): Actions => actions.map((one) => [millis, one]);
+  const applyAll = members.map((apply) => ({ apply }));
+  return {
+    objects: [...(definition === undefined ? [] : [definition]), ...members],
+    writers: [['garbage-collector', 'configmaps']],
+    operations: {
+      'delete an owner': () => [
+        ...deleteAndRecreate(random, random.pick(members.slice(0, 2))),
+        ...later(gapMillis(random), held.map(release)),
+        ...later(4000, applyAll),
+      ],
+      'disown a dependent': () =>
+        inTurn(random, mergePatch(random.pick(members.slice(1)), { metadata: { ownerReferences: null } }), {
+          delete: referenceTo(members[0]!),
+        }),
+      ...(definition !== undefined && {
+        'delete a definition': () => [
+          [0, { delete: referenceTo(definition) }],
+          ...later(gapMillis(random), held.map(release)),
+          ...later(4000, [{ apply: definition }]),
+        ],
+      }),
+    },
+    finalActions: held.map(release),
+  };
+}
+
+const widgetDefinition = manifest(
+  'apiextensions.k8s.io/v1 CustomResourceDefinition',
+  { name: 'widgets.example.com' },
+  {
+    spec: {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { plural: 'widgets', kind: 'Widget' },
+      versions: [
+        { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } },
+      ],
+    },
+  },
+);
+
+/** A namespace that is deleted with `contents`, and sometimes created again. */
+export function deletedNamespace(context: ApplicationContext, contents: readonly Manifest[]): Application {
+  const object = manifest('v1 Namespace', { name: context.name });
+  return {
+    objects: [object],
+    writers: [
+      ['namespace', 'namespaces'],
+      ['namespace', 'pods'],
+    ],
+    operations: {
+      'delete a namespace': () => {
+        const afterMillis = context.random.between(1000, 9000);
+        return [
+          [0, { delete: { ns: context.name } }],
+          ...[object, ...contents].map((apply) => [afterMillis, { apply }] as const),
+        ];
+      },
+    },
+  };
+}
+
+/** A quota that the pods of the namespace, and the ConfigMaps of the `api` workload, can reach. */
+export function quota(context: ApplicationContext): Application {
+  const { random } = context;
+  const hard = (): Fields => ({ pods: String(count(random, 3, 12)), configmaps: '12' });
+  const object = manifest('v1 ResourceQuota', context, { spec: { hard: hard() } });
+  return {
+    objects: [object],
+    writers: [['resourcequota', 'resourcequotas']],
+    operations: { 'raise a quota': () => [[0, mergePatch(object, { spec: { hard: { pods: '16' } } })]] },
+  };
+}
