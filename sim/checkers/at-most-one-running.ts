@@ -1,37 +1,94 @@
+import { isPodTerminal } from '../../src/api/pods/state.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import { nodes, pods } from '../../src/client/resources.ts';
+import type { ApiRequest } from '../cluster/api-request.ts';
+import { isKind, type ContainerProcess } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
-interface Placement {
-  readonly node: string;
-  readonly since: number;
+interface Running {
+  readonly process: ContainerProcess;
+  readonly sinceMillis: number;
 }
 
+/** The number of force-deleted pods that are remembered. */
+const releasedMax = 10_000;
+
 /**
- * Checks that processes of pods with the same name never run on two nodes at once, which StatefulSets rely
- * on. It observes the hosts' actual processes, not what kubelets or the API report.
+ * Checks that two pods with the same namespace and name never run at once, which StatefulSets rely on. It observes
+ * the hosts' actual processes, not what kubelets or the API report.
+ *
+ * Kubernetes gives up this guarantee for a pod that a user force-deletes, that has a grace period of zero, or whose
+ * Node was deleted or marked out of service. A controller that force-deletes any other pod violates it.
  */
 export class AtMostOneRunning implements Checker {
   readonly name = 'at-most-one-running';
-  readonly factTypes: readonly FactType[] = ['process-changed'];
-  /** Keyed by pod, then by node and PID. */
-  readonly #running = new Map<string, Map<string, Placement>>();
+  readonly factTypes: readonly FactType[] = ['container-changed', 'object-changed'];
+  exercised = false;
+  /** By the pod's namespace and name. */
+  readonly #running = new Map<string, readonly Running[]>();
+  /** The UIDs of the pods that have lost the guarantee, oldest first. */
+  readonly #released = new Set<string>();
+  /** The nodes that have been deleted or marked out of service. */
+  readonly #abandonedNodes = new Set<string>();
 
   observe(observation: Observation): Violation | undefined {
-    if (observation.type !== 'process-changed') return undefined;
-    const { pod, node, pid, atMillis } = observation;
-    const running = this.#running.get(pod) ?? new Map<string, Placement>();
-    this.#running.set(pod, running);
-    if (observation.change === 'ended') {
-      running.delete(`${node} ${pid}`);
-      return undefined;
-    }
-    const elsewhere = [...running.values()].find((placement) => placement.node !== node);
-    running.set(`${node} ${pid}`, { node, since: atMillis });
-    if (elsewhere === undefined) return undefined;
-    const message = `${pod} started on ${node} at ${atMillis.toFixed(0)} ms while still running on ${elsewhere.node} (since ${elsewhere.since.toFixed(0)} ms)`;
-    return { checker: this.name, atMillis, message };
+    if (observation.type === 'object-changed') this.#objectChanged(observation);
+    if (observation.type !== 'container-changed' || observation.change === 'readiness') return undefined;
+    const { process, change, atMillis } = observation;
+    const name = `${process.namespace}/${process.pod}`;
+    const others = (this.#running.get(name) ?? []).filter(
+      (one) => one.process.node !== process.node || one.process.pid !== process.pid,
+    );
+    const running = change === 'ended' ? others : [...others, { process, sinceMillis: atMillis }];
+    if (running.length === 0) this.#running.delete(name);
+    else this.#running.set(name, running);
+    if (change === 'ended' || this.#released.has(process.podUid)) return undefined;
+    this.exercised = true;
+    const rival = others.find(
+      ({ process: { podUid, node } }) =>
+        (podUid !== process.podUid || node !== process.node) && !this.#released.has(podUid),
+    );
+    if (rival === undefined) return undefined;
+    const both = [rival, { process, sinceMillis: atMillis }];
+    return {
+      checker: this.name,
+      atMillis,
+      message: `${name} started on ${process.node} at ${atMillis.toFixed(0)} ms while still running on ${rival.process.node} (since ${rival.sinceMillis.toFixed(0)} ms)`,
+      objects: [`Pod ${name}`, ...new Set(both.map((one) => `Node ${one.process.node}`))],
+      operations: both.map(({ process: { node, container, podUid }, sinceMillis }) => ({
+        atMillis: sinceMillis,
+        actor: `the kubelet on ${node}`,
+        description: `start container ${container} of Pod ${name} with UID ${podUid}`,
+      })),
+    };
   }
 
   finish(): undefined {
     return undefined;
+  }
+
+  #objectChanged({ object, change, request }: Observation & { type: 'object-changed' }): void {
+    if (isKind(object, nodes)) {
+      const isOutOfService = object.spec.taints?.some(
+        ({ key }) => key === 'node.kubernetes.io/out-of-service',
+      );
+      if (change === 'DELETED' || isOutOfService === true) this.#abandonedNodes.add(object.metadata.name);
+    } else if (
+      isKind(object, pods) &&
+      (change === 'DELETED' || object.metadata.deletionTimestamp !== undefined)
+    ) {
+      if (this.#losesGuarantee(object, request)) this.#released.add(object.metadata.uid);
+      if (this.#released.size > releasedMax) this.#released.delete(this.#released.values().next().value!);
+    }
+  }
+
+  #losesGuarantee(pod: Pod, request: ApiRequest | undefined): boolean {
+    const { nodeName = '', terminationGracePeriodSeconds } = pod.spec;
+    if (terminationGracePeriodSeconds === 0 || this.#abandonedNodes.has(nodeName)) return true;
+    return (
+      request?.deletion?.gracePeriodSeconds === 0 &&
+      !request.user.startsWith('system:') &&
+      !isPodTerminal(pod)
+    );
   }
 }

@@ -15,8 +15,10 @@ export class CachesForward implements Checker {
     if (observation.type !== 'cache-moved') return undefined;
     const { cache, resourceVersion, relisted, atMillis } = observation;
     const newest = this.#newest.get(cache);
+    // A watch without a list feeds no cache, and several may run at once.
+    if (!relisted && newest === undefined) return undefined;
     this.#newest.set(cache, { version: resourceVersion, atMillis });
-    this.exercised ||= !relisted && newest !== undefined;
+    this.exercised ||= !relisted;
     if (relisted || newest === undefined || resourceVersion >= newest.version) return undefined;
     const message = `the cache of ${cache} went back in time without a relist: it received version ${resourceVersion}, but had been at ${newest.version} since ${newest.atMillis.toFixed(0)} ms`;
     return { checker: this.name, atMillis, message };

@@ -1,26 +1,21 @@
-import type { JsonMap } from '../../src/api/formats/json.ts';
-import {
-  compareQuantities,
-  formatQuantity,
-  mustParseQuantity,
-  type Quantity,
-} from '../../src/api/formats/quantity.ts';
-import { addQuantities, subtractQuantities } from '../../src/api/formats/quantity.ts';
-import { evaluatorOf } from '../../src/api/quota/evaluators.ts';
-import { builtinResources } from '../../src/api/meta/resources.ts';
+import { equalJson } from '../../src/api/formats/json.ts';
+import { formatQuantity, mustParseQuantity } from '../../src/api/formats/quantity.ts';
 import type { ResourceQuota } from '../../src/api/types/core.ts';
-import type { ApiObject } from '../../src/api/types/meta.ts';
+import { resourceQuotas } from '../../src/client/resources.ts';
+import { operationOf } from '../cluster/api-request.ts';
+import { isKind, objectLabel, type ClusterState } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { quotaUsage } from './cluster/quota-usage.ts';
 
-const zero = mustParseQuantity('0');
-const resources = new Map(builtinResources.map((resource) => [resource.kind, resource]));
-/** Time after a quota's creation during which an API server may not have observed it yet. */
+/** How long the cluster must be free of faults before every API server has certainly observed a quota. */
 const propagationMillis = 5000;
 
-interface Namespace {
-  readonly used: Map<string, Quantity>;
-  /** Each quota's limits and the time from which they are checked, by name. */
-  readonly quotas: Map<string, { readonly hard: JsonMap; readonly fromMillis: number }>;
+interface Tracked {
+  quota: ResourceQuota;
+  /** The time from which its limits are checked. */
+  fromMillis: number;
+  /** The revisions of the objects, by UID, that were admitted before that time without being charged to it. */
+  readonly uncharged: Map<string, number>;
 }
 
 /**
@@ -28,40 +23,23 @@ interface Namespace {
  */
 export class QuotaKept implements Checker {
   readonly name = 'quota-kept';
-  readonly factTypes: readonly FactType[] = ['object-changed'];
-  readonly #namespaces = new Map<string, Namespace>();
-  readonly #usage = new Map<string, ReadonlyMap<string, Quantity>>();
+  readonly factTypes: readonly FactType[] = ['object-changed', 'health-sampled'];
+  exercised = false;
+  /** By UID. */
+  readonly #quotas = new Map<string, Tracked>();
 
-  observe(observation: Observation): Violation | undefined {
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
+    const { atMillis } = observation;
+    if (observation.type === 'health-sampled' && observation.health.fault !== undefined) {
+      for (const tracked of this.#quotas.values())
+        if (atMillis < tracked.fromMillis) tracked.fromMillis = atMillis + propagationMillis;
+    }
     if (observation.type !== 'object-changed') return undefined;
-    const { object, change, atMillis } = observation;
-    const { namespace, name, uid } = object.metadata;
-    const resource = resources.get(object.kind);
-    if (namespace === undefined || resource === undefined) return undefined;
-    const state = this.#namespaces.get(namespace) ?? { used: new Map(), quotas: new Map() };
-    this.#namespaces.set(namespace, state);
-    if (object.kind === 'ResourceQuota')
-      recordQuota(state, object as ResourceQuota, change === 'DELETED', atMillis);
-    const before = this.#usage.get(uid) ?? new Map<string, Quantity>();
-    const usage =
-      change === 'DELETED'
-        ? new Map<string, Quantity>()
-        : evaluatorOf(resource).usageOf(object as unknown as JsonMap);
-    if (usage.size === 0) this.#usage.delete(uid);
-    else this.#usage.set(uid, usage);
-    for (const one of new Set([...before.keys(), ...usage.keys()])) {
-      const delta = subtractQuantities(usage.get(one) ?? zero, before.get(one) ?? zero);
-      if (delta.nanos === 0n) continue;
-      const total = addQuantities(state.used.get(one) ?? zero, delta);
-      state.used.set(one, total);
-      if (delta.nanos < 0n) continue;
-      for (const [quota, { hard, fromMillis }] of state.quotas) {
-        const limit = hard[one];
-        if (typeof limit !== 'string' || atMillis < fromMillis) continue;
-        if (compareQuantities(total, mustParseQuantity(limit)) <= 0) continue;
-        const message = `${object.kind} ${namespace}/${name} at revision ${observation.revision} raises ${one} to ${formatQuantity(total)}, but quota ${quota} allows ${limit}`;
-        return { checker: this.name, atMillis, message };
-      }
+    if (isKind(observation.object, resourceQuotas)) this.#track(observation.object, observation);
+    if (observation.change === 'DELETED') return undefined;
+    for (const tracked of this.#quotas.values()) {
+      const violation = this.#check(tracked, observation, state);
+      if (violation !== undefined) return violation;
     }
     return undefined;
   }
@@ -69,18 +47,57 @@ export class QuotaKept implements Checker {
   finish(): undefined {
     return undefined;
   }
+
+  #track(
+    quota: ResourceQuota,
+    { change, revision, atMillis }: Observation & { type: 'object-changed' },
+  ): void {
+    const fromMillis = atMillis + propagationMillis;
+    const tracked = this.#quotas.get(quota.metadata.uid) ?? {
+      quota,
+      fromMillis,
+      uncharged: new Map<string, number>(),
+    };
+    if (!equalJson(limitsOf(tracked.quota), limitsOf(quota))) tracked.fromMillis = fromMillis;
+    tracked.quota = quota;
+    // An object and its charge are written in one transaction.
+    for (const [uid, admittedAt] of tracked.uncharged)
+      if (admittedAt === revision) tracked.uncharged.delete(uid);
+    if (change === 'DELETED') this.#quotas.delete(quota.metadata.uid);
+    else this.#quotas.set(quota.metadata.uid, tracked);
+  }
+
+  #check(
+    { quota, fromMillis, uncharged }: Tracked,
+    { object, previous, revision, request, atMillis }: Observation & { type: 'object-changed' },
+    state: ClusterState,
+  ): Violation | undefined {
+    const before = quotaUsage(quota, previous === undefined ? [] : [previous]);
+    for (const [name, { nanos }] of quotaUsage(quota, [object])) {
+      const limit = limitsOf(quota)[name];
+      if (limit === undefined || nanos <= (before.get(name)?.nanos ?? 0n)) continue;
+      if (atMillis < fromMillis) {
+        uncharged.set(object.metadata.uid, revision);
+        return undefined;
+      }
+      this.exercised = true;
+      const counted = [...state.all()].filter(({ metadata }) => !uncharged.has(metadata.uid));
+      const total = quotaUsage(quota, counted).get(name);
+      if (total === undefined || total.nanos <= mustParseQuantity(limit).nanos) continue;
+      const label = objectLabel(object);
+      return {
+        checker: this.name,
+        atMillis,
+        message: `${label} at revision ${revision} raises ${name} to ${formatQuantity(total)}, but quota ${quota.metadata.name} allows ${limit}`,
+        objects: [label, objectLabel(quota)],
+        operations: request === undefined ? [] : [operationOf(request, label)],
+      };
+    }
+    return undefined;
+  }
 }
 
-function recordQuota(
-  { quotas }: Namespace,
-  { metadata, spec }: ResourceQuota & ApiObject,
-  isGone: boolean,
-  nowMillis: number,
-): void {
-  if (isGone) {
-    quotas.delete(metadata.name);
-    return;
-  }
-  const fromMillis = quotas.get(metadata.name)?.fromMillis ?? nowMillis + propagationMillis;
-  quotas.set(metadata.name, { hard: (spec.hard ?? {}) as JsonMap, fromMillis });
+/** Admission enforces the limits in the status, to which the quota controller copies them. */
+function limitsOf({ spec, status }: ResourceQuota): Readonly<Record<string, string>> {
+  return status?.hard ?? spec.hard ?? {};
 }

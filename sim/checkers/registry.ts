@@ -4,6 +4,10 @@ import { AtMostOneRunning } from './at-most-one-running.ts';
 import { AuthRules } from './auth-rules.ts';
 import { CachesForward } from './caches-forward.ts';
 import { ClaimsKept } from './claims-kept.ts';
+import { ClusterConverges } from './cluster/cluster-converges.ts';
+import { EndpointsMatch } from './cluster/endpoints-match.ts';
+import { NoOrphanContainers } from './cluster/no-orphan-containers.ts';
+import { ValidPlacement } from './cluster/valid-placement.ts';
 import { DurableBeforeAck } from './durable-before-ack.ts';
 import { ElectionSafety } from './election-safety.ts';
 import { HashKvEqual } from './hash-kv-equal.ts';
@@ -53,6 +57,10 @@ export const checkers = {
   'snapshots-true': () => new SnapshotsTrue(),
   'version-rules': () => new VersionRules(),
   'no-double-bind': () => new NoDoubleBind(),
+  'valid-placement': () => new ValidPlacement(),
+  'endpoints-match': () => new EndpointsMatch(),
+  'no-orphan-containers': () => new NoOrphanContainers(),
+  'cluster-converges': () => new ClusterConverges(),
   'no-hot-loop': () => new NoHotLoop(),
   'no-overcommit': () => new NoOvercommit(),
   'at-most-one-running': () => new AtMostOneRunning(),
@@ -90,4 +98,17 @@ export const storeCheckers: readonly CheckerName[] = [
 ];
 
 /** The checkers that every run with API servers has, in addition to those that its scenario lists. */
-export const clusterCheckers: readonly CheckerName[] = ['no-double-bind'];
+export const clusterCheckers: readonly CheckerName[] = [
+  'no-double-bind',
+  'valid-placement',
+  'no-overcommit',
+  'at-most-one-running',
+  'no-orphan-containers',
+  'endpoints-match',
+  'no-hot-loop',
+  'caches-forward',
+  'no-zombie-writes',
+  'quota-kept',
+  'claims-kept',
+  'cluster-converges',
+];

@@ -130,6 +130,13 @@ export class WatchGuarantees implements Checker {
   }
 
   #checkProgress(name: string, watch: Watch, upTo: number): string | undefined {
+    if (upTo < watch.revision) {
+      return violationMessage(
+        'ordered',
+        `${name} reported progress to revision ${upTo}`,
+        `it was already at revision ${watch.revision}`,
+      );
+    }
     const [left] = this.#expected(watch, upTo);
     if (left !== undefined) {
       return violationMessage(

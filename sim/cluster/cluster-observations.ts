@@ -1,4 +1,5 @@
 import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
+import type { Binding } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
 import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
 import type { Host } from '../core/host.ts';
@@ -11,7 +12,7 @@ export interface ClientUser {
   readonly isElected: boolean;
 }
 
-/** Wraps an API client to report cache updates to the bus, without changing its behaviour. */
+/** Wraps an API client to report cache updates and bindings to the bus, without changing its behaviour. */
 export function observeApiClient(client: ApiClient, bus: ObservationBus, user: ClientUser): ApiClient {
   return {
     read: (path, accept) => client.read(path, accept),
@@ -44,8 +45,15 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
         updateStatus: (...args) => resource.updateStatus(...args),
         patch: (...args) => resource.patch(...args),
         delete: (...args) => resource.delete(...args),
-        subresource: <R>(...args: Parameters<ResourceClient<T>['subresource']>) =>
-          resource.subresource<R>(...args),
+        subresource: <R>(...args: Parameters<ResourceClient<T>['subresource']>) => {
+          const response = resource.subresource<R>(...args);
+          if (args[2] === 'binding') {
+            const { metadata, target } = args[3]!.body as Binding;
+            bus.emit({ type: 'binding-sent', host: user.host, podUid: metadata.uid, node: target.name });
+            response.catch(() => bus.emit({ type: 'binding-failed', podUid: metadata.uid }));
+          }
+          return response;
+        },
       };
     },
   };

@@ -13,8 +13,10 @@ import type {
   SnapshotMetadata,
   Term,
 } from '../../src/raft/types.ts';
+import type { ClusterModel } from '../checkers/cluster/convergence/snapshot.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { ApiRequest } from './api-request.ts';
+import type { ClusterHealth } from './cluster-health.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
 import type { ServiceReport } from '../availability/service-report.ts';
 
@@ -240,6 +242,14 @@ export type ClusterFact =
   | { readonly type: 'services-measured'; readonly services: readonly ServiceReport[] }
   /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
   | { readonly type: 'tick' }
+  /** Follows every `tick`. */
+  | { readonly type: 'health-sampled'; readonly health: ClusterHealth }
+  /** The scenario's own expectations are met, and the run continues until the cluster has converged. */
+  | { readonly type: 'settle-started'; readonly model: ClusterModel }
+  /** The scheduler on `host` requested a binding. */
+  | { readonly type: 'binding-sent'; readonly host: string; readonly podUid: string; readonly node: string }
+  /** The scheduler received an error for a binding, which may still take effect. */
+  | { readonly type: 'binding-failed'; readonly podUid: string }
   /** An API server listed from the store instead of from its watch cache. */
   | { readonly type: 'store-listed'; readonly server: string }
   /** An informer's cache received this version, from a new list if `relisted` is set. */

@@ -34,6 +34,10 @@ export class HostFaultPoints {
     this.#hits = hits;
   }
 
+  get hasRareBranches(): boolean {
+    return this.#rare !== undefined;
+  }
+
   /** Cuts the host's power the `nth` (>= 1) time it reaches `point` from now on, then calls `crashed`. */
   arm(point: CrashPoint, nth: number, crashed: () => void = () => {}): void {
     this.#armed.set(point, { remaining: nth, crashed });

@@ -20,6 +20,7 @@ import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
 import type { Scenario } from './scenario.ts';
+import { SettlePhase } from './settle-phase.ts';
 import { Timeline } from '../core/timeline.ts';
 import { compareRuns, type TracedEvent } from '../core/trace.ts';
 import { bootWorkloads } from '../workloads/boot-workloads.ts';
@@ -123,6 +124,11 @@ class Simulation {
   readonly #checkers: readonly Checker[];
   readonly #expectations: RunExpectations;
   readonly #serviceClients: ServiceClients | undefined;
+  readonly #settlePhase: SettlePhase;
+  /** Set when the scenario's own expectations are decided. The settle phase does not change them. */
+  #conclusion:
+    | { readonly services: SimulationReport['services']; readonly unmet: readonly Violation[] }
+    | undefined;
   /** The liveness violation, if the healthy majority made no progress. */
   #livenessViolation: Violation | undefined;
   /** Set when the timeline, the workload and the liveness check have finished. */
@@ -189,6 +195,13 @@ class Simulation {
       ...(onDecision !== undefined && { onDecision }),
     });
     observeProcesses(this.#bus, this.#cluster.agents);
+    this.#settlePhase = new SettlePhase(
+      this.#world,
+      this.#cluster,
+      scenario.cluster,
+      this.#bus,
+      this.#checkers,
+    );
     if (scenario.timeline.some(({ action }) => perturbationActions.includes(action))) {
       const { store } = this.#cluster;
       this.#world.perturbations.enable(() =>
@@ -211,8 +224,8 @@ class Simulation {
     const result = await world.run({
       until: () => this.#bus.violations.length > 0 || this.#isOver() || this.#isCutShort,
     });
-    const services = this.#serviceClients?.finish();
-    const violations = this.#violations(result, services);
+    const services = this.#conclusion?.services ?? this.#serviceClients?.finish();
+    const violations = this.#violations(result);
     return {
       scenario: this.#scenario.name,
       seed: this.#seed,
@@ -300,16 +313,9 @@ class Simulation {
   }
 
   /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */
-  #violations(result: RunResult, services: SimulationReport['services']): readonly Violation[] {
-    const cutShort = result.failure !== undefined || this.#bus.violations.length > 0 || this.#isCutShort;
-    if (services !== undefined && !cutShort) this.#bus.emit({ type: 'services-measured', services });
-    const found = [...this.#bus.finish()];
+  #violations(result: RunResult): readonly Violation[] {
+    const found = [...this.#bus.finish(), ...(this.#conclusion?.unmet ?? [])];
     if (result.failure !== undefined) found.push(violationOf(result.failure));
-    if (this.#livenessViolation !== undefined) found.push(this.#livenessViolation);
-    else if (!cutShort)
-      found.push(
-        ...this.#expectations.finalViolations(result.nowMillis, this.#finishedAtMillis ?? result.nowMillis),
-      );
     const { store } = this.#cluster;
     return found
       .map((violation) => ({
@@ -324,14 +330,28 @@ class Simulation {
     return this.#world.now >= this.#untilMillis;
   }
 
-  /** Reports whether the scenario has finished and the final expectations either hold or have timed out. */
+  /** Reports whether the final expectations have failed, or have held and the settle phase is over. */
   #isOver(): boolean {
-    const finishedAt = this.#finishedAtMillis;
-    if (finishedAt === undefined) return false;
+    if (this.#conclusion === undefined) this.#conclude();
+    if (this.#conclusion === undefined) return false;
     const over =
-      this.#livenessViolation !== undefined || this.#expectations.isDecided(this.#world.now, finishedAt);
+      this.#conclusion.unmet.length > 0 || this.#settlePhase.isOver || this.#bus.violations.length > 0;
     if (over) this.#cluster.store.checkInvariants();
     return over;
+  }
+
+  /** Records the results of the scenario's expectations if they are decided, and starts the settle phase. */
+  #conclude(): void {
+    const finishedAt = this.#finishedAtMillis;
+    if (finishedAt === undefined) return;
+    const { now } = this.#world;
+    const liveness = this.#livenessViolation;
+    if (liveness === undefined && !this.#expectations.isDecided(now, finishedAt)) return;
+    const services = this.#serviceClients?.finish();
+    if (services !== undefined) this.#bus.emit({ type: 'services-measured', services });
+    const unmet = liveness === undefined ? this.#expectations.finalViolations(now, finishedAt) : [liveness];
+    this.#conclusion = { services, unmet };
+    if (unmet.length === 0) this.#settlePhase.start();
   }
 
   #bootWorkload(): void {
@@ -356,6 +376,7 @@ class Simulation {
   #scheduleTick(): void {
     this.#world.schedule(tickMillis, 'tick', () => {
       this.#bus.emit({ type: 'tick' });
+      this.#settlePhase.sample();
       this.#scheduleTick();
     });
   }

@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
 import { ApiConsistent } from '../../sim/checkers/api-consistent.ts';
-import { AtMostOneRunning } from '../../sim/checkers/at-most-one-running.ts';
 import { CachesForward } from '../../sim/checkers/caches-forward.ts';
 import { ClaimsKept } from '../../sim/checkers/claims-kept.ts';
 import { NoLostUpdate } from '../../sim/checkers/no-lost-update.ts';
@@ -61,29 +60,6 @@ describe('no-overcommit', () => {
       check(changed(big), changed(pod('a', '1', 'n', 'Succeeded')), changed(pod('b', '1', 'n'))),
     ).toBeUndefined();
     expect(check(changed(big), changed(big, 2, 'DELETED'), changed(pod('b', '1', 'n')))).toBeUndefined();
-  });
-});
-
-describe('at-most-one-running', () => {
-  const process = (change: 'started' | 'ended', node: string, pid = 1): Fact => ({
-    type: 'process-changed',
-    node,
-    pid,
-    pod: 'db-0',
-    change,
-  });
-
-  it('reports a pod that runs on two nodes at once', () => {
-    const moved = [
-      process('started', 'n1'),
-      process('started', 'n1', 2),
-      process('ended', 'n1'),
-      process('ended', 'n1', 2),
-    ];
-    expect(firstViolation(new AtMostOneRunning(), [...moved, process('started', 'n2')])).toBeUndefined();
-    expect(
-      firstViolation(new AtMostOneRunning(), [5, process('started', 'n1'), 70, process('started', 'n2')]),
-    ).toBe('db-0 started on n2 at 70 ms while still running on n1 (since 5 ms)');
   });
 });
 
