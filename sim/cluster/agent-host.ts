@@ -44,7 +44,7 @@ const capacityDefault = { cpu: '4', memory: '8Gi', pods: '110', 'ephemeral-stora
 interface AgentHostOptions
   extends Pick<AgentSettings, 'failover' | 'apiServers'>, Pick<ServerObservers, 'observeClient'> {
   readonly release: Release;
-  readonly template: (NodeTemplate & { readonly joined?: boolean }) | undefined;
+  readonly template: NodeTemplate | undefined;
   readonly containers: ClusterContainers;
 }
 

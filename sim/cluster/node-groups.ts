@@ -9,4 +9,6 @@ export interface NodeTemplate {
   readonly taints: readonly Taint[];
   /** Quantities by resource name. They override or extend the default capacity. */
   readonly capacity: Readonly<Record<string, string>>;
+  /** False if the node waits for a `join` step. */
+  readonly joined?: boolean;
 }

@@ -9,7 +9,7 @@ export function validateJoins(
   report: Report,
 ): void {
   const waiting = new Set([
-    ...nodes.flatMap((node, i) => ('joined' in node ? [`agent-${i + 1}`] : [])),
+    ...nodes.flatMap(({ joined }, i) => (joined === false ? [`agent-${i + 1}`] : [])),
     ...Array.from({ length: spares }, (_, i) => `server-${servers + i + 1}`),
   ]);
   const problemOf = (host: string): string | undefined => {

@@ -1,3 +1,4 @@
+import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 
 export const probeKinds = ['startup', 'readiness', 'liveness'] as const;
@@ -59,18 +60,24 @@ export interface PodLike {
   readonly spec: PodSpec;
 }
 
-/** Returns the first behaviour whose selectors all match the container. */
+/**
+ * Returns the first behaviour whose selectors all match the container. One that also matches a regular container
+ * of the pod describes that container, so it skips the init containers that have to finish first.
+ */
 export function findBehaviour(
   behaviours: readonly Behaviour[],
   pod: PodLike,
-  { name, image }: Pick<Container, 'name' | 'image'>,
+  container: Container,
 ): Behaviour | undefined {
-  return behaviours.find(
-    (behaviour) =>
-      (behaviour.container ?? name) === name &&
-      hasLabels(pod, behaviour.labels ?? {}) &&
-      (behaviour.image === undefined || matchesImage(behaviour.image, image)),
-  );
+  const { containers, initContainers = [] } = pod.spec;
+  const isInit = initContainers.includes(container) && !isSidecar(container);
+  return behaviours.find((behaviour) => {
+    const matches = ({ name, image = '' }: Container): boolean =>
+      (behaviour.container ?? name) === name && matchesImage(behaviour.image ?? '*', image);
+    return (
+      hasLabels(pod, behaviour.labels ?? {}) && matches(container) && !(isInit && containers.some(matches))
+    );
+  });
 }
 
 export function hasLabels({ metadata }: PodLike, labels: Readonly<Record<string, string>>): boolean {

@@ -1,11 +1,12 @@
+import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
 import { findBehaviour, hasLabels, probeKinds, type Behaviour } from './behaviour.ts';
 
 /**
  * Returns the ports on which a container listens. Each port of a pod belongs to one container: the first whose
- * behaviour names it, or else that declares it, or else whose probes or hooks use it. The first container
- * whose behaviour names no port also serves the remaining target ports of the pod's Services.
+ * behaviour names it, or else that declares it, or else whose probes or hooks use it. Unless its behaviour
+ * names ports, the pod's first container also serves the remaining target ports of the pod's Services.
  */
 export function servedPorts(
   pod: Pod,
@@ -14,7 +15,7 @@ export function servedPorts(
   services: Iterable<Service>,
 ): readonly number[] {
   const { containers, initContainers = [] } = pod.spec;
-  const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always');
+  const sidecars = initContainers.filter(isSidecar);
   const owners = new Map<number, string>();
   const assign = (container: Container, ports: readonly number[]): void => {
     for (const port of ports) if (!owners.has(port)) owners.set(port, container.name);
@@ -27,8 +28,8 @@ export function servedPorts(
   }
   for (const container of unrestricted) assign(container, declaredPorts(container));
   for (const container of unrestricted) assign(container, handlerPorts(container));
-  const [main] = unrestricted;
-  if (main !== undefined && containers.includes(main))
+  const [main] = containers;
+  if (main !== undefined && unrestricted.includes(main))
     for (const service of services) if (selects(service, pod)) assign(main, targetPorts(service));
   return [...owners].flatMap(([port, owner]) => (owner === name ? [port] : []));
 }

@@ -1,6 +1,7 @@
 /** Turns a behaviour into the times and amounts of one run of a container, by sampling its ranges. */
 
 import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
+import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { sampleMillis } from '../../actions/ranges.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
@@ -116,7 +117,7 @@ function planExit({ behaviour: { exit }, earlierExits, nowMillis, random }: RunI
 
 /** A pod that is not restarted is taken for a server if no Job owns it and the container has ports or probes. */
 function runsToCompletion({ pod: { metadata, spec }, container }: RunInputs): boolean {
-  if (spec.initContainers?.includes(container) === true) return container.restartPolicy !== 'Always';
+  if (spec.initContainers?.includes(container) === true) return !isSidecar(container);
   if ((spec.restartPolicy ?? 'Always') === 'Always') return false;
   if (metadata.ownerReferences?.some(({ kind }) => kind === 'Job') === true) return true;
   const hasProbes = probeKinds.some((kind) => container[`${kind}Probe`] !== undefined);
