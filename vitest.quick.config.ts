@@ -71,6 +71,7 @@ const slow = [
   'scheduler/policies.compliance.test.ts',
   'sim/any-object.test.ts',
   'sim/checkers-workloads.test.ts',
+  'sim/containers/containers.test.ts',
   'sim/found.test.ts',
   'sim/perturbations.test.ts',
   'sim/scenario-errors.test.ts',

@@ -17,6 +17,7 @@ export const join: SimulatedAction = {
     pattern: '^(agent|server)-[1-9][0-9]*$',
     description: 'an agent of a group with `joined: false` such as agent-4, or a spare such as server-4',
   },
+  isOperation: true,
   roles: () => [],
   async perform(value, context) {
     const host = context.world.host(value as string);

@@ -1,3 +1,4 @@
+import { mapOf } from '../../../src/api/formats/json.ts';
 import type { YamlPath } from '../../../src/api/manifests/yaml-positions.ts';
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
@@ -30,7 +31,7 @@ export function validateBehaviours(
   report: Report,
 ): void {
   const { objects, catalog } = scope;
-  const candidates = catalog.versions.flatMap(containersOf);
+  const candidates = objects === undefined ? [] : catalog.versions.flatMap(containersOf);
   for (const [i, behaviour] of behaviours.entries()) {
     const path = ['behaviours', i];
     validateTimes({ ...behaviour, labels: {} }, path, report);
@@ -115,7 +116,7 @@ function describe({ image }: Behaviour, candidates: readonly Candidate[]): strin
 
 function containersOf(manifest: Manifest): readonly Candidate[] {
   const template = podTemplateOf(manifest);
-  if (template?.['spec'] === undefined) return [];
+  if (template === undefined || !Array.isArray(mapOf(template['spec'])['containers'])) return [];
   const metadata = { labels: labelsOf(template), namespace: namespaceOf(manifest.object) };
   const pod = { metadata, spec: template['spec'] as unknown as PodLike['spec'] };
   return allContainers(pod.spec).map((container) => ({ pod, container }));
