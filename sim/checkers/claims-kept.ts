@@ -1,5 +1,8 @@
+import { bindCompletedAnnotation } from '../../src/api/storage/binding.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { PersistentVolumeClaim } from '../../src/api/types/storage.ts';
+import { operationOf } from '../cluster/api-request.ts';
+import { objectLabel } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 /**
@@ -9,12 +12,14 @@ import type { Checker, FactType, Observation, Violation } from '../cluster/obser
 export class ClaimsKept implements Checker {
   readonly name = 'claims-kept';
   readonly factTypes: readonly FactType[] = ['object-changed'];
+  /** Whether a claim was bound. */
+  exercised = false;
   /** Existing claims by UID, each with its volume if it is bound. */
   readonly #claims = new Map<string, { readonly name: string; readonly volume: string }>();
 
   observe(observation: Observation): Violation | undefined {
     if (observation.type !== 'object-changed') return undefined;
-    const { object, change, atMillis } = observation;
+    const { object, change, request, atMillis } = observation;
     const problem =
       object.kind === 'PersistentVolumeClaim'
         ? this.#checkClaim(object as PersistentVolumeClaim, change === 'DELETED')
@@ -23,7 +28,10 @@ export class ClaimsKept implements Checker {
           : object.kind === 'Pod' && change !== 'DELETED'
             ? this.#checkCleanupPod(object)
             : undefined;
-    return problem === undefined ? undefined : { checker: this.name, atMillis, message: problem };
+    if (problem === undefined) return undefined;
+    const label = objectLabel(object);
+    const operations = request === undefined ? [] : [operationOf(request, label)];
+    return { checker: this.name, atMillis, message: problem, objects: [label], operations };
   }
 
   finish(): undefined {
@@ -32,7 +40,10 @@ export class ClaimsKept implements Checker {
 
   #checkClaim({ metadata, spec }: PersistentVolumeClaim, isGone: boolean): string | undefined {
     const { uid, name, namespace = '' } = metadata;
-    const volume = spec.volumeName ?? '';
+    // A user may name any volume in a claim. That is only a request until the binder has completed it.
+    const volume =
+      metadata.annotations?.[bindCompletedAnnotation] === undefined ? '' : (spec.volumeName ?? '');
+    this.exercised ||= volume !== '';
     const before = this.#claims.get(uid)?.volume ?? '';
     if (isGone) {
       this.#claims.delete(uid);

@@ -32,6 +32,7 @@ import { SnapshotsTrue } from './snapshots-true.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { VersionRules } from './version-rules.ts';
 import { WatchGuarantees } from './watch-guarantees.ts';
+import { workloadCheckers } from './workloads/registry.ts';
 
 /** Checkers of invariants that must hold throughout a run, keyed by the name that scenarios use. */
 export const checkers = {
@@ -70,6 +71,7 @@ export const checkers = {
   'no-lost-update': () => new NoLostUpdate(),
   'quota-kept': () => new QuotaKept(),
   'claims-kept': () => new ClaimsKept(),
+  ...workloadCheckers,
 } satisfies Readonly<Record<string, () => Checker>>;
 
 export type CheckerName = keyof typeof checkers;
@@ -111,4 +113,5 @@ export const clusterCheckers: readonly CheckerName[] = [
   'quota-kept',
   'claims-kept',
   'cluster-converges',
+  ...(Object.keys(workloadCheckers) as CheckerName[]),
 ];

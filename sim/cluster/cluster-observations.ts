@@ -32,7 +32,9 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
         list: (options = {}) =>
           resource.list(options).then((list) => {
             const resourceVersion = Number(list.metadata.resourceVersion);
-            bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: true });
+            // An informer replaces its cache after the last page.
+            if ((list.metadata.continue ?? '') === '')
+              bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: true });
             return list;
           }),
         watch: (options) =>

@@ -1,5 +1,6 @@
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
+import { ObjectHistory } from './object-history.ts';
 
 /** A container process on a simulated host. */
 export interface ContainerProcess {
@@ -31,6 +32,7 @@ type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 't
  * bus updates it before checkers observe the change.
  */
 export class ClusterState {
+  readonly history = new ObjectHistory();
   /** Objects by group and kind, and then by namespace and name. */
   readonly #byKind = new Map<string, Map<string, ApiObject>>();
   readonly #byUid = new Map<string, ApiObject>();

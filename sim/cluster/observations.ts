@@ -348,8 +348,14 @@ export class ObservationBus implements FactSink {
     // Modify the fact in place, because copying it would cost more than most checkers.
     const observation = fact as Stamped;
     observation.atMillis = this.#now();
-    if (fact.type === 'object-changed')
-      fact.previous = this.state.applyObject(fact.object, fact.change === 'DELETED', fact.revision);
+    const { atMillis } = observation;
+    if (fact.type === 'object-changed') {
+      const { object, revision, request } = fact;
+      const isRemoval = fact.change === 'DELETED';
+      fact.previous = this.state.applyObject(object, isRemoval, revision);
+      this.state.history.addVersion({ object, isRemoval, revision, atMillis, request });
+    } else if (fact.type === 'cache-moved')
+      this.state.history.addPosition(fact.cache, fact.resourceVersion, fact.relisted, atMillis);
     else if (fact.type === 'container-changed')
       this.state.applyContainer(fact.process, fact.change === 'ended');
     this.deliver(observation);

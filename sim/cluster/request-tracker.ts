@@ -1,4 +1,4 @@
-import { mapOf } from '../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../src/api/formats/json.ts';
 import { fencingTokenHeader } from '../../src/api/meta/fencing-token.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
@@ -7,6 +7,7 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
+import type { World } from '../core/world.ts';
 import type { ExchangeEnded, HttpListener } from '../network/http-tap.ts';
 import { claimedUser, controllerUser, parseTarget, type ApiRequest } from './api-request.ts';
 
@@ -41,6 +42,14 @@ const storageNames: Readonly<Record<string, string>> = {
   services: 'specs',
 };
 
+/** The controllers that create, delete and resize nothing after they have written an object's status. */
+const statusLastUsers: ReadonlySet<string> = new Set(
+  ['deployment', 'replicaset', 'replication', 'statefulset', 'daemon-set', 'disruption'].map((name) =>
+    controllerUser(`${name}-controller`),
+  ),
+);
+const clockFaults = ['clock-jump', 'clock-rate', 'clock-strobe'] as const;
+
 /** Heartbeats and events are not attributed, because checkers do not observe them. */
 const untrackedPath = /\/(?:events|kube-node-lease\/leases)(?:[/?]|$)/;
 const tokenPath = /^\/api\/v1\/namespaces\/kube-system\/serviceaccounts\/([^/]+)\/token/;
@@ -52,7 +61,7 @@ const tokenPath = /^\/api\/v1\/namespaces\/kube-system\/serviceaccounts\/([^/]+)
  * also works if the response is lost or the server crashes.
  */
 export class RequestTracker implements HttpListener {
-  readonly #now: () => number;
+  readonly #world: World;
   readonly #sent = new WeakMap<HttpRequest, ApiRequest>();
   /** The requests in progress, by server. */
   readonly #serving = new Map<string, Set<Exchange>>();
@@ -63,14 +72,14 @@ export class RequestTracker implements HttpListener {
   readonly #awaitingToken = new Map<string, number>();
   readonly #usersByToken = new Map<string, string>();
 
-  constructor(now: () => number) {
-    this.#now = now;
+  constructor(world: World) {
+    this.#world = world;
   }
 
   sent(host: string, identity: Identity | undefined, http: HttpRequest): ExchangeEnded | undefined {
     const { method, path } = http;
     if (!path.startsWith('/api') || path.includes('watch=true') || untrackedPath.test(path)) return undefined;
-    const sentAtMillis = this.#now();
+    const sentAtMillis = this.#world.now;
     const account = tokenPath.exec(path)?.[1];
     if (account !== undefined) return this.#tokenRequested(`${host} ${controllerUser(account)}`);
     const user = this.#userOf(http, identity);
@@ -83,12 +92,14 @@ export class RequestTracker implements HttpListener {
       user,
       host,
       sentAtMillis,
+      sentAtWallMillis: this.#wallMillisOf(host),
       decidedAfterMillis,
     };
     if (request !== undefined) this.#sent.set(http, request);
     return (status) => {
-      if (request !== undefined) request.outcome = { atMillis: this.#now(), status };
-      this.#ended(client, decidedAfterMillis);
+      if (request !== undefined) request.outcome = { atMillis: this.#world.now, status };
+      const endsReconcile = target?.subresource === 'status' && status === 200 && statusLastUsers.has(user);
+      if (!endsReconcile) this.#ended(client, decidedAfterMillis);
     };
   }
 
@@ -100,7 +111,7 @@ export class RequestTracker implements HttpListener {
     serving.add(exchange);
     return (status = 500) => {
       if (status < 500) serving.delete(exchange);
-      else exchange.failedAtMillis = this.#now();
+      else exchange.failedAtMillis = this.#world.now;
     };
   }
 
@@ -141,7 +152,7 @@ export class RequestTracker implements HttpListener {
       const fit = fitOf(exchange, event, object, previous);
       if (fit === 0) continue;
       const score =
-        fit + (hasSameFence(exchange.http, transaction.txn) ? 8 : 0) - (exchange.failedAtMillis ? 0.5 : 0);
+        transaction.exchanges.length === 1 ? fit : fit + tieBreakOf(exchange, transaction.txn, object);
       if (score > bestScore) [best, bestScore] = [exchange, score];
     }
     if (best !== undefined && previous === undefined) best.hasCreated = true;
@@ -150,7 +161,7 @@ export class RequestTracker implements HttpListener {
 
   #track(key: Key, txn: TxnRequest, serving: Set<Exchange>, response: Promise<unknown>): void {
     for (const exchange of serving)
-      if ((exchange.failedAtMillis ?? Infinity) + lingerMillis < this.#now()) serving.delete(exchange);
+      if ((exchange.failedAtMillis ?? Infinity) + lingerMillis < this.#world.now) serving.delete(exchange);
     const exchanges = [...serving].filter(({ request }) => mayWrite(request, key));
     if (exchanges.length === 0) return;
     const transaction = { txn, exchanges };
@@ -167,7 +178,7 @@ export class RequestTracker implements HttpListener {
 
   /** A controller's first request waits for its token, however many attempts that takes. */
   #tokenRequested(client: string): ExchangeEnded {
-    const sinceMillis = this.#awaitingToken.get(client) ?? this.#now();
+    const sinceMillis = this.#awaitingToken.get(client) ?? this.#world.now;
     this.#awaitingToken.set(client, sinceMillis);
     return (status = 500) => {
       if (status < 300) this.#awaitingToken.delete(client);
@@ -176,10 +187,17 @@ export class RequestTracker implements HttpListener {
   }
 
   #ended(client: string, decidedAfterMillis: number): void {
-    const atMillis = this.#now();
+    const atMillis = this.#world.now;
     const last = this.#lastEnded.get(client);
     if (last?.atMillis !== atMillis || decidedAfterMillis < last.decidedAfterMillis)
       this.#lastEnded.set(client, { atMillis, decidedAfterMillis });
+  }
+
+  #wallMillisOf(host: string): number | undefined {
+    const world = this.#world;
+    return clockFaults.some((kind) => world.hits.count(kind) > 0)
+      ? undefined
+      : world.host(host).clock.wallMillis();
   }
 
   #userOf(http: HttpRequest, identity: Identity | undefined): string {
@@ -215,6 +233,25 @@ function held(compare: Compare, { kv, prevKv }: Event, stored: (key: Key) => Key
   return value !== undefined && equalBytes(value, compare.value);
 }
 
+/** Prefers a request with the transaction's fencing token, whatever its fit, and then one whose body was stored. */
+function tieBreakOf({ http, request, failedAtMillis }: Exchange, txn: TxnRequest, object: ApiObject): number {
+  const hasObject = request.verb === 'update' || request.verb === 'create';
+  const sent = hasObject ? mapOf(JSON.parse(decodeUtf8(http.body))) : {};
+  const differences = ['metadata', 'spec', 'status'].flatMap((part) =>
+    Object.entries(mapOf(sent[part])).filter(
+      ([field, value]) =>
+        field !== 'resourceVersion' &&
+        field !== 'managedFields' &&
+        !equalJson(value, mapOf(mapOf(object)[part])[field] ?? 0),
+    ),
+  );
+  return (
+    (hasSameFence(http, txn) ? 8 : 0) +
+    0.4 / (1 + differences.length) -
+    (failedAtMillis === undefined ? 0 : 0.001)
+  );
+}
+
 function hasSameFence({ headers }: HttpRequest, { compare }: TxnRequest): boolean {
   const fence = compare.find((one) => one.target === 'value');
   return (fence && JSON.parse(decodeUtf8(fence.value))) === headers[fencingTokenHeader];
@@ -246,15 +283,20 @@ function fitOf(exchange: Exchange, event: Event, object: ApiObject, previous: Ap
     if (subresource === 'binding') return isBound(object) && !isBound(previous) ? 4 : 0;
     return (subresource === 'status') === (statusOf(previous) !== statusOf(object)) ? 3 : 2;
   }
-  if ((deletion.preconditions?.uid ?? before.uid) !== before.uid) return 1;
+  const { uid = before.uid, resourceVersion } = deletion.preconditions ?? {};
+  if (uid !== before.uid) return 1;
   if (subresource === 'eviction') {
     // An eviction that is allowed adds a condition first, and then deletes the pod.
     if (!isEvicted(object)) return 1;
     return isMarking || isRemoval ? 2 : isEvicted(previous) ? 1 : 4;
   }
   if (isFinalized || (!isMarking && !isRemoval)) return 1;
-  const graceSeconds = deletion.gracePeriodSeconds;
-  return graceSeconds === undefined || graceSeconds === (after.deletionGracePeriodSeconds ?? 0) ? 4 : 3;
+  const { gracePeriodSeconds: graceSeconds, propagationPolicy = 'Background' } = deletion;
+  const isAsRequested =
+    (resourceVersion === undefined || Number(resourceVersion) === event.prevKv?.modRevision) &&
+    (graceSeconds === undefined || graceSeconds === (after.deletionGracePeriodSeconds ?? 0)) &&
+    (propagationPolicy === 'Background' || (!isRemoval && after.finalizers !== undefined));
+  return isAsRequested ? (graceSeconds === undefined ? 3 : 4) : 1.5;
 }
 
 function fitOfCreate({ http, hasCreated }: Exchange, { metadata }: ApiObject): number {

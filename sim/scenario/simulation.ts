@@ -181,7 +181,7 @@ class Simulation {
       observers.push(this.recorder);
     }
     this.#bus = new ObservationBus(() => this.#world.now, [...this.#checkers, ...observers]);
-    const requests = new RequestTracker(() => this.#world.now);
+    const requests = new RequestTracker(this.#world);
     this.#world.fabric.httpListener = requests;
     const observer = observeMembers(this.#bus, requests);
     this.#cluster = new Cluster(this.#world, {

@@ -218,7 +218,7 @@ describe('claims-kept', () => {
   const claim = (name: string, volumeName?: string): ApiObject =>
     ({
       kind: 'PersistentVolumeClaim',
-      metadata: metadata(name),
+      metadata: { ...metadata(name), annotations: { 'pv.kubernetes.io/bind-completed': 'yes' } },
       spec: { volumeName },
     }) as unknown as ApiObject;
   const volume = (name: string): ApiObject =>

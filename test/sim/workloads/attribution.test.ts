@@ -1,42 +1,56 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 
-import { NoZombieWrites } from '../../../sim/checkers/no-zombie-writes.ts';
-import type { ApiRequest } from '../../../sim/cluster/api-request.ts';
-import type { Lease } from '../../../src/api/types/coordination.ts';
-import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { firstViolation, type Fact } from '../checker-facts.ts';
+import { actorOf } from '../../../sim/cluster/api-request.ts';
+import type { Checker } from '../../../sim/cluster/observations.ts';
+import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
+import { simulate } from '../../../sim/scenario/simulation.ts';
+import { engine } from '../engine.ts';
 
-describe('no-zombie-writes', () => {
-  const metadata = { namespace: 'kube-system', uid: '1', resourceVersion: '', creationTimestamp: '' };
-  const held = (holderIdentity: string, revision: number): Fact => {
-    const object: Lease = {
-      apiVersion: 'coordination.k8s.io/v1',
-      kind: 'Lease',
-      metadata: { ...metadata, name: 'kube-scheduler' },
-      spec: { holderIdentity },
+const text = `
+name: attribution
+cluster: {servers: 1, agents: 1}
+objects:
+  - apiVersion: apps/v1
+    kind: ReplicaSet
+    metadata: {name: web}
+    spec:
+      selector: {matchLabels: {app: web}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: main, image: web}]}}
+timeline:
+  - {when: {pods-running: {count: 1}}, lose-response: {component: replicaset, resource: pods}}
+  - {at: +10ms, evict: {pods: {app: web}}}
+expect: {always: [replica-counts]}
+duration: 3s
+`;
+
+it(
+  'attributes each change of a pod to its request, even if the response is lost',
+  { timeout: 60_000 },
+  async () => {
+    const writes = new Map<string, number>();
+    const recorder: Checker = {
+      name: 'recorder',
+      observe(observation) {
+        if (observation.type !== 'object-changed' || observation.object.kind !== 'Pod') return undefined;
+        const { change, request } = observation;
+        const action = request?.subresource ?? request?.verb;
+        const write = `${change} ${request && actorOf(request)}: ${action} ${JSON.stringify(request?.deletion?.gracePeriodSeconds) ?? ''}`;
+        if (action !== 'status') writes.set(write.trim(), (writes.get(write.trim()) ?? 0) + 1);
+        return undefined;
+      },
+      finish: () => undefined,
     };
-    return { type: 'object-changed', change: 'MODIFIED', object, revision };
-  };
-  const wrote = (host: string, sentAtMillis: number, revision: number, subresource?: string): Fact => {
-    const verb = subresource === undefined ? 'delete' : 'create';
-    const request = { user: 'system:kube-scheduler', host, sentAtMillis, verb, subresource } as ApiRequest;
-    const object: ApiObject = { apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, name: 'p' } };
-    return { type: 'object-changed', change: 'MODIFIED', object, revision, request };
-  };
-  const check = (...facts: (Fact | number)[]): string | undefined =>
-    firstViolation(new NoZombieWrites(), [held('a_1', 2), wrote('a', 1, 3), 10, held('b_1', 10), ...facts]);
-
-  it('reports a delete, binding or eviction of an old leader after the first write of its successor', () => {
-    expect(check(wrote('a', 5, 11), wrote('b', 11, 12))).toBeUndefined();
-    expect(check(wrote('b', 11, 12, 'binding'), wrote('a', 5, 13))).toBe(
-      '"delete Pod kube-system/p" by a_1 took effect at revision 13, but b_1 has led kube-scheduler since revision 10 and had written at revision 12: create binding of Pod kube-system/p',
-    );
-    expect(check(wrote('b', 11, 12), wrote('a', 5, 13, 'eviction'))).toContain('"create eviction of Pod');
-  });
-
-  it('attributes a write to the term in which it was sent', () => {
-    const again = [wrote('b', 11, 12), 20, held('a_2', 20)];
-    expect(check(...again, wrote('a', 21, 21))).toBeUndefined();
-    expect(check(...again, wrote('a', 5, 21))).toContain('by a_1 took effect at revision 21');
-  });
-});
+    const parsed = parseScenario(text, 'attribution.yaml', () => '');
+    if (!parsed.ok) throw new Error(parsed.error.join('\n'));
+    const report = await simulate(parsed.value, { seed: 1, engine, recorders: [recorder] });
+    expect(report).toMatchObject({ violations: [], faults: { 'response-lost': 1 } });
+    expect(Object.fromEntries(writes)).toEqual({
+      'ADDED replicaset-controller on server-1: create': 2,
+      'MODIFIED kube-scheduler on server-1: binding': 2,
+      // An eviction adds a condition, and then starts the deletion.
+      'MODIFIED kubernetes-admin on operator: eviction': 2,
+      'MODIFIED the kubelet on agent-1: delete 0': 1,
+      'DELETED the kubelet on agent-1: delete 0': 1,
+    });
+  },
+);

@@ -1,0 +1,287 @@
+import { describe, expect, it } from 'vitest';
+
+import { CronJobRules } from '../../../sim/checkers/workloads/cronjob-rules.ts';
+import { DaemonSetRules } from '../../../sim/checkers/workloads/daemonset-rules.ts';
+import { JobRules } from '../../../sim/checkers/workloads/job-rules.ts';
+import { ReplicaCounts } from '../../../sim/checkers/workloads/replica-counts.ts';
+import { RolloutBounds } from '../../../sim/checkers/workloads/rollout-bounds.ts';
+import { StatefulSetRules } from '../../../sim/checkers/workloads/statefulset-rules.ts';
+import { retentionMillis } from '../../../sim/cluster/object-history.ts';
+import { formatTime } from '../../../src/api/formats/time.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
+import { FedCluster, object, ready, terminating } from './workload-facts.ts';
+
+const template = (image: string): object => ({ spec: { containers: [{ image }] } });
+const revisionsOf = (owner: ApiObject): ApiObject[] =>
+  ['old', 'new'].map((name) =>
+    object('ControllerRevision', name, { owner, data: { spec: { template: template(name) } } }),
+  );
+const labelled = (revision: string): object => ({ labels: { 'controller-revision-hash': revision } });
+
+describe('replica-counts', () => {
+  const author = 'replicaset-controller';
+  const set = (replicas: number): ApiObject =>
+    object('ReplicaSet', 'web', { spec: { replicas, selector: {} } });
+  const pod = (name: string, status = {}): ApiObject => object('Pod', name, { owner: set(0), status });
+  const cluster = (...objects: ApiObject[]): FedCluster => new FedCluster(new ReplicaCounts(), ...objects);
+
+  it('reports a surplus pod with its objects and operations, although the cache does not show the first', () => {
+    const fed = cluster(set(1)).lag('pods');
+    expect(fed.write(author, pod('a'))).toBeUndefined();
+    fed.write(author, pod('b'));
+    const actor = 'replicaset-controller on server-1';
+    expect(fed.violation).toMatchObject({
+      message: `${actor} created Pod default/b, but ReplicaSet default/web already has 1 active pods for 1 replicas`,
+      objects: ['Pod default/b', 'ReplicaSet default/web'],
+      operations: [
+        { actor, description: 'create Pod default/a' },
+        { actor, description: 'create Pod default/b' },
+      ],
+    });
+  });
+
+  it('allows a second pod after a timeout, but only until the cache shows the first', () => {
+    const timedOut = { outcome: { atMillis: 2, status: 504 } };
+    const [stale, fresh] = [cluster(set(1)).lag('pods'), cluster(set(1))];
+    for (const fed of [stale, fresh]) fed.write(author, pod('a'), timedOut);
+    expect(stale.write(author, pod('b'))).toBeUndefined();
+    expect(fresh.write(author, pod('b'))).toContain('already has 1 active pods');
+  });
+
+  it('checks a late write against the state in which it was sent', () => {
+    const late = (sentAtMillis: number): string | undefined =>
+      cluster(set(1)).at(10).put(set(0)).at(50).write(author, pod('a'), { sentAtMillis });
+    expect(late(5)).toBeUndefined();
+    expect(late(20)).toContain('0 active pods for 0 replicas');
+  });
+
+  it('does not check against history that it has dropped', () => {
+    const after = (isStale: boolean): string | undefined => {
+      const fed = cluster(set(1));
+      if (isStale) fed.lag('replicasets');
+      for (const i of [1, 2, 3]) fed.at(i * (retentionMillis + 10)).put(set(0));
+      return fed.write(author, pod('a'));
+    };
+    expect(after(true)).toBeUndefined();
+    expect(after(false)).toContain('for 0 replicas');
+  });
+
+  it('allows only the deletion of surplus pods, starting with those that are not ready', () => {
+    const pods = [pod('a', ready()), pod('b')] as const;
+    expect(cluster(set(1), ...pods).delete(author, pods[1])).toBeUndefined();
+    expect(cluster(set(1), ...pods).delete(author, pods[0])).toContain(
+      'must first delete the 1 that are not ready',
+    );
+    expect(cluster(set(2), ...pods).delete(author, pods[1])).toContain('only 2 active pods for 2 replicas');
+  });
+});
+
+describe('rollout-bounds', () => {
+  const author = 'deployment-controller';
+  const deployment = (strategy: object, replicas = 10): ApiObject =>
+    object('Deployment', 'web', { spec: { replicas, strategy, template: template('new') } });
+  const set = (name: string, replicas: number, availableReplicas = 0, minReadySeconds = 0): ApiObject =>
+    object('ReplicaSet', name, {
+      owner: deployment({}),
+      metadata: { annotations: { 'deployment.kubernetes.io/desired-replicas': '10' } },
+      spec: { replicas, minReadySeconds, template: template(name) },
+      status: { availableReplicas },
+    });
+  const cluster = (...objects: ApiObject[]): FedCluster => new FedCluster(new RolloutBounds(), ...objects);
+
+  it('rounds maxSurge up and maxUnavailable down', () => {
+    const rolling = (): FedCluster => cluster(deployment({}), set('old', 10, 10));
+    expect(rolling().write(author, set('new', 3))).toBeUndefined();
+    expect(rolling().write(author, set('new', 4))).toContain('then has 14 replicas, and may have only 13');
+    expect(rolling().write(author, set('old', 8, 10))).toBeUndefined();
+    expect(rolling().write(author, set('old', 7, 10))).toContain('then has 7 available pods, and needs 8');
+  });
+
+  it('allows the removal of unavailable replicas, and proportional scaling', () => {
+    expect(cluster(deployment({}), set('old', 10, 5)).write(author, set('old', 5, 5))).toBeUndefined();
+    const scaled = cluster(deployment({}, 5), set('old', 8, 4), set('new', 5));
+    expect(scaled.write(author, set('old', 3, 4))).toBeUndefined();
+  });
+
+  it('makes Recreate wait for terminating pods', () => {
+    const pod = terminating(object('Pod', 'a', { owner: set('old', 0) }));
+    const recreating = (): FedCluster => cluster(deployment({ type: 'Recreate' }), set('old', 0), pod);
+    expect(recreating().write(author, set('new', 10))).toContain('still has 1 pods that have not stopped');
+    expect(recreating().remove(pod).write(author, set('new', 10))).toBeUndefined();
+  });
+
+  it('applies minReadySeconds, unless clocks are faulty', () => {
+    const pod = object('Pod', 'a', { owner: set('new', 1), status: ready() });
+    const report = (millis: number, fields = {}): string | undefined =>
+      cluster(set('new', 1, 0, 5), pod)
+        .at(millis)
+        .write('replicaset-controller', set('new', 1, 1, 5), fields);
+    expect(report(4000)).toContain('only 0 have been ready for minReadySeconds (5)');
+    expect(report(5000)).toBeUndefined();
+    expect(report(4000, { sentAtWallMillis: undefined })).toBeUndefined();
+  });
+});
+
+describe('daemonset-rules', () => {
+  const author = 'daemon-set-controller';
+  const set = (rollingUpdate = {}): ApiObject =>
+    object('DaemonSet', 'logs', { spec: { template: template('new'), updateStrategy: { rollingUpdate } } });
+  const pod = (nodeName: string, revision: string, status = ready()): ApiObject =>
+    object('Pod', `${nodeName}-${revision}`, {
+      owner: set(),
+      metadata: labelled(revision),
+      spec: { nodeName },
+      status,
+    });
+  const cluster = (rollingUpdate: object, revision = 'old'): FedCluster => {
+    const nodes = ['a', 'b'].flatMap((name) => [object('Node', name), pod(name, revision)]);
+    return new FedCluster(new DaemonSetRules(), set(rollingUpdate), ...revisionsOf(set()), ...nodes);
+  };
+
+  it('bounds an update by maxUnavailable or maxSurge', () => {
+    const replacing = cluster({}).lag('pods');
+    expect(replacing.delete(author, pod('a', 'old'))).toBeUndefined();
+    expect(replacing.delete(author, pod('b', 'old'))).toContain('on 1 nodes (a), and maxUnavailable is 1');
+    const surging = cluster({ maxSurge: 1 });
+    expect(surging.write(author, pod('a', 'new', {}))).toBeUndefined();
+    expect(surging.write(author, pod('b', 'new', {}))).toContain('on 1 nodes (a), and maxSurge is 1');
+    expect(cluster({ maxSurge: 1 }).delete(author, pod('a', 'old'))).toContain(
+      'no available replacement on a',
+    );
+  });
+
+  it('allows one pod per node, which only a NoExecute taint removes', () => {
+    expect(cluster({}).write(author, pod('a', 'new'))).toContain('already has Pod default/a-old on a');
+    const tainted = (effect: string): string | undefined =>
+      cluster({}, 'new')
+        .put(object('Node', 'a', { spec: { taints: [{ key: 'k', effect }] } }))
+        .delete(author, pod('a', 'new'));
+    expect(tainted('NoExecute')).toBeUndefined();
+    expect(tainted('NoSchedule')).toContain('should run it on a');
+  });
+});
+
+describe('statefulset-rules', () => {
+  const author = 'statefulset-controller';
+  const set = (spec = {}): ApiObject =>
+    object('StatefulSet', 'db', { spec: { replicas: 2, template: template('new'), ...spec } });
+  const pod = (ordinal: number, revision = 'new', status = ready()): ApiObject =>
+    object('Pod', `db-${ordinal}`, {
+      owner: set(),
+      metadata: labelled(revision),
+      spec: { hostname: `db-${ordinal}` },
+      status,
+    });
+  const cluster = (spec: object, ...pods: ApiObject[]): FedCluster =>
+    new FedCluster(new StatefulSetRules(), set(spec), ...revisionsOf(set()), ...pods);
+
+  it('creates upwards and deletes downwards, unless it is Parallel', () => {
+    const starting = pod(0, 'new', {});
+    expect(cluster({}, starting).write(author, pod(1))).toContain(
+      'is OrderedReady, and db-0 is not available',
+    );
+    expect(cluster({ podManagementPolicy: 'Parallel' }, starting).write(author, pod(1))).toBeUndefined();
+    expect(cluster({}, pod(0), pod(1)).write(author, pod(2))).toContain('has 2 replicas');
+    expect(cluster({ replicas: 0 }, pod(0), pod(1)).delete(author, pod(1))).toBeUndefined();
+    expect(cluster({ replicas: 0 }, pod(0), terminating(pod(1))).delete(author, pod(0))).toContain(
+      'db-1 still exists',
+    );
+  });
+
+  it('updates downwards to the partition', () => {
+    const old = [pod(0, 'old'), pod(1, 'old')] as const;
+    expect(cluster({}, ...old).delete(author, old[1])).toBeUndefined();
+    expect(cluster({}, ...old).delete(author, old[0])).toContain('must wait for db-1');
+    const updateStrategy = { rollingUpdate: { partition: 1 } };
+    expect(cluster({ updateStrategy }, old[0], pod(1)).delete(author, old[0])).toContain('has partition 1');
+  });
+
+  it('checks claims and their retention policy', () => {
+    const volumeClaimTemplates = [{ metadata: { name: 'data' } }];
+    expect(cluster({ volumeClaimTemplates }).write(author, pod(0))).toContain(
+      'must give it the claim data-db-0',
+    );
+    const own = (whenScaled: string): string | undefined =>
+      cluster({ persistentVolumeClaimRetentionPolicy: { whenScaled } }, pod(2)).write(
+        author,
+        object('PersistentVolumeClaim', 'data-db-2', { owner: pod(2) }),
+      );
+    expect(own('Delete')).toBeUndefined();
+    expect(own('Retain')).toContain('has whenScaled: Retain');
+  });
+});
+
+describe('job-rules', () => {
+  const author = 'job-controller';
+  const job = (spec = {}, status = {}): ApiObject =>
+    object('Job', 'work', { spec: { parallelism: 2, completions: 3, ...spec }, status });
+  const pod = (
+    name: string,
+    phase = 'Running',
+    finalizers = ['batch.kubernetes.io/job-tracking'],
+  ): ApiObject => {
+    const annotations = { 'batch.kubernetes.io/job-completion-index': '0' };
+    return object('Pod', name, { owner: job(), metadata: { finalizers, annotations }, status: { phase } });
+  };
+  const cluster = (...objects: ApiObject[]): FedCluster => new FedCluster(new JobRules(), ...objects);
+
+  it.each([
+    [{}, ['Running', 'Succeeded'], undefined],
+    [{}, ['Running', 'Running'], 'and parallelism 2'],
+    [{}, ['Running', 'Succeeded', 'Succeeded'], '2 succeeded and 1 running pods for 3 completions'],
+    [{ suspend: true }, [], 'is suspended'],
+    [{ backoffLimit: 1 }, ['Failed'], undefined],
+    [{ backoffLimit: 1 }, ['Failed', 'Failed'], 'has 2 failed pods, and backoffLimit 1'],
+    [{ completionMode: 'Indexed' }, ['Running'], 'already runs index 0'],
+    [{ completionMode: 'Indexed' }, ['Succeeded'], 'does not need to run index 0'],
+  ])('checks a creation with %j and the pods %j', (spec, phases, problem) => {
+    const message = cluster(job(spec), ...phases.map((phase, i) => pod(`p${i}`, phase))).write(
+      author,
+      pod('new'),
+    );
+    expect(message).toEqual(problem && expect.stringContaining(problem));
+  });
+
+  it('compares the status with the pods that finished, even if they are gone', () => {
+    const done = pod('a', 'Succeeded');
+    const report = (status: object): string | undefined =>
+      cluster(job(), done).remove(done).write(author, job({}, status));
+    expect(report({ succeeded: 1 })).toBeUndefined();
+    expect(report({ succeeded: 2 })).toContain('has 2 succeeded pods, but only 1 have succeeded');
+    expect(report({ conditions: [{ type: 'Complete', status: 'True' }] })).toContain(
+      'only 1 of its 3 completions',
+    );
+    const release = (status: object): string | undefined =>
+      cluster(job({}, status), done).write(author, pod('a', 'Succeeded', []));
+    expect(release({ uncountedTerminatedPods: { succeeded: ['a'] } })).toBeUndefined();
+    expect(release({})).toContain('has not recorded it');
+  });
+});
+
+describe('cronjob-rules', () => {
+  const author = 'cronjob-controller';
+  const cronJob = (spec = {}): ApiObject => object('CronJob', 'work', { spec });
+  const job = (name: string, millis: number, type = 'Suspended'): ApiObject =>
+    object('Job', name, {
+      owner: cronJob(),
+      metadata: { annotations: { 'batch.kubernetes.io/cronjob-scheduled-timestamp': formatTime(millis) } },
+      status: { startTime: formatTime(millis), conditions: [{ type, status: 'True' }] },
+    });
+  const cluster = (spec: object, ...jobs: ApiObject[]): FedCluster =>
+    new FedCluster(new CronJobRules(), cronJob(spec), ...jobs).at(5000);
+
+  it('allows one Job per scheduled time, as the concurrency policy permits', () => {
+    expect(cluster({}, job('a', 1000)).write(author, job('b', 2000))).toBeUndefined();
+    expect(cluster({}, job('a', 1000)).write(author, job('b', 1000))).toContain('already has Job default/a');
+    expect(cluster({}).write(author, job('b', 6000))).toContain('is not due');
+    expect(cluster({ concurrencyPolicy: 'Forbid' }, job('a', 1000)).write(author, job('b', 2000))).toContain(
+      'is still running',
+    );
+  });
+
+  it('keeps the newest Jobs of its history', () => {
+    const jobs = [job('a', 1000, 'Failed'), job('b', 2000, 'Failed')] as const;
+    expect(cluster({}, ...jobs).delete(author, jobs[0])).toBeUndefined();
+    expect(cluster({}, ...jobs).delete(author, jobs[1])).toContain('has a history limit of 1');
+  });
+});
