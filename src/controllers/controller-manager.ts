@@ -106,7 +106,11 @@ export class ControllerManager {
     const served = new ServedObjects(client, platform, informers, timing);
     const recorder = new EventRecorder(platform, client, { component: 'controller-manager' });
     const enabled = this.#options.controllers ?? controllers;
-    const accounts = new ControllerAccounts(platform, this.#options.client);
+    const accounts = new ControllerAccounts(
+      platform,
+      (fencingToken === undefined ? undefined : this.#options.client.withFencingToken?.(fencingToken)) ??
+        this.#options.client,
+    );
     const usesAccounts = this.#options.usesServiceAccounts === true;
     const accountOf = ({ name, account = name }: Controller): string => account;
     const runs = enabled.map((controller) => {

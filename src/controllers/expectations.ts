@@ -24,10 +24,12 @@ export class Expectations {
     this.#clock = clock;
   }
 
+  /** Deletions that are still expected remain so, because one reconcile may both delete and create. */
   expectCreations(key: string, count: number): void {
+    const pending = this.satisfied(key) ? undefined : this.#expected.get(key)?.deletions;
     this.#expected.set(key, {
       creations: count,
-      deletions: new Set(),
+      deletions: new Set(pending),
       sinceMillis: this.#clock.monotonicMillis(),
     });
   }

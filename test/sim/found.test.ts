@@ -16,6 +16,8 @@ const directory = 'test/sim/found';
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
+  'job-reruns-completed-pod.yaml': ['event-delayed'],
+  'namespace-recreated.yaml': ['event-delayed'],
   'restarted-node.yaml': ['crash'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],

@@ -31,6 +31,7 @@ export const namespace: Controller = reconcilingController(
       const target = lister.get(key);
       if (target?.metadata.deletionTimestamp === undefined) return;
       if (!(target.spec?.finalizers ?? []).includes(finalizer)) return;
+      if (!(await isCurrent(context, target))) return;
       const blockers = await deleteContent(context, key);
       const isBlocked = blockers.stale.length + blockers.failures.length > 0;
       if (blockers.remaining.length === 0 && !isBlocked) return await finalize(context, target);
@@ -39,6 +40,16 @@ export const namespace: Controller = reconcilingController(
     };
   },
 );
+
+/** Confirms with the server that the namespace has not been replaced by one with the same name (M3 in controller-manager.ts). */
+async function isCurrent({ client }: ControllerContext, { metadata }: Namespace): Promise<boolean> {
+  try {
+    return (await client.resource(namespaces).get(metadata.name)).metadata.uid === metadata.uid;
+  } catch (error) {
+    if (!isApiError(error, 'NotFound')) throw error;
+    return false;
+  }
+}
 
 /** Deletes the namespace's content, listing it from the server instead of a cache. */
 async function deleteContent(context: ControllerContext, name: string): Promise<DeletionBlockers> {

@@ -89,7 +89,10 @@ class JobReconciler {
     if (!expectationsSatisfied) return;
     const plan = planJob(job, pods, this.#context.platform.clock.wallMillis());
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
-    if (!equalJson(plan.status, job.status)) await this.#jobs.updateStatus({ ...job, status: plan.status });
+    // Write it before any creation even if it is unchanged, because the conflict reveals a stale cache, in which
+    // a pod that has been counted can be missing.
+    if (plan.create.length > 0 || !equalJson(plan.status, job.status))
+      await this.#jobs.updateStatus({ ...job, status: plan.status });
     this.#recordEvents(job, plan.status.conditions ?? []);
     await this.#removeFinalizers(plan.release);
     if (plan.remove.length > 0) await this.#podControl.delete(job, plan.remove);
