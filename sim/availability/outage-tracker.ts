@@ -83,9 +83,13 @@ export class OutageTracker {
         streak.failures > 3 * inRotation.length + 3;
       if (streak.isFull) streak.diagnosis = this.#explainer.full(streak.first);
     }
-    if (streak.isFull && sentMillis >= streak.obstacleCheckedMillis + obstacleEveryMillis) {
+    if (
+      streak.isFull &&
+      streak.obstacle === undefined &&
+      sentMillis >= streak.obstacleCheckedMillis + obstacleEveryMillis
+    ) {
       streak.obstacleCheckedMillis = sentMillis;
-      streak.obstacle = this.#explainer.obstacle() ?? streak.obstacle;
+      streak.obstacle = this.#explainer.obstacle();
     }
   }
 

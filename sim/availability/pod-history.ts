@@ -1,4 +1,5 @@
 import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
+import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { Service } from '../../src/api/types/service.ts';
 import { pods } from '../../src/client/resources.ts';
@@ -10,6 +11,8 @@ export interface PodRecord {
   pod: Pod;
   /** The last address that the pod had. */
   ip?: string | undefined;
+  /** Set once its status has been Ready. */
+  hasBeenReady?: true;
   /** When its deletion was requested. */
   deletedMillis?: number;
   /** When its object was removed from the store. */
@@ -61,6 +64,7 @@ export class PodHistory implements Checker {
     this.#records.set(pod.metadata.uid, record);
     record.pod = pod;
     record.ip = pod.status?.podIP ?? record.ip;
+    if (isPodReady(pod)) record.hasBeenReady = true;
     if (isRemoved || pod.metadata.deletionTimestamp !== undefined) record.deletedMillis ??= atMillis;
     if (!isRemoved) return;
     record.removedMillis = atMillis;

@@ -56,6 +56,7 @@ export class ServiceClient {
   #service: Service | undefined;
   #lastFailure: FailedRequest | undefined;
   #sent = 0;
+  #isFinished = false;
 
   constructor(target: ServiceTarget, context: ClientContext) {
     this.#target = target;
@@ -65,10 +66,11 @@ export class ServiceClient {
     this.#tracker = new OutageTracker(everyMillisOf(target), this.#diagnosis);
   }
 
-  /** Sends requests until the run ends. */
+  /** Sends requests until `finish` is called. */
   start(): void {
     const everyMillis = everyMillisOf(this.#target);
     const tick = (): void => {
+      if (this.#isFinished) return;
       this.#send();
       this.#context.world.schedule(everyMillis, 'service request', tick);
     };
@@ -76,6 +78,7 @@ export class ServiceClient {
   }
 
   finish(): ServiceReport {
+    this.#isFinished = true;
     const service = targetLabel(this.#target);
     const measurement = this.#tracker.finish();
     if (measurement !== undefined) return { service, status: 'measured', ...measurement };
@@ -183,6 +186,7 @@ export class ServiceClient {
 
   /** Records a result, and passes on the results that no earlier request is still holding back. */
   #settle(request: Request, result: NonNullable<Request['result']>): void {
+    if (this.#isFinished) return;
     request.result = result;
     for (let next = this.#inFlight.peek(); next?.result !== undefined; next = this.#inFlight.peek()) {
       this.#inFlight.shift();

@@ -11,6 +11,7 @@ import { podFailureOf, workloadOf, type Evidence, type PodFailure } from './pod-
 import type { PodRecord } from './pod-history.ts';
 import { recoveryObstacle } from './recovery-obstacle.ts';
 import type { Diagnosis } from './service-report.ts';
+import { secondsText } from './service-text.ts';
 
 type Explanation = Omit<Diagnosis, 'objects'>;
 
@@ -24,6 +25,8 @@ interface Group {
 
 /** A pod that was removed longer than this before an outage did not cause it. */
 const removedMillisMax = 2000;
+/** A healthy control plane removes a deleted pod from every proxy within this time. */
+const propagationMillisMax = 1000;
 const namesShownMax = 4;
 
 /** If pods fail in different ways, the first of these is the outage's reason. */
@@ -81,7 +84,8 @@ export class ServiceDiagnosis implements OutageExplainer {
         'retry failed connections in clients, because Kubernetes needs time to detect a failed node';
       return this.#diagnosis({ reason: 'node-failure', cause, remedy }, [pod]);
     }
-    if (record.deletedMillis !== undefined) return this.#diagnosis(stoppedEarly(pod), [pod]);
+    if (record.deletedMillis !== undefined)
+      return this.#diagnosis(stoppedEarly(pod, sentMillis - record.deletedMillis), [pod]);
     return this.#diagnosis(this.#explain({ failure, pods: [pod], subject }), [pod]);
   }
 
@@ -90,20 +94,26 @@ export class ServiceDiagnosis implements OutageExplainer {
     const { state } = this.#evidence;
     if (state.byUid(this.#service().metadata.uid) === undefined)
       return this.#diagnosis({ reason: 'deletion', cause: 'the Service was deleted' }, []);
-    const recent = this.#records().filter(
-      ({ pod, startedMillis = Infinity, removedMillis = Infinity, exitedMillis = Infinity }) =>
-        startedMillis <= sentMillis &&
+    const candidates = this.#records().filter(
+      ({ pod, removedMillis = Infinity, exitedMillis = Infinity }) =>
         Math.min(removedMillis, isPodTerminal(pod) ? exitedMillis : Infinity) >=
-          sentMillis - removedMillisMax,
+        sentMillis - removedMillisMax,
     );
+    // A replacement that is still starting has not caused the outage.
+    const served = candidates.filter(({ hasBeenReady }) => hasBeenReady === true);
+    const recent = served.length > 0 ? served : candidates;
     if (recent.length === 0) return this.#diagnosis({ reason: 'no-pods', cause: this.#noPodsText() }, []);
     const failures = recent.map((record) => podFailureOf(record, sentMillis, this.#evidence));
     // If a pod is healthy, the failure is that of the endpoint to which the proxy still sent the request.
     if (failures.includes(undefined) && request.tried.length > 0) return this.partial(request);
+    const replaced = failures.filter((one) => one?.type !== 'no-readiness-probe').length;
     const groups = precedence.flatMap((type): Group[] => {
       const pods = recent.filter((_, i) => failures[i]?.type === type).map(({ pod }) => pod);
       const failure = failures.find((one) => one?.type === type);
-      const subject = this.#subjectOf(pods, pods.length === recent.length);
+      const subject =
+        type === 'no-readiness-probe'
+          ? `${pods.length === 1 ? 'a new pod' : 'new pods'} of ${namesText(pods.map((pod) => this.#workloadName(pod)))}`
+          : this.#subjectOf(pods, pods.length === replaced);
       return failure === undefined ? [] : [{ failure, pods, subject }];
     });
     const explanations = groups.map((group) => this.#explain(group));
@@ -274,8 +284,12 @@ export class ServiceDiagnosis implements OutageExplainer {
   }
 }
 
-/** Explains a request to a pod that was shutting down. */
-function stoppedEarly({ metadata, spec }: Pod): Explanation {
+/** Explains a request that was sent to a pod `lagMillis` after its deletion was requested. */
+function stoppedEarly({ metadata, spec }: Pod, lagMillis: number): Explanation {
+  if (lagMillis > propagationMillisMax) {
+    const cause = `pod ${metadata.name} was still in a node's endpoints ${secondsText(lagMillis)} after its deletion, because updates from the control plane were delayed`;
+    return { reason: 'stale-endpoints', cause };
+  }
   const reason = 'stopped-while-in-endpoints';
   const cause = `pod ${metadata.name} stopped before it was removed from the endpoints`;
   if (spec.containers.some(({ lifecycle }) => lifecycle?.preStop !== undefined))

@@ -17,6 +17,7 @@ export type OutageReason =
   | 'deletion'
   | 'no-readiness-probe'
   | 'stopped-while-in-endpoints'
+  | 'stale-endpoints'
   | 'dependency'
   | 'container-exit'
   | 'not-ready'

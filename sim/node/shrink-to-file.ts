@@ -92,7 +92,7 @@ export async function shrinkToFile(
 }
 
 function defaultPath(source: ScenarioSource, seed: number): string {
-  if (source.type === 'swarm') return resolve(`swarm-${seed}-min.yaml`);
+  if (source.type !== 'file') return resolve(`${source.type}-${seed}-min.yaml`);
   const { path, isShipped } = locateScenario(source.file);
   const name = `${basename(path).replace(/\.ya?ml$/, '')}-${seed}-min.yaml`;
   return isShipped ? resolve(name) : resolve(dirname(path), name);

@@ -3,6 +3,8 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { parse as parseYaml } from 'yaml';
 
+import { applicationScenario } from '../application/application-scenario.ts';
+import type { Application } from '../application/application.ts';
 import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -18,7 +20,9 @@ export type ScenarioSource =
   /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
   | { readonly type: 'file'; readonly file: string }
   /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
-  | { readonly type: 'swarm'; readonly scope?: SwarmScope };
+  | { readonly type: 'swarm'; readonly scope?: SwarmScope }
+  /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
+  | { readonly type: 'application'; readonly application: Application; readonly words: string };
 
 /** The flags that select generated scenarios. */
 export interface SwarmFlags {
@@ -54,18 +58,18 @@ export function selectSource(
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
   if (source.type === 'file') return source.file;
+  if (source.type === 'application') return `test ${source.words}`;
   return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}`;
 }
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number): Scenario {
-  if (source.type === 'swarm') {
+  if (source.type !== 'file')
     return readScenario(
-      scenarioText(generateScenario(seed, source.scope)),
-      `swarm-${seed}.yaml`,
+      scenarioText(loadRawScenario(source, seed)),
+      `${source.type}-${seed}.yaml`,
       process.cwd(),
     );
-  }
   const { path, isShipped } = locateScenario(source.file);
   return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
 }
@@ -73,6 +77,7 @@ export function loadScenario(source: ScenarioSource, seed: number): Scenario {
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
   if (source.type === 'swarm') return generateScenario(seed, source.scope);
+  if (source.type === 'application') return applicationScenario(source.application, seed);
   loadScenario(source, seed);
   return parseYaml(readText(locateScenario(source.file).path)) as RawScenario;
 }

@@ -31,6 +31,7 @@ import {
   type SwarmFlags,
 } from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
+import { addTestCommand } from './test.ts';
 import { addViewCommand } from './view.ts';
 
 interface SimOptions extends SwarmFlags {
@@ -90,6 +91,7 @@ export function addSimCommand(program: Command): void {
       'after',
       `
 Examples:
+  drydock sim test ./manifests
   drydock sim list
   drydock sim leader-crash --seed 7
   drydock sim ./my-scenario.yaml --seeds 1..100
@@ -114,6 +116,7 @@ Exit codes:
       if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
       else await runOne(source, options);
     });
+  addTestCommand(sim);
   addListCommand(sim);
   addShrinkCommand(sim);
   addReplayCommand(sim);

@@ -1,0 +1,2 @@
+- {image: postgres, start: 4s}
+- {labels: {app: web}, start: 1s, depends-on: [{service: db}]}

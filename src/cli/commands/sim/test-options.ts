@@ -1,0 +1,128 @@
+/** Parses the flags of `drydock sim test`. Each function throws a UserError with exit code 2. */
+
+import { durationMillis, durationSchema } from '../../../../sim/actions/action.ts';
+import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
+import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
+import { bounds } from '../../../../sim/checkers/bounds.ts';
+import { parseQuantity } from '../../../api/formats/quantity.ts';
+import { suggestion } from '../../../base/nearest.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { quote } from '../../../kubelet/runtime/shell.ts';
+
+/** The flags on which the scenario of a seed depends. */
+export interface ScenarioFlags {
+  readonly namespace?: string;
+  readonly behaviours?: string;
+  readonly service?: readonly string[];
+  readonly faults?: string;
+  readonly failover?: TestSettings['failover'];
+  readonly maxOutage?: string;
+  readonly minAvailability?: string;
+  readonly wait?: string;
+  readonly zones?: string;
+  readonly nodes?: string;
+  readonly nodeCapacity?: string;
+}
+
+const scenarioFlags = [
+  'namespace',
+  'behaviours',
+  'service',
+  'faults',
+  'failover',
+  'maxOutage',
+  'minAvailability',
+  'wait',
+  'zones',
+  'nodes',
+  'nodeCapacity',
+] as const satisfies readonly (keyof ScenarioFlags)[];
+
+export const outageMaxDefault = '1s';
+export const waitDefault = '5m';
+const waitMillisMax = 60 * 60_000;
+const nodesMax = 200;
+
+export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behaviours'> {
+  const {
+    faults,
+    failover = 'fast',
+    maxOutage = outageMaxDefault,
+    minAvailability,
+    wait = waitDefault,
+  } = flags;
+  const duration = [durationSchema['pattern'] as string, 'a duration such as 500ms, 10s or 2m'] as const;
+  requireMatch('--max-outage', maxOutage, ...duration);
+  requireMatch('--wait', wait, ...duration);
+  if (durationMillis(wait) === 0 || durationMillis(wait) > waitMillisMax)
+    throw usageError(
+      `invalid --wait "${wait}": expected a positive duration of at most ${waitMillisMax / 60_000}m`,
+    );
+  const availabilityMin = minAvailability?.replace(/(?<=\d)$/, '%');
+  // Without a percent sign, 0.99 could mean 99% or 0.99%.
+  if (minAvailability !== undefined)
+    requireMatch(
+      '--min-availability',
+      Number(minAvailability) > 1 ? availabilityMin! : minAvailability,
+      bounds.availability.schema.pattern,
+      'a percentage such as 99.5%',
+    );
+  if (flags.namespace !== undefined)
+    requireMatch(
+      '--namespace',
+      flags.namespace,
+      '^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$',
+      'a DNS label such as shop',
+    );
+  return {
+    faults: faults === undefined ? faultKinds : parseFaults(faults),
+    failover,
+    outageMax: maxOutage,
+    availabilityMin,
+    wait,
+  };
+}
+
+export function parseCluster(flags: ScenarioFlags): ClusterOverrides {
+  const zones = flags.zones === undefined ? undefined : integerOption('--zones', flags.zones, 1, zonesMax);
+  return {
+    zones,
+    nodes:
+      flags.nodes === undefined ? undefined : integerOption('--nodes', flags.nodes, zones ?? 1, nodesMax),
+    capacity: Object.fromEntries(flags.nodeCapacity?.split(',').map(parseCapacity) ?? []),
+  };
+}
+
+/** Returns the shell words that select the same scenarios again. */
+export function argumentsText(paths: readonly string[], flags: ScenarioFlags): string {
+  const given = scenarioFlags.flatMap((name) =>
+    [flags[name] ?? []]
+      .flat()
+      .flatMap((value) => [`--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`, value]),
+  );
+  return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given].map(quote).join(' ');
+}
+
+function parseFaults(text: string): readonly FaultKind[] {
+  return [...new Set(text.split(','))].map((word) => {
+    const kind = faultKinds.find((one) => one === word);
+    if (kind !== undefined) return kind;
+    throw usageError(
+      `invalid --faults ${JSON.stringify(text)}: expected a comma-separated list of ${faultKinds.join(', ')}${suggestion(word, faultKinds)}`,
+    );
+  });
+}
+
+function parseCapacity(pair: string): readonly [string, string] {
+  const [, resource, quantity = ''] =
+    /^(cpu|memory|pods|ephemeral-storage|hugepages-\w+|[\w.-]+\/[\w.-]+)=(\d.*)$/.exec(pair) ?? [];
+  if (resource !== undefined && parseQuantity(quantity).ok) return [resource, quantity];
+  throw usageError(
+    `invalid --node-capacity ${JSON.stringify(pair)}: expected resources and quantities, such as cpu=2,memory=4Gi`,
+  );
+}
+
+function requireMatch(flag: string, text: string, pattern: string, expected: string): void {
+  if (!new RegExp(pattern).test(text))
+    throw usageError(`invalid ${flag} ${JSON.stringify(text)}: expected ${expected}`);
+}

@@ -1,0 +1,219 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { dirname } from 'node:path';
+
+import { Option, type Command } from 'commander';
+
+import { applicationScenario } from '../../../../sim/application/application-scenario.ts';
+import { faultKinds } from '../../../../sim/application/application.ts';
+import { junitText } from '../../../../sim/application/junit.ts';
+import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
+import { TestSummary, type TestReport } from '../../../../sim/application/test-report.ts';
+import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
+import { renderTest } from '../../../../sim/node/application-text.ts';
+import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
+import { rebaseManifests, sourceText } from '../../../../sim/node/source.ts';
+import { sweep } from '../../../../sim/node/sweep.ts';
+import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { invocation } from '../../../host/program.ts';
+import { parseSeed } from './scenario-arguments.ts';
+import {
+  argumentsText,
+  outageMaxDefault,
+  parseCluster,
+  parseSettings,
+  waitDefault,
+  type ScenarioFlags,
+} from './test-options.ts';
+
+interface TestOptions extends ScenarioFlags {
+  readonly seed?: string;
+  readonly seeds?: string;
+  readonly jobs?: string;
+  readonly failFast?: boolean;
+  readonly json?: boolean;
+  readonly junit?: string;
+  readonly print?: boolean;
+  readonly save?: string;
+}
+
+/** Adds `drydock sim test`. */
+export function addTestCommand(sim: Command): void {
+  sim
+    .command('test')
+    .description(
+      "test whether an application's Services stay available through rollouts, drains and failures",
+    )
+    .argument('<path...>', 'files or directories of manifests, or - for standard input')
+    .option('-n, --namespace <name>', 'namespace of the objects that have none (default: default)')
+    .option(
+      '--behaviours <file>',
+      'YAML list of behaviour models: start times, crashes and dependencies of containers',
+    )
+    .option(
+      '--service <name>',
+      'test only this Service, as NAME or NAMESPACE/NAME; can be repeated',
+      (name, names: readonly string[] = []) => [...names, name],
+    )
+    .option('--faults <list>', `kinds of fault to inject (default: ${faultKinds.join(',')})`)
+    .addOption(
+      new Option(
+        '--failover <profile>',
+        'how soon the pods of a lost node are replaced: fast after about 7 s, default after about 6 minutes as in Kubernetes (default: fast)',
+      ).choices(['fast', 'default']),
+    )
+    .option(
+      '--max-outage <time>',
+      `fail if no endpoint of a Service answers for longer than this (default: ${outageMaxDefault})`,
+    )
+    .option(
+      '--min-availability <percent>',
+      'fail if a Service answers a smaller share of the requests of a run, such as 95%',
+    )
+    .option(
+      '--wait <time>',
+      `simulated time in which the application must start, and recover from a fault (default: ${waitDefault})`,
+    )
+    .option('--zones <n>', 'number of zones (default: 3, or as many as the pods need)')
+    .option(
+      '--nodes <n>',
+      'number of nodes for each set of node selectors (default: 2 per zone, or as many as the pods need)',
+    )
+    .option(
+      '--node-capacity <list>',
+      'capacity of each node, such as cpu=2,memory=4Gi (default: enough for all pods)',
+    )
+    .option(
+      '--seeds <from..to>',
+      'seeds to run; consecutive seeds cycle through the faults (default: two for each kind)',
+    )
+    .addOption(new Option('--seed <n>', 'run only this seed').conflicts('seeds'))
+    .option('--fail-fast', 'start no more seeds after the first failure')
+    .option('--jobs <n>', 'number of threads (default: one per core)')
+    .option('--json', 'print the report as JSON')
+    .option('--junit <file>', 'also write the report as JUnit XML')
+    .addOption(
+      new Option('--print', 'print the scenario of --seed instead of running it').conflicts([
+        'seeds',
+        'json',
+        'junit',
+        'save',
+      ]),
+    )
+    .addOption(
+      new Option(
+        '--save <file>',
+        'write the scenario of --seed to a file, for `sim`, `sim view` and `sim shrink`',
+      ).conflicts(['seeds', 'json', 'junit']),
+    )
+    .addHelpText(
+      'after',
+      `
+Examples:
+  drydock sim test ./manifests
+  helm template shop ./chart | drydock sim test - --junit report.xml
+  drydock sim test ./manifests --faults drain,rollout --max-outage 0s
+  drydock sim test ./manifests --seed 2 --save outage.yaml
+
+Exit codes:
+  0  every Service stayed within the limits
+  1  a Service exceeded a limit, the application did not start or recover, or drydock violated one of its own checks
+  2  a manifest or a flag is invalid`,
+    )
+    .action(async (paths: readonly string[], options: TestOptions) => {
+      const input = new ApplicationInput();
+      let keepsCopies = false;
+      try {
+        keepsCopies = await test(paths, input, options);
+      } finally {
+        if (!keepsCopies) input.removeCopies();
+      }
+    });
+}
+
+/** Returns whether it printed a command that reads the input again. */
+async function test(
+  paths: readonly string[],
+  input: ApplicationInput,
+  options: TestOptions,
+): Promise<boolean> {
+  const [settings, cluster] = [parseSettings(options), parseCluster(options)];
+  const seed = options.seed === undefined ? undefined : parseSeed(options.seed);
+  const range =
+    seed === undefined ? (options.seeds ?? `1..${2 * settings.faults.length}`) : `${seed}..${seed}`;
+  const seeds = parseSeeds(range, undefined);
+  const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
+  for (const path of paths) await input.add(path);
+  const { references, catalog, notices } = input.load(options.namespace);
+  const manifests = catalog.versions;
+  const behaviours = options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog);
+  const isExport = options.print === true || options.save !== undefined;
+  // An exported scenario outlives the copy of a pipe. An object with two Helm hooks has two manifests.
+  const objects =
+    isExport && input.hasCopies ? [...new Set(manifests.map(({ object }) => object))] : references;
+  const planned = planApplication(manifests, objects, {
+    settings: { ...settings, behaviours },
+    cluster,
+    services: options.service ?? [],
+  });
+  if (!planned.ok) throw usageError(planned.error);
+  const plan = { ...planned.value, notices: [...notices, ...planned.value.notices] };
+  if (isExport) {
+    exportScenario(plan, seeds.from, options.save);
+    return false;
+  }
+  // Write the file now, so that a wrong path is reported before the runs.
+  if (options.junit !== undefined) writeOutput('--junit', options.junit, '');
+  const words = argumentsText(input.paths, options);
+  const report = await run(plan, words, { seeds, jobs, failFast: options.failFast === true });
+  if (options.junit !== undefined) writeOutput('--junit', options.junit, junitText(report));
+  const json = JSON.stringify(report, null, 2);
+  process.stdout.write(options.json === true ? `${json}\n` : renderTest(report));
+  if (report.verdict === 'failed') process.exitCode = 1;
+  const hasReplay = json.includes('"replay":');
+  if (hasReplay && input.hasCopies)
+    process.stderr.write(
+      'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
+    );
+  return hasReplay;
+}
+
+async function run(
+  plan: TestPlan,
+  words: string,
+  options: { readonly seeds: Seeds; readonly jobs: number; readonly failFast: boolean },
+): Promise<TestReport> {
+  const source = { type: 'application', application: plan.application, words } as const;
+  const summary = new TestSummary(plan, (seed) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`);
+  const stop = new AbortController();
+  await sweep({
+    ...options,
+    source,
+    twice: false,
+    quiet: options.seeds.from === options.seeds.to,
+    millisMax: undefined,
+    signal: stop.signal,
+    onReport: (report) => {
+      summary.add(report);
+      if (summary.hasFailedToStart) stop.abort();
+    },
+  });
+  return summary.report();
+}
+
+function exportScenario({ application }: TestPlan, seed: number, file: string | undefined): void {
+  const scenario = rebaseManifests(applicationScenario(application, seed), '.', dirname(file ?? '.'));
+  const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
+  if (file === undefined) process.stdout.write(text);
+  else writeOutput('--save', file, text);
+}
+
+function writeOutput(flag: string, file: string, text: string): void {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  } catch (error) {
+    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
+  }
+}
