@@ -2,14 +2,13 @@ import { writeFileSync } from 'node:fs';
 
 import type { Command } from 'commander';
 
-import { selectSource } from '../../../../sim/node/source.ts';
+import { selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
 import { recordRun, renderViewPage, servePage } from '../../../../sim/node/view-page.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
-interface ViewOptions {
-  readonly swarm?: boolean;
+interface ViewOptions extends SwarmFlags {
   readonly seed: string;
   readonly out?: string;
   readonly serve?: boolean;
@@ -37,7 +36,7 @@ Examples:
 }
 
 async function view(file: string | undefined, options: ViewOptions): Promise<void> {
-  const source = selectSource(file, options.swarm);
+  const source = selectSource(file, options.swarm, options.scope);
   const recording = await recordRun(source, parseSeed(options.seed));
   if (options.json === true) {
     process.stdout.write(`${JSON.stringify(recording)}\n`);
