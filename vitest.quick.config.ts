@@ -73,6 +73,7 @@ const slow = [
   'sim/checkers-workloads.test.ts',
   'sim/containers/containers.test.ts',
   'sim/found.test.ts',
+  'sim/operations.test.ts',
   'sim/perturbations.test.ts',
   'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',

@@ -39,6 +39,7 @@ export const partition: PortableAction = {
     const { world } = context;
     const random = stepRandom('partition', value, context);
     const { first, pairs } = divide(kind, shuffled(hostsOf(host, context), random), random);
+    if (pairs.length === 0) context.notice('had no effect, because it has too few hosts');
     for (const [a, b] of pairs) {
       if (!oneWay) world.cut(a, b);
       else if (random.chance(0.5)) world.path(a, b).cut(world.now);

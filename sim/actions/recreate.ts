@@ -52,26 +52,26 @@ async function recreatePod(
 ): Promise<void> {
   const client = context.api.resource<Pod>(pods);
   const namespace = object.metadata.namespace ?? 'default';
-  const old = await retry(`reading ${name}`, context, () => client.get(name, namespace));
-  await retry(`deleting ${name}`, context, async () => {
-    try {
-      await client.delete(name, { namespace, uid: old.metadata.uid });
-    } catch (error) {
-      if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
-    }
-  });
-  for (;;) {
-    const gone = await retry(`waiting for the deletion of ${name}`, context, async () => {
+  const currentUid = (): Promise<string | undefined> =>
+    retry(`reading ${name}`, context, async () => {
       try {
-        const found = await client.get(name, namespace);
-        return found.metadata.uid !== old.metadata.uid;
+        return (await client.get(name, namespace)).metadata.uid;
       } catch (error) {
-        if (isApiError(error, 'NotFound')) return true;
+        if (isApiError(error, 'NotFound')) return undefined;
         throw error;
       }
     });
-    if (gone) break;
-    await context.sleep(pollMillis);
+  const uid = await currentUid();
+  // The pod may be gone already, for example after a drain.
+  if (uid !== undefined) {
+    await retry(`deleting ${name}`, context, async () => {
+      try {
+        await client.delete(name, { namespace, uid });
+      } catch (error) {
+        if (!isApiError(error, 'NotFound') && !isApiError(error, 'Conflict')) throw error;
+      }
+    });
+    while ((await currentUid()) === uid) await context.sleep(pollMillis);
   }
   await retry(`creating ${name}`, context, async () => {
     try {

@@ -1,4 +1,5 @@
 import { matchesLabelSelector, type Labels } from '../../src/api/meta/selector.ts';
+import { isNodeReady } from '../../src/api/nodes/node-state.ts';
 import { leases, nodes, pods } from '../../src/client/resources.ts';
 import type { HostSelector } from '../cluster/roles.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
@@ -32,4 +33,14 @@ export function selectHosts(
   }
   const servers = cluster.serverZones.flatMap((one, i) => (one === zone ? `server-${i + 1}` : []));
   return [...servers, ...agentsWith({ [zoneLabel]: zone })];
+}
+
+/** Reports whether all agents that have joined are Ready, and have lost the taint of a new node. */
+export function areNodesReady(cluster: ScenarioCluster, state: ClusterState): boolean {
+  return cluster.nodes.every(({ joined }, i) => {
+    if (joined === false) return true;
+    const node = state.get(nodes, undefined, `agent-${i + 1}`);
+    const isNew = node?.spec.taints?.some(({ key }) => key === 'node.kubernetes.io/not-ready') === true;
+    return node !== undefined && isNodeReady(node) && !isNew;
+  });
 }

@@ -7,11 +7,12 @@ import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/r
 import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
 import { stepRandom } from '../actions/ranges.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
+import { podTemplateOf } from '../manifests/pod-templates.ts';
 import { applyManifests } from '../operator/apply-manifests.ts';
 import { OperationQueue } from '../operator/operation-queue.ts';
 import { sampleOf } from '../operator/pod-selection.ts';
 import { Task } from '../operator/task.ts';
-import { leaseHolder, selectHosts } from './host-selection.ts';
+import { areNodesReady, leaseHolder, selectHosts } from './host-selection.ts';
 import type { Monitor } from '../assertions/monitor.ts';
 import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 
@@ -19,6 +20,8 @@ import type { Condition, Scenario, Step } from '../scenario/scenario.ts';
 const pollMillis = 20;
 /** Time allowed for applying the scenario's objects. */
 const installMillisMax = 600_000;
+/** How long the objects wait for the nodes. */
+const nodesMillisMax = 30_000;
 
 /** A step's `when` did not become true. */
 class ConditionTimeout extends ScenarioError {}
@@ -64,6 +67,7 @@ export class Timeline<H extends TargetHost> {
   readonly #operations: OperationQueue;
   /** Rejects when an operation fails, which may be while a later step is running. */
   readonly #failure = deferred<never>();
+  #hasFailed = false;
 
   constructor(platform: Platform, options: TimelineOptions<H>) {
     this.#options = options;
@@ -85,12 +89,15 @@ export class Timeline<H extends TargetHost> {
     const { world, scenario, api } = this.#options;
     if (api !== undefined) {
       const context = this.#contextOf(new Task(this.#platform.clock, installMillisMax));
+      if (scenario.manifests.some(podTemplateOf)) await this.#awaitNodes();
       await applyManifests(scenario.manifests, { ...context, api }, { isInstall: true });
     }
     for (const step of scenario.timeline) {
       try {
         await this.#awaitTrigger(step);
         await this.#options.refreshRoles?.();
+        // On real processes, a step after the end of the run could restart a host.
+        if (this.#hasFailed) return;
         await (step.action.isOperation === true ? this.#startOperation(step) : this.#perform(step));
       } catch (error) {
         this.#skipOrThrow(step, error);
@@ -101,9 +108,19 @@ export class Timeline<H extends TargetHost> {
       await this.#sleep(Math.max(1, scenario.durationMillis - world.now));
   }
 
+  /** Waits until every agent can take pods. Otherwise all replicas would land on the first node to register. */
+  async #awaitNodes(): Promise<void> {
+    const { world, scenario, state } = this.#options;
+    // Real processes have no ground truth, and their run starts after all agents have started.
+    if (state === undefined) return;
+    const deadline = world.now + nodesMillisMax;
+    while (!areNodesReady(scenario.cluster, state) && world.now < deadline) await this.#sleep(pollMillis);
+  }
+
   async #perform(step: Step): Promise<void> {
     const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis));
-    const hosts = await this.#options.perform(step, context);
+    const notice = (text: string): void => context.notice(this.#locate(step, text));
+    const hosts = await this.#options.perform(step, { ...context, notice });
     this.#complete(step, hosts);
     if (step.as !== undefined) this.#named.set(step.as, hosts);
   }
@@ -122,6 +139,7 @@ export class Timeline<H extends TargetHost> {
         try {
           this.#skipOrThrow(step, error);
         } catch (failure) {
+          this.#hasFailed = true;
           this.#failure.reject(failure);
         }
       },

@@ -2,6 +2,7 @@
 
 import { listOf, mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
+import { localPathProvisioner } from '../../src/api/storage/binding.ts';
 import type { Manifest } from './manifest.ts';
 
 interface Adaptation {
@@ -16,7 +17,8 @@ export function isRequestOnly({ apiVersion }: NewObject<ApiObject>): boolean {
   return /^(authentication|authorization|metrics)\.k8s\.io\//.test(apiVersion);
 }
 
-export function adapt({ object, resource }: Manifest): Adaptation {
+/** `siblings` are the objects that are applied together with this one. */
+export function adapt({ object, resource }: Manifest, siblings: readonly NewObject<ApiObject>[]): Adaptation {
   const fields = object as unknown as JsonMap;
   const spec = mapOf(fields['spec']);
   const changed = (changes: JsonMap, notice: string): Adaptation => ({
@@ -42,6 +44,20 @@ export function adapt({ object, resource }: Manifest): Adaptation {
             'is created without its conversion webhook, because no container runs the code of the webhook',
           )
         : { object };
+    case 'StorageClass': {
+      const isStatic = siblings.some(
+        (one) =>
+          one.kind === 'PersistentVolume' &&
+          mapOf(mapOf(one)['spec'])['storageClassName'] === object.metadata.name,
+      );
+      const provisioner = String(fields['provisioner']);
+      if (isStatic || [localPathProvisioner, 'kubernetes.io/no-provisioner'].includes(provisioner))
+        return { object };
+      return changed(
+        { provisioner: localPathProvisioner, volumeBindingMode: 'WaitForFirstConsumer' },
+        `provisions volumes that are local to one node, because no container runs the code of ${provisioner}`,
+      );
+    }
     case 'NetworkPolicy':
       return { object, notice: 'is stored, but not enforced in simulation' };
     case 'Ingress':
@@ -50,7 +66,16 @@ export function adapt({ object, resource }: Manifest): Adaptation {
       return spec['type'] === 'LoadBalancer'
         ? { object, notice: 'gets no load balancer, so it is reached by its cluster IP' }
         : { object };
-    default:
+    case 'Node':
       return { object };
+    default:
+      // Generators write a status of zeros, which loses nothing.
+      return hasContent(fields['status'])
+        ? { object, notice: 'has a status, which the API server ignores' }
+        : { object };
   }
+}
+
+function hasContent(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
 }

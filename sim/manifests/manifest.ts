@@ -11,6 +11,15 @@ export interface Manifest {
   readonly location: string;
   /** Set if the object is a Helm hook. */
   readonly hook?: Hook;
+  /** The owners that the object names without a UID (owners.ts). */
+  readonly owners?: readonly Owner[];
+}
+
+export interface Owner {
+  /** The position in `metadata.ownerReferences`. */
+  readonly index: number;
+  readonly resource: Resource;
+  readonly name: string;
 }
 
 export interface Hook {

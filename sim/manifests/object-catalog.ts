@@ -1,6 +1,7 @@
 import { validateObject } from '../../src/api/manifests/manifest-check.ts';
 import { manifestsIn, type LocatedObject, type ManifestError } from '../../src/api/manifests/manifest.ts';
 import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import { ingresses } from '../../src/api/kinds/ingresses.ts';
 import { namespaces } from '../../src/api/kinds/namespaces.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
@@ -9,6 +10,9 @@ import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.
 import { isDefinition, Kinds } from './kinds.ts';
 import { identityOf, namespaceOf, titleOf, type Manifest } from './manifest.ts';
 import { normalize } from './normalize.ts';
+import { Notices } from './notices.ts';
+import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
+import { placeholdersFor } from './placeholders.ts';
 import { readFiles, type ManifestFiles } from './read-files.ts';
 
 /** A file or directory of manifests. `namespace` applies to the objects that have none, like `kubectl -n`. */
@@ -47,7 +51,7 @@ const prerequisites = new Set([
 export class ObjectCatalog {
   readonly #files: ManifestFiles;
   readonly #versions: Manifest[] = [];
-  readonly #notices = new Set<string>();
+  readonly #notices = new Notices();
   #kinds = new Kinds();
   #isComplete = true;
 
@@ -66,7 +70,7 @@ export class ObjectCatalog {
 
   /** What was skipped, or will not take effect as it would on a real cluster. */
   get notices(): readonly string[] {
-    return [...this.#notices];
+    return this.#notices.lines;
   }
 
   /** False if some objects could not be read. No error should then report a missing object. */
@@ -88,10 +92,11 @@ export class ObjectCatalog {
     };
     const parsed = items.map((item, i) => orEmpty(this.#parse(item), i));
     const seen = new Set<string>();
+    const siblings = parsed.flat().map(({ object }) => object);
     const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
       parsed.map((objects, i) => {
         const wanted = objects.filter(({ object }) => isWanted(object));
-        return orEmpty(this.#check(wanted, items[i]!.item, seen), i);
+        return orEmpty(this.#check(wanted, items[i]!.item, seen, siblings), i);
       });
     const definitions = check(isDefinition).flat();
     for (const { object } of definitions) this.#kinds = this.#kinds.withDefinition(object);
@@ -106,11 +111,19 @@ export class ObjectCatalog {
     const all = [...definitions, ...others];
     const isEarly = ({ resource, hook }: Manifest): boolean =>
       hook === undefined && resource.isCustom !== true && prerequisites.has(resource.kind);
-    const ordered = [
+    const placeholders = placeholdersFor(all, [...this.#versions, ...all]);
+    for (const placeholder of placeholders) {
+      this.#notices.addFor(
+        placeholder,
+        'is created with placeholder values, because no container runs the code that creates it',
+      );
+    }
+    const ordered = ownersFirst([
       ...this.#missingNamespaces(all),
       ...inInstallOrder(all.filter(isEarly)),
+      ...placeholders,
       ...all.filter((manifest) => !isEarly(manifest)),
-    ];
+    ]);
     this.#versions.push(...ordered);
     return ok(ordered);
   }
@@ -126,13 +139,18 @@ export class ObjectCatalog {
   }
 
   /** Validates the objects of one item. `seen` holds the identities of the objects that were checked before. */
-  #check(objects: readonly LocatedObject[], item: RawObject, seen: Set<string>): Result<Manifest[], string> {
+  #check(
+    objects: readonly LocatedObject[],
+    item: RawObject,
+    seen: Set<string>,
+    siblings: readonly NewObject<ApiObject>[],
+  ): Result<Manifest[], string> {
     const namespace = 'file' in item ? item.namespace : undefined;
     const command = this.#commandFor(objects, namespace);
     const manifests: Manifest[] = [];
     for (const { object: raw, locate } of objects) {
       const location = locate([]);
-      const notice = (text: string): void => void this.#notices.add(`${location}: ${titleOf(raw)} ${text}`);
+      const notice = (text: string): void => this.#notices.addFor({ object: raw, location }, text);
       const reject = ({ path, message }: ManifestError) => err(`${locate(path)}: ${message}`);
       const [events, hooks] = [hookEventsOf(raw), hooksOf(raw, command)];
       if (events.length > 0 && hooks.length === 0) {
@@ -145,12 +163,16 @@ export class ObjectCatalog {
       }
       const resource = this.#kinds.resourceOf(raw);
       if (!resource.ok) return reject(resource.error);
-      const manifest = {
-        object: normalize(raw, resource.value, namespace),
-        resource: resource.value,
-        location,
-      };
-      const error = validateObject(manifest.object, resource.value);
+      const normalized = normalize(raw, resource.value, namespace);
+      if (resource.value === ingresses && !('spec' in normalized)) {
+        notice('is skipped, because it has no spec. A real cluster would reject it');
+        continue;
+      }
+      const owners = ownersOf(normalized, this.#kinds);
+      if (!owners.ok) return reject(owners.error);
+      const manifest = { object: normalized, resource: resource.value, location, owners: owners.value };
+      const anyUids = owners.value.map(({ index }) => `uid-${index}`);
+      const error = validateObject(withOwnerUids(manifest, anyUids), resource.value);
       if (error !== undefined) return reject(error);
       // A hook replaces an existing object of its name.
       if (hooks.length === 0 && raw.metadata.name !== undefined) {
@@ -162,7 +184,7 @@ export class ObjectCatalog {
         }
         seen.add(identityOf(manifest));
       }
-      const { object, notice: difference } = adapt(manifest);
+      const { object, notice: difference } = adapt(manifest, siblings);
       if (difference !== undefined) notice(difference);
       if (object === undefined) continue;
       // Deleting a definition or a namespace, as for other hooks, would delete the objects in it.

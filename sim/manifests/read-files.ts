@@ -54,7 +54,7 @@ export function readFiles(
 /** Returns a hint if a file that cannot be parsed is the input of a tool that renders manifests. */
 function remedyFor(file: string, text: string): string {
   const name = file.slice(file.lastIndexOf('/') + 1);
-  if (/^(Chart|values)\.yaml$/.test(name) || /\{\{-? *(\.Values|include|if) /.test(text)) {
+  if (/^(Chart|values)\.yaml$/.test(name) || /\{\{-? *(\.Values|include|if)\b/.test(text)) {
     return '; if this is a Helm chart, use the output of `helm template`';
   }
   return /^kustomization\.ya?ml$/.test(name)

@@ -2,10 +2,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { compareStrings } from '../../src/base/order.ts';
-import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
-import type { Manifest } from '../manifests/manifest.ts';
-import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
 
 /** The number of entries that a manifest directory and its subdirectories may have. */
@@ -22,21 +19,6 @@ export function fileReader(directory: string): ReadFile {
       `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,
     );
   };
-}
-
-/**
- * Reads and validates a file or directory of manifests outside a scenario.
- *
- * @throws UserError (exit code 2) with the file and line
- */
-export function loadManifests(
-  path: string,
-  readFile: ReadFile,
-): { readonly manifests: readonly Manifest[]; readonly notices: readonly string[] } {
-  const catalog = new ObjectCatalog({ readFile, directory: '' });
-  const added = catalog.add([{ item: { file: path }, locate: () => '' }]);
-  if (!added.ok) throw new UserError(added.error.map(({ text }) => text).join('\n'), { exitCode: 2 });
-  return { manifests: added.value, notices: catalog.notices };
 }
 
 function isDirectory(path: string): boolean {

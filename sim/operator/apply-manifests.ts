@@ -6,9 +6,11 @@ import { ScenarioError } from '../actions/action.ts';
 import { waitUntil } from '../actions/retry.ts';
 import { isDefinition } from '../manifests/kinds.ts';
 import { namespaceOf, titleOf, type Manifest } from '../manifests/manifest.ts';
+import { withOwnerUids } from '../manifests/owners.ts';
 import {
   deleteObject,
   find,
+  get,
   retryConflicts,
   scopeOf,
   withVersion,
@@ -53,7 +55,7 @@ export async function applyManifests(
   }
 }
 
-export function refOf(manifest: Manifest): ObjectRef {
+function refOf(manifest: Manifest): ObjectRef {
   const { resource, object } = manifest;
   return { resource, name: object.metadata.name ?? '', namespace: namespaceOf(manifest) };
 }
@@ -70,7 +72,12 @@ function withName(manifest: Manifest, { world }: Operator): Manifest {
 async function apply(manifest: Manifest, operator: Operator, isInstall: boolean): Promise<void> {
   const ref = refOf(manifest);
   const client = operator.api.resource(ref.resource);
-  const object = manifest.object as unknown as JsonMap;
+  const uids: string[] = [];
+  for (const { resource, name } of manifest.owners ?? []) {
+    const namespace = resource.namespaced ? (ref.namespace ?? 'default') : undefined;
+    uids.push((await get({ resource, name, namespace }, operator)).metadata.uid);
+  }
+  const object = withOwnerUids(manifest, uids) as unknown as JsonMap;
   await retryConflicts(`applying ${titleOf(manifest.object)}`, operator, async () => {
     const current = isInstall ? undefined : await find(ref, operator);
     const options = { ...scopeOf(ref), fieldManager: 'kubectl' };

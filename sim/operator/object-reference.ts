@@ -33,12 +33,16 @@ export function referenceSchema(
 
 /** Resolves the key of `value` that is not a property of `schema`. Errors have the format of `Action.check`. */
 export function readReference(
-  value: object,
+  written: object,
   schema: Schema,
   scope: ScenarioScope,
 ): Result<NamedObject, string> {
   const { kinds, isComplete } = scope.catalog;
   const options = Object.keys(schema['properties'] as object);
+  // On its own, `namespace: shop` names the Namespace.
+  const { namespace: alone, ...rest } = written as { readonly namespace?: string };
+  const namesNamespace = alone !== undefined && Object.keys(rest).every((key) => options.includes(key));
+  const value = namesNamespace ? { ...rest, namespaces: alone } : written;
   const entries = Object.entries(value).filter(([key]) => !options.includes(key));
   const unknown = entries.find(([key]) => kinds.named(key) === undefined)?.[0];
   if (unknown !== undefined) {

@@ -22,6 +22,7 @@ import { scopeOf } from './scenario-scope.ts';
 import type { RawCluster, RawScenario } from './raw-scenario.ts';
 import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
+import { ineffectiveSettings } from './ineffective-settings.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import { scenarioSchema } from './scenario-schema.ts';
 import { validateJoins } from './validate-joins.ts';
@@ -122,7 +123,12 @@ export function parseScenario(
     modes: raw.modes ?? ['sim'],
     cluster,
     manifests: manifests.value,
-    notices: catalog.notices,
+    notices: [
+      ...catalog.notices,
+      ...[...ineffectiveSettings(raw, scope)].map(
+        ([path, reason]) => `${file}:${lineAt(path)}: ${formatPath(path)} has no effect: ${reason}`,
+      ),
+    ],
     workload: raw.workload ?? {},
     timeline,
     expect,

@@ -29,6 +29,8 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'disk-full-at-leader.yaml': { seeds: [1], reaches: ['disk-full'] },
   'host-reboot.yaml': { seeds: [1], reaches: ['crash-silent', 'connection-forgotten', 'restarted-from-log'] },
   'inconsistent-revision.yaml': { seeds: [1], reaches: ['crash-at-point', 'snapshot-installed'] },
+  'job-disruptions.yaml': { seeds: [1], reaches: ['kill', 'crash'] },
+  'join-under-faults.yaml': { seeds: [1], reaches: ['crash'] },
   'leader-crash.yaml': { seeds: [7], reaches: ['crash', 'packet-cut', 'leader-stepped-down'] },
   'leader-partition.yaml': { seeds: [1], reaches: ['leader-stepped-down', 'log-tail-replaced'] },
   'lossy-link.yaml': { seeds: [1], reaches: ['packet-lost', 'leader-stepped-down'] },
@@ -42,16 +44,19 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'relist-herd.yaml': { seeds: [1], reaches: ['kill', 'restarted-from-log'] },
   'rolling-restart.yaml': { seeds: [1, 5], reaches: ['kill', 'crash', 'snapshot-installed'] },
   'rolling-upgrade.yaml': { seeds: [1], reaches: ['release-changed', 'version-raised'] },
+  'rollout-failover.yaml': { seeds: [1], reaches: ['crash', 'packet-cut'] },
   'single-node-lost-write.yaml': { seeds: [1], reaches: ['crash-at-point', 'crash-at-event', 'sync-error'] },
   'slow-fsync-leader.yaml': { seeds: [1], reaches: ['disk-stalled', 'sync-slow'] },
   'split-brain-node.yaml': { seeds: [1], reaches: ['packet-cut', 'connection-timed-out'] },
   'stale-statefulset.yaml': { seeds: [1], reaches: ['packet-cut', 'crash', 'leader-stepped-down'] },
+  'statefulset-disruptions.yaml': { seeds: [1], reaches: ['kill'] },
   'volumes-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'packet-cut'] },
   'watch-time-travel.yaml': { seeds: [1], reaches: ['snapshot-installed', 'watch-resumed'] },
   'zombie-leader.yaml': {
     seeds: [7],
     reaches: ['pause', 'clock-jump', 'leader-stepped-down', 'log-tail-replaced'],
   },
+  'zone-outage.yaml': { seeds: [1], reaches: ['crash'] },
 };
 
 const directory = 'scenarios';

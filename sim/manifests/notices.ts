@@ -1,0 +1,32 @@
+import { titleOf, type Manifest } from './manifest.ts';
+
+/** The number of further objects that one notice names. */
+const namesShownMax = 20;
+
+/** Collects notices. Objects of one kind with the same notice share a line. */
+export class Notices {
+  /** The first notice and the names of the further objects, by kind and text. */
+  readonly #groups = new Map<string, { readonly first: string; readonly others: Set<string> }>();
+
+  get lines(): readonly string[] {
+    return [...this.#groups.values()].map(({ first, others }) => {
+      const more = others.size > namesShownMax ? ` and ${others.size - namesShownMax} more` : '';
+      return others.size === 0
+        ? first
+        : `${first} (also ${[...others].slice(0, namesShownMax).join(', ')}${more})`;
+    });
+  }
+
+  add(line: string): void {
+    this.#groups.set(line, { first: line, others: new Set() });
+  }
+
+  /** `text` continues a sentence whose subject is the object. */
+  addFor({ object, location }: Pick<Manifest, 'object' | 'location'>, text: string): void {
+    const [key, line] = [`${object.kind} ${text}`, `${location}: ${titleOf(object)} ${text}`];
+    const group = this.#groups.get(key);
+    if (group === undefined) this.#groups.set(key, { first: line, others: new Set() });
+    else if (group.first !== line)
+      group.others.add(object.metadata.name ?? object.metadata.generateName ?? '');
+  }
+}

@@ -1,0 +1,37 @@
+import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { RawScenario } from './raw-scenario.ts';
+import { validateLabels, type ScenarioScope } from './scenario-scope.ts';
+
+/**
+ * Returns the settings that have no effect, each with the reason. They are notices instead of errors, because
+ * earlier releases accepted them.
+ */
+export function* ineffectiveSettings(
+  { cluster, workload = {}, timeline = [], expect }: RawScenario,
+  scope: ScenarioScope,
+): Iterable<readonly [path: YamlPath, reason: string]> {
+  if (
+    (cluster.spares ?? 0) > 0 &&
+    workload.membership === undefined &&
+    !timeline.some((step) => 'join' in step)
+  ) {
+    yield [['cluster', 'spares'], 'no `membership` workload or `join` step uses them'];
+  }
+  if (
+    scope.isStoreOnly &&
+    cluster.timing !== undefined &&
+    (cluster.tick ?? cluster['election-ticks']) !== undefined
+  ) {
+    yield [['cluster', 'timing'], '`tick` or `election-ticks` sets the Raft timing'];
+  }
+  const conditions = [
+    ...timeline.map(({ when }, i) => [['timeline', i, 'when'], when?.['pods-running']] as const),
+    ...(expect.finally ?? []).map((final, i) => [['expect', 'finally', i], final['pods-running']] as const),
+  ];
+  for (const [path, options] of conditions) {
+    if (options === undefined || (options.count ?? options['at-least'] ?? 0) > 0) continue;
+    const { count: _, ...selection } = options;
+    const problem = scope.isStoreOnly ? 'a store-only cluster has no pods' : validateLabels(selection, scope);
+    if (problem !== undefined) yield [path, problem];
+  }
+}
