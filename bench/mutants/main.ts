@@ -5,6 +5,7 @@ import { join } from 'node:path';
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 
+import type { SwarmScope } from '../../sim/swarm/scopes.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import { bundleSimulator } from './bundle.ts';
 import type { Mutant } from './mutant.ts';
@@ -24,6 +25,7 @@ interface Options {
   readonly list?: true;
   readonly witnessesOnly?: true;
   readonly searchOnly?: true;
+  readonly scope?: SwarmScope;
   readonly budget: number;
   readonly jobs: number;
   readonly firstSeed: number;
@@ -32,6 +34,8 @@ interface Options {
 
 const witnessSeedsDefault = 5;
 const witnessCpuSecondsMax = 300;
+/** Not imported from the swarm, because loading the simulator from its sources takes seconds. */
+const scopes: readonly SwarmScope[] = ['store', 'cluster'];
 const groups = new Map([
   ['store', storeMutants],
   ['cluster', clusterMutants],
@@ -44,6 +48,7 @@ const program = new Command('npm run mutants --')
   .option('--witnesses-only', 'only verify the witnesses')
   .addOption(new Option('--search-only', 'only search with the swarm').conflicts('witnessesOnly'))
   .option('--budget <seconds>', 'CPU time of the search for each mutant', positiveInteger, 300)
+  .addOption(new Option('--scope <scope>', 'search only with scenarios of this scope').choices(scopes))
   .option('--jobs <count>', 'mutants to test at once', positiveInteger, 1)
   .option('--first-seed <seed>', 'seed at which each search starts', positiveInteger, 1)
   .option('--json', 'print the results as JSON, and the progress on standard error')
@@ -86,7 +91,7 @@ async function testMutant(mutant: Mutant, directory: string, baseline: string): 
   }
   if (options.witnessesOnly) return { name, witnesses };
   const search = await runTrial(script, {
-    source: { type: 'swarm' },
+    source: { type: 'swarm', ...(options.scope && { scope: options.scope }) },
     firstSeed: options.firstSeed,
     cpuSecondsMax: options.budget,
     baseline,
