@@ -15,30 +15,61 @@ export interface SimulationJob {
   readonly twice: boolean;
 }
 
+/** The worker's response to a seed. */
+export interface WorkerResponse {
+  readonly report: TimedReport;
+  /** The size of the worker's heap and buffers after the run, including garbage. */
+  readonly memoryBytes: number;
+}
+
 /** Simulated messages are short-lived. V8's default of 48 MB promotes too many, which costs 10% of the time. */
 const youngGenerationMegabytes = 192;
 
+/**
+ * A worker that holds more memory than this after a seed is replaced. There is no limit during a seed, because
+ * a scenario with 1,000 agents needs several gigabytes.
+ */
+const retainedBytesMaxDefault = 640 * 2 ** 20;
+
 /** Runs simulations on a worker thread, one seed at a time. */
 export class SimulationThread {
-  readonly #worker: Worker;
+  readonly #job: SimulationJob;
+  readonly #retainedBytesMax: number;
+  #worker: Worker | undefined;
+  #workersStarted = 0;
 
-  constructor(job: SimulationJob) {
-    this.#worker = new Worker(scriptPath('sim-worker'), {
-      workerData: job,
-      resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMegabytes },
-      // The flags of a program that embeds drydock may be invalid here, such as --input-type.
-      execArgv: [],
-    });
+  constructor(job: SimulationJob, retainedBytesMax = retainedBytesMaxDefault) {
+    this.#job = job;
+    this.#retainedBytesMax = retainedBytesMax;
+  }
+
+  /** The number of workers so far, including those that replaced one because of its memory. */
+  get workersStarted(): number {
+    return this.#workersStarted;
   }
 
   /** Rejects if the thread throws. */
   async run(seed: number): Promise<TimedReport> {
-    this.#worker.postMessage(seed);
-    const [report] = await once(this.#worker, 'message');
-    return report as TimedReport;
+    const worker = (this.#worker ??= this.#start());
+    worker.postMessage(seed);
+    const [{ report, memoryBytes }] = (await once(worker, 'message')) as [WorkerResponse];
+    if (memoryBytes > this.#retainedBytesMax) await this.terminate();
+    return report;
   }
 
   async terminate(): Promise<void> {
-    await this.#worker.terminate();
+    const worker = this.#worker;
+    this.#worker = undefined;
+    await worker?.terminate();
+  }
+
+  #start(): Worker {
+    this.#workersStarted++;
+    return new Worker(scriptPath('sim-worker'), {
+      workerData: this.#job,
+      resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMegabytes },
+      // The flags of a program that embeds drydock may be invalid here, such as --input-type.
+      execArgv: [],
+    });
   }
 }

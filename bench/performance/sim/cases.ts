@@ -6,10 +6,11 @@ import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import type { SimulationReport } from '../../../sim/scenario/report.ts';
 import { generateSwarmScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { Trace } from '../../../sim/core/trace.ts';
+import { clusterSeeds } from './cluster-seeds.ts';
 import { CpuTime } from './cpu-time.ts';
+import { describeFailure, residentMegabytes } from './runs.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
 
 /** One row of the results table. A row without a target is informational. */
@@ -18,6 +19,7 @@ export interface Row {
   readonly title: string;
   readonly unit: string;
   readonly atLeast?: number;
+  readonly atMost?: number;
 }
 
 /** Measured values by row ID. */
@@ -26,8 +28,11 @@ export type Figures = Readonly<Record<string, number>>;
 export interface BenchCase {
   readonly name: string;
   readonly rows: readonly Row[];
-  /** Runs the case. With `quick`, it runs only part of the workload, as a smoke test. */
-  readonly measure: (quick: boolean) => Promise<Figures>;
+  /**
+   * Runs the case. With `quick`, it runs only part of the workload, as a smoke test. `seeds` is the value of
+   * --seeds.
+   */
+  readonly measure: (quick: boolean, seeds: number | undefined) => Promise<Figures>;
 }
 
 export const cases: readonly BenchCase[] = [
@@ -101,6 +106,7 @@ export const cases: readonly BenchCase[] = [
       };
     },
   },
+  clusterSeeds,
   {
     name: 'full-stack',
     rows: [
@@ -196,11 +202,6 @@ async function runSeeds(
   return { simulatedSeconds, cpuSeconds: cpu.seconds, events, failed };
 }
 
-function describeFailure({ scenario, seed, violations }: SimulationReport): string {
-  const [first] = violations;
-  return `${scenario}, seed ${seed}: ${first?.checker ?? 'nothing'}: ${first?.message ?? ''}`;
-}
-
 /** Measures the bare event loop with 100 hosts, each of whose events schedules the next. */
 async function eventsPerSecond(events: number, awaits: boolean): Promise<number> {
   const loop = new EventLoop(1, nodeEngine, new Trace());
@@ -232,10 +233,6 @@ function readText(text: string, name: string): Scenario {
   const parsed = parseScenario(text, name, () => '');
   assert(parsed.ok, () => (parsed.ok ? '' : parsed.error.join('\n')));
   return parsed.value;
-}
-
-function residentMegabytes(): number {
-  return process.memoryUsage().rss / 1e6;
 }
 
 /** Counts client requests. */

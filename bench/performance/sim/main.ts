@@ -5,6 +5,7 @@ import { Command, InvalidArgumentError } from 'commander';
 
 import { machine } from '../machine.ts';
 import { cases } from './cases.ts';
+import { seedsDefault, seedsMin } from './cluster-seeds.ts';
 import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
 
 /**
@@ -22,6 +23,7 @@ import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
 
 interface Options {
   readonly only: readonly string[];
+  readonly seeds?: number;
   readonly quick?: boolean;
   readonly json?: boolean;
 }
@@ -31,7 +33,9 @@ const results = join(process.cwd(), 'bench/results');
 
 const program = new Command('bench:sim')
   .description("measure the simulator's speed in simulated seconds per CPU second")
-  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, collectCase, [])
+  .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`, collectCase, [])
+  .option('--only <case>', 'same as naming the case, repeatable', collectCase, [])
+  .option('--seeds <n>', `number of seeds of the cluster-seeds case (default: ${seedsDefault})`, parseSeeds)
   .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in bench/results/sim.json.`);
@@ -41,17 +45,25 @@ function collectCase(name: string, before: readonly string[]): string[] {
   return [...before, name];
 }
 
+function parseSeeds(text: string): number {
+  const seeds = Number(text);
+  if (!Number.isSafeInteger(seeds) || seeds < seedsMin)
+    throw new InvalidArgumentError(`expected an integer of at least ${seedsMin}`);
+  return seeds;
+}
+
 function progress(text: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 }
 
 async function main(): Promise<void> {
-  const { only, quick = false, json = false } = program.parse().opts<Options>();
+  const { only, seeds, quick = false, json = false } = program.parse().opts<Options>();
+  const selected = [...program.args, ...only];
   const rows: MeasuredRow[] = [];
   for (const benchCase of cases) {
-    if (only.length > 0 && !only.includes(benchCase.name)) continue;
+    if (selected.length > 0 && !selected.includes(benchCase.name)) continue;
     progress(benchCase.name);
-    rows.push(...measuredRows(benchCase, await benchCase.measure(quick)));
+    rows.push(...measuredRows(benchCase, await benchCase.measure(quick, seeds)));
   }
   progress('');
   const document = { machine: machine(), at: new Date().toISOString(), quick, rows };

@@ -13,11 +13,13 @@ export interface MeasuredRow extends Row {
 export function measuredRows({ name, rows }: BenchCase, figures: Figures): readonly MeasuredRow[] {
   return rows.map((row) => {
     const figure = figures[row.id]!;
+    const { atLeast, atMost } = row;
+    const met = figure >= (atLeast ?? -Infinity) && figure <= (atMost ?? Infinity);
     return {
       case: name,
       ...row,
       figure,
-      ...(row.atLeast === undefined ? {} : { met: figure >= row.atLeast }),
+      ...((atLeast ?? atMost) === undefined ? {} : { met }),
     };
   });
 }
@@ -28,9 +30,11 @@ export function renderTable(rows: readonly MeasuredRow[]): string {
     colAligns: ['left', 'left', 'right', 'left', 'right', 'left'],
     style: { head: [], border: [], compact: true },
   });
-  for (const { case: name, title, figure, unit, atLeast, met } of rows) {
+  for (const { case: name, title, figure, unit, atLeast, atMost, met } of rows) {
     const mark = met === undefined ? '' : met ? colors.green('✔') : colors.red('✘');
-    table.push([name, title, text(figure), unit, atLeast === undefined ? '' : `≥ ${text(atLeast)}`, mark]);
+    const target =
+      atLeast !== undefined ? `≥ ${text(atLeast)}` : atMost !== undefined ? `≤ ${text(atMost)}` : '';
+    table.push([name, title, text(figure), unit, target, mark]);
   }
   return table.toString();
 }

@@ -125,3 +125,36 @@ export function largeCluster(agents: number, pods: number): RawScenario {
     duration: '60s',
   };
 }
+
+const web = { app: 'web' };
+
+const webDeployment = {
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name: 'web', namespace: 'default' },
+  spec: {
+    replicas: 6,
+    selector: { matchLabels: web },
+    template: {
+      metadata: { labels: web },
+      spec: { containers: [{ name: 'main', image: 'web:1', ports: [{ containerPort: 8080 }] }] },
+    },
+  },
+};
+
+/**
+ * A typical cluster seed of 30 simulated seconds: the cluster starts, a Deployment of six pods rolls out and is
+ * restarted, and the Raft leader loses power during that rollout. The default checkers run.
+ */
+export const clusterRollout: RawScenario = {
+  name: 'bench-cluster-rollout',
+  cluster: { servers: 3, agents: 3 },
+  objects: [webDeployment],
+  timeline: [
+    { when: { 'pods-running': { count: 6, labels: web } }, rollout: { restart: { deployment: 'web' } } },
+    { at: '+1s', crash: 'leader', as: 'lost' },
+    { at: '+5s', restart: 'lost' },
+  ],
+  expect: { finally: [{ 'pods-running': { count: 6, labels: web } }], within: '60s' },
+  duration: '30s',
+};
