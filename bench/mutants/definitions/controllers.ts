@@ -245,16 +245,16 @@ export const controllerMutants: readonly Mutant[] = [
     witnesses: [`${witnesses}/orphaning.yaml`],
   },
   {
-    name: 'gc-trusts-cache',
-    about: 'The garbage collector takes an owner that is missing from its cache to be deleted.',
+    name: 'orphaning-ignores-errors',
+    about: 'The garbage collector removes the orphan finalizer although it has failed to orphan a dependent.',
     edits: [
       {
         file: 'src/controllers/housekeeping/garbage-collector.ts',
-        find: 'if (cached !== undefined) return stateOf(cached);',
-        replace: "return cached === undefined ? 'absent' : stateOf(cached);",
+        find: 'await this.#setOwners(dependent, remaining);',
+        replace: 'await this.#setOwners(dependent, remaining).catch(() => {});',
       },
     ],
-    witnesses: [`${witnesses}/unseen-owner.yaml`],
+    witnesses: [`${witnesses}/cascades.yaml`],
   },
   {
     name: 'foreground-deletion-does-not-wait',
@@ -266,7 +266,7 @@ export const controllerMutants: readonly Mutant[] = [
         replace: 'const blocking = dependents.filter(({ metadata }) => !metadata.deletionTimestamp).filter(',
       },
     ],
-    witnesses: [`${witnesses}/unseen-owner.yaml`],
+    witnesses: [`${witnesses}/cascades.yaml`],
   },
   {
     name: 'taint-eviction-not-cancelled',

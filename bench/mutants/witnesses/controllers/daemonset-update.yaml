@@ -8,8 +8,6 @@ objects:
     spec:
       selector: {matchLabels: {app: logs}}
       template: {metadata: {labels: {app: logs}}, spec: {containers: [{name: main, image: logs}]}}
-behaviours:
-  - {image: logs, ready: 500ms}
 timeline:
   - {when: {pods-running: {count: 3, labels: {app: logs}}}, rollout: {restart: {daemonset: logs}}}
   - {at: +5s, patch: {node: agent-1, merge: {spec: {taints: [{key: full, effect: NoSchedule}]}}}}

@@ -14,7 +14,7 @@ objects:
     metadata: {name: web}
     spec: {minAvailable: 2, selector: {matchLabels: {app: web}}}
 behaviours:
-  - {image: web, ready: 2s, stop: 2s}
+  - {image: web, stop: 2s}
 timeline:
   - {at: 6s, lag-informer: {component: controller-manager, resource: pods, for: 1s}}
   - {at: +10ms, evict: {pods: {app: web}, count: 1}}

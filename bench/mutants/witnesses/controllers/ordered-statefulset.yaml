@@ -14,7 +14,7 @@ objects:
       selector: {matchLabels: {app: db}}
       template: {metadata: {labels: {app: db}}, spec: {containers: [{name: main, image: db}]}}
 behaviours:
-  - {image: db, ready: 500ms, stop: 500ms}
+  - {image: db, stop: 500ms}
 timeline:
   - {when: {pods-running: {count: 3, labels: {app: db}}}, rollout: {restart: {statefulset: db}}}
   - {at: +4s, scale: {statefulset: db, replicas: 1}}

@@ -1,5 +1,5 @@
 name: rolling-update
-about: A Deployment replaces pods that take a second to become ready and another to become available.
+about: A Deployment replaces pods that take two seconds to become available.
 cluster: {servers: 1, agents: 2}
 objects:
   - apiVersion: apps/v1
@@ -11,8 +11,6 @@ objects:
       strategy: {rollingUpdate: {maxSurge: 1, maxUnavailable: 1}}
       selector: {matchLabels: {app: web}}
       template: {metadata: {labels: {app: web}}, spec: {containers: [{name: main, image: web}]}}
-behaviours:
-  - {image: web, ready: 1s}
 timeline:
   - {at: 7s, rollout: {restart: {deployment: web}}}
 expect: {always: [rollout-bounds]}

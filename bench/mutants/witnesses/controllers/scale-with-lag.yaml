@@ -8,7 +8,7 @@ objects:
     spec:
       replicas: 2
       selector: {matchLabels: {app: web}}
-      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: main, image: web}]}}
+      template: {metadata: {labels: {app: web}}, spec: {containers: [{name: main, image: web, readinessProbe: {exec: {command: [check]}, periodSeconds: 1}}]}}
 behaviours:
   - {image: web, ready: 2s}
 timeline:

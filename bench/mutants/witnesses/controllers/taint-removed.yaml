@@ -6,7 +6,7 @@ objects:
     kind: Pod
     metadata: {name: web, labels: {app: web}}
     spec:
-      tolerations: [{key: reserved, operator: Exists}, {key: repair, operator: Exists, tolerationSeconds: 3}]
+      tolerations: [{key: reserved, operator: Exists}, {key: repair, operator: Exists, effect: NoExecute, tolerationSeconds: 3}]
       containers: [{name: main, image: web}]
 timeline:
   - {when: {pods-running: {count: 1, labels: {app: web}}}, patch: {node: agent-1, merge: {spec: {taints: [{key: reserved, effect: NoExecute}, {key: repair, effect: NoExecute}]}}}}
