@@ -19,6 +19,8 @@ export type Writer = readonly [component: string, resource: string];
 export interface ClusterShape {
   readonly servers: readonly string[];
   readonly agents: readonly string[];
+  /** An additional agent that joins during the run, in some seeds. */
+  readonly joiningAgent: string | undefined;
   readonly zones: readonly string[];
   /** The resource that pods request. Nodes may have barely enough of it. */
   readonly scarceResource: 'cpu' | 'memory' | 'pods';

@@ -57,7 +57,7 @@ export function generateApplications(
     else applications.push(deletedNamespace(contextOf(namespace), application.objects));
     applications.push(application);
   }
-  if (features.has('owner graph', 0)) applications.push(ownerGraph(contextOf('owner')));
+  if (features.has('owner graph', 0.3)) applications.push(ownerGraph(contextOf('owner')));
   return applications;
 }
 

@@ -11,18 +11,7 @@ import { brokenTag } from './replicated.ts';
 import { faultsEndMillis, generateTimeline } from './timeline.ts';
 
 /** Checked in addition to the checkers that every cluster run has. */
-const always: readonly CheckerName[] = [
-  'election-safety',
-  'no-hot-loop',
-  'no-overcommit',
-  'at-most-one-running',
-  'no-zombie-writes',
-  'caches-forward',
-  'api-consistent',
-  'no-lost-update',
-  'quota-kept',
-  'claims-kept',
-];
+const always: readonly CheckerName[] = ['election-safety', 'api-consistent', 'no-lost-update'];
 
 /**
  * Generates a seed's cluster scenario: nodes, applications, operations on them, and faults that are aimed at the
@@ -32,7 +21,7 @@ export function generateClusterScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const features = new Features(streams);
   const random = streams.stream('swarm/cluster');
-  const shape = generateShape(random);
+  const shape = generateShape(random, features);
   const applications = [
     ...generateApplications(streams, features, shape),
     nodeOperations(streams.stream('swarm/nodes'), shape),

@@ -102,7 +102,7 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
       'delete a namespace': () => {
         const afterMillis = context.random.between(1000, 9000);
         return [
-          [0, { delete: { ns: context.name } }],
+          [0, { delete: referenceTo(object) }],
           ...[object, ...contents].map((apply) => [afterMillis, { apply }] as const),
         ];
       },

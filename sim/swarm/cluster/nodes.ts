@@ -15,7 +15,7 @@ import {
 import { count, sometimes, type Features } from './features.ts';
 import { dedicatedTaint, diskLabel, quantityOf } from './pod-template.ts';
 
-export function generateShape(random: RandomStream): ClusterShape {
+export function generateShape(random: RandomStream, features: Features): ClusterShape {
   const names = (prefix: string, length: number): string[] =>
     Array.from({ length }, (_, i) => `${prefix}-${i + 1}`);
   const agents = names('agent', random.pick([2, 2, 3, 3, 3, 4, 4, 6]));
@@ -23,6 +23,7 @@ export function generateShape(random: RandomStream): ClusterShape {
     // Most bugs above the store need only one server, and three cost about twice the CPU time.
     servers: names('server', random.chance(0.35) ? 3 : 1),
     agents,
+    joiningAgent: features.has('join', 0.15) ? `agent-${agents.length + 1}` : undefined,
     zones: ['a', 'b', 'c'].slice(0, Math.min(agents.length, count(random, 1, 3))),
     scarceResource: random.pick(['cpu', 'cpu', 'memory', 'pods']),
   };
@@ -32,14 +33,15 @@ export function generateShape(random: RandomStream): ClusterShape {
 export function generateNodeGroups(
   random: RandomStream,
   features: Features,
-  { agents, zones, scarceResource }: ClusterShape,
+  { agents, joiningAgent, zones, scarceResource }: ClusterShape,
   demand: number,
 ): readonly Fields[] {
   const headroom = features.has('full nodes', 0.4) ? random.between(0.8, 1.4) : 4;
   const units = Math.max(3, Math.ceil((demand * headroom) / agents.length));
   const taints = [{ key: dedicatedTaint, effect: random.pick(['NoSchedule', 'NoExecute']) }];
-  return agents.map((_, i) => ({
+  return [...agents, ...(joiningAgent === undefined ? [] : [joiningAgent])].map((name, i) => ({
     count: 1,
+    ...(name === joiningAgent && { joined: false }),
     zone: zones[i % zones.length],
     ...((i === 0 || random.chance(0.5)) && { labels: { [diskLabel]: 'ssd' } }),
     ...(i > 0 && features.has('tainted nodes', 0.25) && sometimes(random, 0.4, { taints })),

@@ -30,6 +30,9 @@ export function generateTimeline(
     const atMillis = random.between(operationsMillis.from, operationsMillis.until);
     return { atMillis, writers, generate: random.pick(features.subset('operation', 0.6, choices)) };
   }).toSorted((a, b) => a.atMillis - b.atMillis);
+  // The join replaces an operation, so that faults are aimed at it too.
+  const join = shape.joiningAgent;
+  if (join !== undefined) random.pick(operations).generate = () => [[0, { join }]];
   const faults = chooseFaults(streams.stream('swarm/fault kinds'), features);
   const faultRandom = streams.stream('swarm/faults');
   // Faults come first, so that a perturbation is armed before the operation with the same time.

@@ -1,0 +1,78 @@
+import { describe, expect, it } from 'vitest';
+
+import { perturbationActions } from '../../sim/actions/registry.ts';
+import { missedProbes } from '../../sim/node/report-text.ts';
+import { loadScenario, selectSource, sourceText } from '../../sim/node/source.ts';
+import type { SweepReport } from '../../sim/node/sweep.ts';
+import { probes, probesByScope } from '../../sim/probes/registry.ts';
+import { simulateTwice } from '../../sim/scenario/simulation.ts';
+import { generateScenario, scopeOf } from '../../sim/swarm/scopes.ts';
+import { engine } from './engine.ts';
+
+const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
+const clusters = { type: 'swarm', scope: 'cluster' } as const;
+
+describe('the cluster swarm', () => {
+  const generated = seedsUpTo(200).map((seed) => generateScenario(seed, 'cluster'));
+
+  it('generates valid scenario files', { timeout: 60_000 }, () => {
+    for (const seed of seedsUpTo(30))
+      expect(loadScenario(clusters, seed).timeline).toHaveLength(generated[seed - 1]!.timeline!.length);
+  });
+
+  it('generates every kind of workload, operation and perturbation', () => {
+    const kinds = generated.flatMap(({ objects }) => objects!.map((object) => 'kind' in object && object.kind));
+    expect([...new Set(kinds)].toSorted().join(' ')).toBe(
+      'ConfigMap CronJob CustomResourceDefinition DaemonSet Deployment HorizontalPodAutoscaler Job Namespace Pod ' +
+        'PodDisruptionBudget PriorityClass ReplicaSet ReplicationController ResourceQuota Service StatefulSet Widget',
+    );
+    const actions = new Set(generated.flatMap(({ timeline }) => timeline!.flatMap(Object.keys)));
+    const operations = 'apply patch delete scale rollout evict drain join renew crash kill cut pause'.split(' ');
+    const expected = [...operations, ...perturbationActions.map(({ name }) => name)];
+    expect(expected.filter((name) => !actions.has(name))).toEqual([]);
+  });
+
+  it('restarts every agent that it stops, and ends by clearing all faults', () => {
+    for (const { timeline = [] } of generated) {
+      expect(timeline.slice(-2)).toMatchObject([{ mend: 'all' }, { heal: 'all' }]);
+      for (const [i, step] of timeline.entries()) {
+        const stopped = step['crash'] ?? step['kill'];
+        if (!/agent|zone/.test(JSON.stringify(stopped ?? ''))) continue;
+        expect(timeline.slice(i).map(({ restart }) => restart)).toContain(step.as ?? stopped);
+      }
+    }
+  });
+
+  it('passes deterministically', { timeout: 120_000 }, async () => {
+    const seed = 10;
+    const report = await simulateTwice(loadScenario(clusters, seed), { seed, engine });
+    expect(report.violations).toEqual([]);
+    expect(probesByScope.cluster.filter(({ name }) => name in report.probes).length).toBeGreaterThan(1);
+  });
+});
+
+describe('swarm scopes', () => {
+  it('gives every shard both scopes, and a seed the same scenario with and without its scope', () => {
+    const shard = seedsUpTo(60).map((n) => 6 * n);
+    expect(new Set(shard.map(scopeOf))).toEqual(new Set(['store', 'cluster']));
+    for (const seed of shard) {
+      expect(generateScenario(seed)).toEqual(generateScenario(seed, scopeOf(seed)));
+      expect('store' in generateScenario(seed).cluster).toBe(scopeOf(seed) === 'store');
+    }
+  });
+
+  it('validates --scope and repeats it in printed commands', () => {
+    expect(sourceText(selectSource(undefined, true, 'cluster'))).toBe('--swarm --scope cluster');
+    expect(() => selectSource(undefined, true, 'pods')).toThrow('expected store or cluster');
+    expect(() => selectSource('a.yaml', undefined, 'store')).toThrow('cannot be combined with a scenario');
+  });
+
+  it('requires only the probes of scopes that had enough seeds', () => {
+    const none = Object.fromEntries(probes.map(({ name }) => [name, { runs: 0, times: 0 }]));
+    const missed = (store: number, cluster: number) =>
+      missedProbes({ scopes: { store, cluster }, probes: none } as unknown as SweepReport);
+    expect(missed(199, 199)).toEqual([]);
+    expect(missed(200, 40)).toEqual(probesByScope.store);
+    expect(missed(0, 200)).toEqual(probesByScope.cluster);
+  });
+});
