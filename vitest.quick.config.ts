@@ -78,6 +78,7 @@ const slow = [
   'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',
   'sim/swarm.test.ts',
+  'sim/workloads/attribution.test.ts',
   'skip-reporter.test.ts',
   'wal/wal.test.ts',
 ];
