@@ -251,7 +251,7 @@ class CallCounter implements Checker {
 /** Records the time at which the given number of pods is first running. */
 class StartWatcher implements Checker {
   readonly name = 'start-watcher';
-  readonly factTypes = ['process-changed'] as const;
+  readonly factTypes = ['container-changed'] as const;
   readonly #pods: number;
   readonly #cpu = new CpuTime();
   #running = 0;
@@ -262,7 +262,7 @@ class StartWatcher implements Checker {
   }
 
   observe(observation: Parameters<Checker['observe']>[0]): undefined {
-    if (observation.type !== 'process-changed') return;
+    if (observation.type !== 'container-changed' || observation.change === 'readiness') return;
     this.#running += observation.change === 'started' ? 1 : -1;
     if (this.#running < this.#pods) return;
     this.startedAt ??= { simulatedSeconds: observation.atMillis / 1000, cpuSeconds: this.#cpu.seconds };
