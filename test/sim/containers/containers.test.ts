@@ -6,7 +6,7 @@ import { simulate } from '../../../sim/scenario/simulation.ts';
 import { engine } from '../engine.ts';
 
 /** Runs a scenario on one server, and returns accessors for what happened. */
-async function run(fields) {
+async function run({ untilMillis = Infinity, ...fields }) {
   const scenario = { name: 'containers', expect: { always: [] }, ...fields };
   const parsed = parseScenario(
     stringify(scenario, { aliasDuplicateObjects: false }),
@@ -21,7 +21,7 @@ async function run(fields) {
     observe: (fact) => void facts.push(fact),
     finish() {},
   };
-  const report = await simulate(parsed.value, { seed: 1, engine, recorders: [recorder] });
+  const report = await simulate(parsed.value, { seed: 1, engine, recorders: [recorder], untilMillis });
   expect(report.violations).toEqual([]);
   const versions = (kind, name?) =>
     facts.filter(
@@ -157,6 +157,8 @@ describe('simulated containers', () => {
         { at: '24s', crash: 'agent-1' },
       ],
       duration: '1s',
+      // Before the controllers react to the lost node.
+      untilMillis: 24_200,
     });
   }, 120_000);
 
