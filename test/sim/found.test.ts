@@ -16,6 +16,7 @@ const directory = 'test/sim/found';
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
+  'endpoints-stay-stale.yaml': ['event-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'restarted-node.yaml': ['crash'],

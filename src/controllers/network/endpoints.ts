@@ -29,7 +29,15 @@ export const endpoints: Controller = reconcilingController(
   (context, queue) => {
     const services = new ServiceTracker(context, queue, (key) => queue.add(key));
     const informer = context.informers.get(resource);
-    informer.addHandler({ deleted: (deleted) => queue.add(keyOf(deleted)) });
+    // A reconcile that compared with a cache without the previous write may have skipped a necessary one.
+    const recheck = (written: Endpoints): void => {
+      if (isManaged(written)) queue.add(keyOf(written));
+    };
+    informer.addHandler({
+      added: recheck,
+      updated: (_before, after) => recheck(after),
+      deleted: (deleted) => queue.add(keyOf(deleted)),
+    });
     const { lister } = informer;
     const client = context.client.resource(resource);
     return async (key) => {
@@ -38,7 +46,7 @@ export const endpoints: Controller = reconcilingController(
       if (service === undefined) {
         if (existing === undefined || services.has(key)) return;
         // Do not delete Endpoints that a user created.
-        if (existing.metadata.labels?.[endpointsManagedByLabel] !== endpointsManagedBy) return;
+        if (!isManaged(existing)) return;
         const { name, namespace = '', uid } = existing.metadata;
         try {
           await client.delete(name, { namespace, uid });
@@ -68,6 +76,10 @@ export const endpoints: Controller = reconcilingController(
   },
   'endpoint-controller',
 );
+
+function isManaged({ metadata }: Endpoints): boolean {
+  return metadata.labels?.[endpointsManagedByLabel] === endpointsManagedBy;
+}
 
 function isSame(a: Endpoints, b: NewObject<Endpoints>): boolean {
   return (
