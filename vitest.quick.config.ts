@@ -74,6 +74,7 @@ const slow = [
   'sim/containers/containers.test.ts',
   'sim/found.test.ts',
   'sim/operations.test.ts',
+  'sim/outage-causes.test.ts',
   'sim/perturbations.test.ts',
   'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',

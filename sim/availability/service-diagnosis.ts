@@ -67,7 +67,9 @@ export class ServiceDiagnosis implements OutageExplainer {
   }
 
   partial({ sentMillis, tried, error }: FailedRequest): Diagnosis {
-    const record = this.#records().findLast(({ ip }) => ip !== undefined && tried.includes(ip));
+    // A replacement may already have the address of the pod that the proxy meant.
+    const holders = this.#records().filter(({ ip }) => ip !== undefined && tried.includes(ip));
+    const record = holders.findLast(({ hasBeenReady }) => hasBeenReady) ?? holders.at(-1);
     if (record === undefined) return this.#diagnosis({ reason: 'unknown', cause: error }, []);
     const { pod, startedMillis = Infinity } = record;
     const subject = `pod ${pod.metadata.name}`;
@@ -295,8 +297,8 @@ function stoppedEarly({ metadata, spec }: Pod, lagMillis: number): Explanation {
   if (spec.containers.some(({ lifecycle }) => lifecycle?.preStop !== undefined))
     return {
       reason,
-      cause: `${cause}: its preStop hook ended too early`,
-      remedy: 'lengthen the preStop delay',
+      cause: `${cause}: its preStop hook has no delay`,
+      remedy: 'sleep in the hook, or set `stop` in a behaviour if the real hook or container keeps serving',
     };
   const remedy = 'add `lifecycle: {preStop: {sleep: {seconds: 5}}}` to the container';
   return { reason, cause: `${cause}: no preStop delay`, remedy };

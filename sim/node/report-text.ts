@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 
+import { tallyLines } from '../availability/service-tally.ts';
 import { serviceLines } from '../availability/service-text.ts';
 import type { Probe } from '../probes/probe.ts';
 import { probesByScope } from '../probes/registry.ts';
@@ -57,6 +58,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
     reachedLine('checkers', report.checkers, 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
+    ...tallyLines(report.services),
   ];
   for (const { name: probe, about } of missed)
     lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));

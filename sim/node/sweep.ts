@@ -1,3 +1,4 @@
+import { tallyServices, type ServiceTally } from '../availability/service-tally.ts';
 import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
 import type { Counts } from '../scenario/report.ts';
@@ -55,6 +56,8 @@ export interface SweepReport {
   readonly probes: OccurrenceCounts;
   /** The runs that exercised each checker. */
   readonly checkers: OccurrenceCounts;
+  /** The results of a scenario file's `service` workload. */
+  readonly services: Readonly<ServiceTally>;
 }
 
 /** The maximum number of failure reports that a sweep retains. */
@@ -87,6 +90,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
         if (seed === undefined) return;
         const report = await thread.run(seed);
         totals.add(report);
+        if (options.source.type === 'file') tallyServices(totals.services, seed, report.services);
         if (options.source.type === 'swarm') totals.scopes[options.source.scope ?? scopeOf(seed)]++;
         steering?.record(seed, report);
         options.onReport?.(report);
@@ -109,6 +113,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 class Totals {
   seeds = 0;
   readonly scopes = { store: 0, cluster: 0 };
+  readonly services: ServiceTally = {};
   failed: TimedReport[] = [];
   failures = 0;
   simulatedMillis = 0;
@@ -156,6 +161,7 @@ class Totals {
       branches: Object.fromEntries(this.#branches),
       probes: Object.fromEntries(this.#probes),
       checkers: Object.fromEntries(this.#checkers),
+      services: this.services,
     };
   }
 }

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { OutageTracker, type OutageExplainer } from '../../sim/availability/outage-tracker.ts';
 import { availabilityBound, longestOutageBound } from '../../sim/availability/service-bounds.ts';
 import type { Measurement } from '../../sim/availability/service-report.ts';
+import { tallyLines, tallyServices } from '../../sim/availability/service-tally.ts';
 import { serviceLines } from '../../sim/availability/service-text.ts';
 import { testedPort } from '../../sim/availability/service-workload.ts';
 import { validateServiceWorkload } from '../../sim/availability/validate-service-workload.ts';
@@ -64,6 +65,20 @@ describe('the measurement of a Service', () => {
     expect([outages.length, outagesOmitted, longestOutageMillis, failures]).toEqual([100, 900, 400, 1003]);
     expect(series.intervalMillis).toBe(1000);
     expect(series.failures.slice(0, 2)).toEqual([5, 5]);
+  });
+
+  it('is summed over the runs of a sweep', () => {
+    const tally = {};
+    for (const [seed, requests] of [
+      [3, '.--.'],
+      [2, '.--.'],
+      [1, '.-'],
+    ] as const)
+      tallyServices(tally, seed, [{ service: 'web', status: 'measured', ...measure(requests)! }]);
+    tallyServices(tally, 4, [{ service: 'web', status: 'never-answered', reason: '' }]);
+    expect(tallyLines(tally)).toEqual([
+      'service web: 50% available, longest outage 0.2 s (seed 2), not measured in 1 of the runs',
+    ]);
   });
 
   it('is printed with causes and remedies', () => {

@@ -1,0 +1,211 @@
+import { describe, expect, it } from 'vitest';
+
+import { applicationScenario } from '../../sim/application/application-scenario.ts';
+import { junitText } from '../../sim/application/junit.ts';
+import { planApplication, type TestPlan } from '../../sim/application/plan-application.ts';
+import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
+import type { Outage, ServiceReport } from '../../sim/availability/service-report.ts';
+import { ObjectCatalog, type RawObject } from '../../sim/manifests/object-catalog.ts';
+import { renderTest } from '../../sim/node/application-text.ts';
+import { loadScenario } from '../../sim/node/source.ts';
+import {
+  argumentsText,
+  parseCluster,
+  parseSettings,
+  type ScenarioFlags,
+} from '../../src/cli/commands/sim/test-options.ts';
+import { service, workload } from './application-manifests.ts';
+
+function planOf(objects: readonly RawObject[], flags: ScenarioFlags = {}): TestPlan {
+  const catalog = new ObjectCatalog({ readFile: () => '', directory: '' });
+  const added = catalog.add(objects.map((item) => ({ item, locate: () => 'test' })));
+  if (!added.ok) throw new Error(added.error[0]!.text);
+  const settings = { ...parseSettings(flags), behaviours: [] };
+  const plan = planApplication(added.value, objects, {
+    settings,
+    cluster: parseCluster(flags),
+    services: flags.service ?? [],
+  });
+  if (!plan.ok) throw new Error(plan.error);
+  return plan.value;
+}
+
+const web = [workload('web'), service('web')];
+
+describe('the cluster of an application', () => {
+  const groupsOf = (objects: readonly RawObject[], flags?: ScenarioFlags) =>
+    planOf(objects, flags).application.nodeGroups;
+
+  it('has two nodes in each of three zones, unless flags say otherwise', () => {
+    expect(groupsOf(web).map(({ zone, count }) => `${zone}${count}`)).toEqual(['a2', 'b2', 'c2']);
+    expect(groupsOf(web, { nodes: '3', zones: '2', nodeCapacity: 'cpu=1' })).toEqual([
+      { zone: 'a', count: 2, capacity: { cpu: '1', memory: '8Gi' } },
+      { zone: 'b', count: 1, capacity: { cpu: '1', memory: '8Gi' } },
+    ]);
+  });
+
+  it('has the zones and labels that selectors need, with a pool for each contradiction', () => {
+    const groups = groupsOf([
+      workload('a', { pod: { nodeSelector: { pool: 'x', 'topology.kubernetes.io/zone': 'eu-1' } } }),
+      workload('b', { pod: { nodeSelector: { disk: 'ssd' } } }),
+      workload('c', { pod: { nodeSelector: { pool: 'y' } } }),
+    ]);
+    expect(groups.map(({ zone }) => zone)).toEqual(['eu-1', 'a', 'b', 'eu-1', 'a', 'b']);
+    expect([groups[0]?.labels, groups[3]?.labels]).toEqual([{ pool: 'x', disk: 'ssd' }, { pool: 'y' }]);
+  });
+
+  it('has a spare node for replicas that exclude each other, and room for their requests', () => {
+    const term = { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'a' } } };
+    const pod = { affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } };
+    const container = { resources: { requests: { cpu: '2' }, limits: { 'nvidia.com/gpu': '1' } } };
+    expect(groupsOf([workload('a', { replicas: 6, pod, container })])[0]).toMatchObject({
+      count: 3,
+      capacity: { cpu: '14', 'nvidia.com/gpu': '7' },
+    });
+  });
+
+  it('provides the classes and shared volumes that the manifests only refer to', () => {
+    const spec = {
+      accessModes: ['ReadWriteMany'],
+      storageClassName: 'efs',
+      resources: { requests: { storage: '1Gi' } },
+    };
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'files' }, spec };
+    const { application } = planOf([claim, workload('a', { pod: { priorityClassName: 'high' } })]);
+    expect(application.objects.slice(0, 3)).toMatchObject([
+      { kind: 'StorageClass', metadata: { name: 'efs' } },
+      { kind: 'PriorityClass', metadata: { name: 'high' } },
+      { kind: 'PersistentVolume', spec: { claimRef: { name: 'files' } } },
+    ]);
+  });
+});
+
+describe('the scenarios of an application', () => {
+  it('are valid, and cover every fault in the default seeds', () => {
+    const { application } = planOf(web);
+    const actions = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10].map((seed) => {
+      const { timeline } = loadScenario({ type: 'application', application, words: '' }, seed);
+      return [...new Set(timeline.map(({ action }) => action.name))]
+        .filter((name) => name !== 'heal')
+        .join(' ');
+    });
+    expect(actions).toEqual([
+      ...['crash restart', 'crash restart', 'drain uncordon', 'rollout', 'rollout crash restart'],
+      ...['cut', 'cut', 'drain uncordon', 'rollout', 'rollout cut crash restart'],
+    ]);
+  });
+
+  it('fail every node once, in an order that depends only on the seed', () => {
+    const crashed = (seed: number) =>
+      applicationScenario(planOf(web).application, seed).timeline!.flatMap((step) => step['crash'] ?? []);
+    expect(new Set(crashed(1)).size).toBe(6);
+    expect(crashed(1)).toEqual(crashed(1));
+    expect(crashed(1)).not.toEqual(crashed(11));
+  });
+
+  it('test a Service with a wrong selector, but not one that is idle on purpose', () => {
+    const { application, untested } = planOf([
+      workload('off', { replicas: 0 }),
+      service('off'),
+      service('typo'),
+    ]);
+    expect(application.services).toEqual([{ name: 'typo' }]);
+    expect(untested).toEqual([{ service: 'default/off', reason: 'its workload has 0 replicas' }]);
+  });
+});
+
+describe('the flags of sim test', () => {
+  it.each<[ScenarioFlags, string]>([
+    [{ faults: 'drian' }, 'invalid --faults "drian"'],
+    [{ maxOutage: '5' }, 'invalid --max-outage "5"'],
+    [{ minAvailability: '0.99' }, 'invalid --min-availability "0.99"'],
+    [{ wait: '0s' }, 'invalid --wait "0s"'],
+    [{ zones: '3', nodes: '2' }, 'invalid --nodes "2"'],
+    [{ nodeCapacity: 'cpus=1' }, 'invalid --node-capacity "cpus=1"'],
+    [{ service: ['wbe'] }, 'invalid --service "wbe": expected one of default/web'],
+  ])('reject %j', (flags, message) => {
+    expect(() => planOf(web, flags)).toThrow(message);
+  });
+
+  it('are quoted for a shell', () => {
+    expect(argumentsText(["it's $HOME", '-x'], { maxOutage: '2s', service: ['a', 'b'] })).toBe(
+      `'it'\\''s $HOME' ./-x --service a --service b --max-outage 2s`,
+    );
+  });
+});
+
+describe('the report of sim test', () => {
+  type Run = Parameters<TestSummary['add']>[0];
+
+  function reportOf(runs: readonly Partial<Run>[], flags?: ScenarioFlags): TestReport {
+    const summary = new TestSummary(planOf(web, flags), (seed) => `replay ${seed}`);
+    for (const run of runs)
+      summary.add({ seed: 1, violations: [], podProblems: [], steps: { heal: 1 }, notices: [], ...run });
+    return summary.report();
+  }
+
+  function measured(extent: Outage['extent'], millis: number): readonly ServiceReport[] {
+    const outage = {
+      extent,
+      startMillis: 0,
+      endMillis: millis,
+      failures: 10,
+      reason: 'eviction',
+      cause: 'a <b> & \0',
+      objects: [],
+    } as const;
+    const series = { intervalMillis: 1, requests: [], failures: [] };
+    const figures = {
+      firstAnswerMillis: 0,
+      requests: 100,
+      failures: 10,
+      availability: 0.9,
+      longestOutageMillis: millis,
+    };
+    return [
+      {
+        service: 'default/web',
+        status: 'measured',
+        ...figures,
+        outages: [outage],
+        outagesOmitted: 0,
+        series,
+      },
+    ];
+  }
+
+  it('keeps the worst outage of each cause, in whichever order the runs finish', () => {
+    const runs = [2000, 3000, 3000].map((millis, i) => ({ seed: i + 1, services: measured('full', millis) }));
+    expect(reportOf(runs)).toMatchObject({
+      verdict: 'failed',
+      services: [{ longestOutageMillis: 3000, replay: 'replay 2', outages: [{ seed: 2, occurrences: 3 }] }],
+    });
+    expect(reportOf(runs.toReversed())).toEqual(reportOf(runs));
+  });
+
+  it('applies the limits', () => {
+    expect(reportOf([{ services: measured('full', 1000) }]).verdict).toBe('passed');
+    const partial = [{ services: measured('partial', 5000) }];
+    expect(reportOf(partial).verdict).toBe('passed');
+    expect(reportOf(partial, { minAvailability: '91%' }).verdict).toBe('failed');
+  });
+
+  it("does not blame the application for a violation of drydock's checks", () => {
+    const violations = [{ checker: 'no-double-bind', atMillis: 1, message: 'bound twice' }];
+    const report = reportOf([{ violations, services: measured('partial', 1) }]);
+    expect(report).toMatchObject({ verdict: 'failed', problems: [], services: [{ verdict: 'passed' }] });
+    expect(renderTest(report)).toContain('a bug in drydock, not in the application');
+    expect(junitText(report)).toContain('failures="0" errors="1"');
+  });
+
+  it('warns about a blocked drain', () => {
+    const report = reportOf([{ notices: ['scenario:9: drain was skipped: cannot evict web-1'] }]);
+    expect(report).toMatchObject({ verdict: 'passed', problems: [{ message: 'cannot evict web-1' }] });
+  });
+
+  it('escapes text in JUnit XML', () => {
+    expect(junitText(reportOf([{ services: measured('full', 2000) }]))).toContain(
+      '<failure message="it was down for longer than 1s: a &#60;b&#62; &#38; \ufffd">',
+    );
+  });
+});
