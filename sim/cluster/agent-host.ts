@@ -145,7 +145,7 @@ export class AgentHost {
       changePodCidr: (_previous, podCidr) => this.#changePodCidr(podCidr),
       checkStaticPod: (manifest) => Promise.resolve(checkStaticPod(manifest)),
       observeClient: (client, component) => {
-        const observed = this.#observeClient(client, { host: host.name, component, isElected: false });
+        const observed = this.#observeClient(client, { host: host.name, component });
         if (component === 'kubelet') return this.#containers.kubeletClient(observed);
         return component === 'registration' ? this.#withTemplate(observed) : observed;
       },

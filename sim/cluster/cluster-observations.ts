@@ -2,14 +2,12 @@ import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { Binding } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
 import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
-import type { Host } from '../core/host.ts';
 import type { ObservationBus } from './observations.ts';
 
 /** The component that uses an API client. */
 export interface ClientUser {
   readonly host: string;
   readonly component: string;
-  readonly isElected: boolean;
 }
 
 /** Wraps an API client to report cache updates and bindings to the bus, without changing its behaviour. */
@@ -96,14 +94,4 @@ function tapped<T extends ApiObject>(
       };
     },
   };
-}
-
-/** Reports the starts and exits of pod processes as seen by the hosts, independently of the kubelets. */
-export function observeProcesses(bus: ObservationBus, hosts: readonly Host[]): void {
-  for (const { name: node, processes } of hosts) {
-    processes.watcher = (change, pid, { environment }) => {
-      const pod = environment['HOSTNAME'];
-      if (pod !== undefined) bus.emit({ type: 'process-changed', node, pid, pod, change });
-    };
-  }
 }

@@ -258,14 +258,6 @@ export type ClusterFact =
       readonly cache: string;
       readonly resourceVersion: number;
       readonly relisted: boolean;
-    }
-  /** A container process of the named pod started or exited on a node. */
-  | {
-      readonly type: 'process-changed';
-      readonly node: string;
-      readonly pid: number;
-      readonly pod: string;
-      readonly change: 'started' | 'ended';
     };
 
 /** A fact whose timestamp can be assigned. */

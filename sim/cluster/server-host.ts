@@ -130,8 +130,7 @@ function controlPlaneAdapters({ host, observers }: SimulatedServer): ControlPlan
     readClusterKeys: () => differences.clusterKeys.value,
     openSnapshot: differences.snapshotDownload.value,
     apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
-    observeClient: (client, component) =>
-      observers.observeClient(client, { host: host.name, component, isElected: true }),
+    observeClient: (client, component) => observers.observeClient(client, { host: host.name, component }),
     openDecisionLog: () => observers.onDecision,
   };
 }

@@ -32,9 +32,6 @@ export interface ProcessHost {
   platformOf(incarnation: Incarnation): Platform;
 }
 
-/** Observes process starts and exits. */
-export type ProcessWatcher = (change: 'started' | 'ended', pid: number, spec: ProgramSpec) => void;
-
 /** Runs some of a host's processes as containers. */
 export interface ProcessSupervisor {
   /** Returns the program that runs in place of the command, if any. */
@@ -56,7 +53,6 @@ interface ProgramListener {
  */
 export class ProcessTable {
   readonly host: ProcessHost;
-  watcher: ProcessWatcher | undefined;
   supervisor: ProcessSupervisor | undefined;
   /** Programs started with `launch`, by directory. */
   readonly launched = new Map<string, LaunchedProgram>();
@@ -84,7 +80,6 @@ export class ProcessTable {
     const incarnation = this.host.newIncarnation(`${this.host.name} pid ${pid}`);
     const child = new SimulatedProcess(pid, incarnation, spec, () => this.#remove(pid));
     this.#processes.set(pid, child);
-    this.watcher?.('started', pid, spec);
     this.supervisor?.started(pid, spec);
     const platform = this.host.platformOf(incarnation);
     child.run(program, platform, listen(child, platform));
@@ -103,7 +98,6 @@ export class ProcessTable {
     const child = this.#processes.get(pid);
     if (child === undefined) return;
     this.#processes.delete(pid);
-    this.watcher?.('ended', pid, child.spec);
     this.supervisor?.ended(child.spec);
   }
 }

@@ -7,7 +7,7 @@ import { RunExpectations } from '../assertions/run-expectations.ts';
 import { ServiceClients } from '../availability/service-clients.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import { checkers, clusterCheckers } from '../checkers/registry.ts';
-import { observeApiClient, observeProcesses, observeStoreClient } from '../cluster/cluster-observations.ts';
+import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import type { Engine, RunFailure, RunResult } from '../core/event-loop.ts';
 import { withRaftTrace } from '../history/raft-trace.ts';
@@ -194,7 +194,6 @@ class Simulation {
         observeStoreClient(requests.observeStore(etcd, server), this.#bus, server),
       ...(onDecision !== undefined && { onDecision }),
     });
-    observeProcesses(this.#bus, this.#cluster.agents);
     this.#settlePhase = new SettlePhase(
       this.#world,
       this.#cluster,

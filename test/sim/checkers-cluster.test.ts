@@ -111,7 +111,6 @@ describe('observeApiClient', () => {
     const observed = observeApiClient(client, bus, {
       host: 'server-1',
       component: 'manager',
-      isElected: true,
     });
     const list = await observed.resource(pods).list({ namespace: 'default' });
     expect(list.metadata.resourceVersion).toBe('7');
