@@ -443,9 +443,13 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
           for (const each of names) apply(each, { does: 'ignore-sigterm' });
           await until('running', () => names.every((each) => container(each)?.state?.running));
           machine.memoryAvailableBytes = 200 * 1024 * 1024;
-          await until('evicted', () => names.some((each) => status(each)?.phase === 'Failed'));
+          const isEvicted = (name: string): boolean =>
+            status(name)?.conditions?.some(({ type }) => type === 'DisruptionTarget') === true;
+          await until('evicted', () => names.some(isEvicted));
           await world.platform.clock.sleep(900);
-          expect(names.map((each) => status(each)?.phase).toSorted()).toEqual(['Failed', 'Running']);
+          expect(names.filter(isEvicted)).toHaveLength(1);
+          // The evicted pod becomes Failed only when its container has exited.
+          expect(names.map((each) => status(each)?.phase)).toEqual(['Running', 'Running']);
         }));
 
     it('terminates pods gracefully on node shutdown, and reports it', () =>

@@ -271,7 +271,7 @@ export class PodWorker {
       // An update with a terminal phase may have arrived since `status` was built.
       if (this.#vanished || (isTerminal(this.#status) && !isTerminal(status))) return;
       this.#status = status;
-      this.#writer.report(status, plan.terminated);
+      this.#writer.report(isRunning ? whileRunning(status, this.#pod) : status, plan.terminated);
     };
     const isDeferred = replacesImage(plan, now.containers);
     const timer = isDeferred
@@ -403,6 +403,17 @@ export class PodWorker {
       for (const part of [this.#starts, this.#stopper, this.#messages, this.#resizer]) part.forget(id);
     }
   }
+}
+
+/**
+ * Returns the status to report while a container is running. A terminal phase is withheld, because the scheduler
+ * and the controllers take it to mean that the pod's resources and identity are free (kubernetes#106884).
+ */
+function whileRunning(status: PodStatus, stored: Pod): PodStatus {
+  if (!isTerminal(status) || isTerminal(stored.status)) return status;
+  const { reason: _reason, message: _message, ...rest } = status;
+  const hasStarted = status.containerStatuses?.some(({ containerID }) => containerID !== undefined) === true;
+  return { ...rest, phase: hasStarted ? 'Running' : 'Pending' };
 }
 
 const deadlineExceeded: PodFailure = {
