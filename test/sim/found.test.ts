@@ -20,6 +20,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'restarted-node.yaml': ['crash'],
+  'shared-claim.yaml': ['event-delayed'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
 };

@@ -8,6 +8,7 @@ import {
   noProvisioner,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
+import type { NodeIdentity } from '../../api/nodes/node-selector.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { persistentVolumeClaims, persistentVolumes } from '../../client/resources.ts';
@@ -38,6 +39,7 @@ interface Plan {
   readonly toBind: readonly { readonly claim: PersistentVolumeClaim; readonly volume: PersistentVolume }[];
   /** Claims whose volumes must be provisioned for that node. */
   readonly toProvision: readonly PersistentVolumeClaim[];
+  readonly node: NodeIdentity;
 }
 
 /** The reserved plans of assumed pods, by pod uid. */
@@ -95,8 +97,10 @@ export function volumeBinding({ bindTimeoutSeconds = 600 }: VolumeBindingArgs = 
       if (plan === undefined || plan.toBind.length + plan.toProvision.length === 0) return undefined;
       return async (client, signal) => {
         await startBinding(plan, nodeName, client);
-        for (const claim of [...plan.toBind.map((each) => each.claim), ...plan.toProvision])
-          await waitUntilBound(claim, client, bindTimeoutSeconds, signal);
+        for (const claim of [...plan.toBind.map((each) => each.claim), ...plan.toProvision]) {
+          const bound = await waitUntilBound(claim, client, bindTimeoutSeconds, signal);
+          await checkAccessible(bound, plan.node, client);
+        }
         reservations?.delete(uid);
       };
     },
@@ -149,7 +153,7 @@ function planFor(
     else if (canProvisionOn(node, claim, objects)) toProvision.push(claim);
     else return noVolume;
   }
-  return { toBind, toProvision };
+  return { toBind, toProvision, node };
 }
 
 function canProvisionOn(
@@ -198,16 +202,30 @@ async function preBindVolume(
   if (claimed !== undefined) await volumes.update(claimed);
 }
 
+/** Another pod with the same claim, or an earlier attempt, may have had the volume provisioned elsewhere. */
+async function checkAccessible(
+  { spec: { volumeName = '' } }: PersistentVolumeClaim,
+  node: NodeIdentity,
+  client: ApiClient,
+): Promise<void> {
+  if (isAccessibleFrom(node, await client.resource(persistentVolumes).get(volumeName))) return;
+  throw conflict(
+    { group: '', resource: 'persistentvolumes' },
+    volumeName,
+    `it is not accessible from node ${node.name}`,
+  );
+}
+
 async function waitUntilBound(
   { metadata }: PersistentVolumeClaim,
   client: ApiClient,
   timeoutSeconds: number,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<PersistentVolumeClaim> {
   const { name, namespace = '' } = metadata;
   const claims = client.resource(persistentVolumeClaims);
   const claim = await claims.get(name, namespace);
-  if (isBound(claim)) return;
+  if (isBound(claim)) return claim;
   const changes = claims.watch({
     namespace,
     fieldSelector: `metadata.name=${name}`,
@@ -217,7 +235,8 @@ async function waitUntilBound(
   });
   for await (const { type, object } of changes) {
     if (type === 'DELETED') break;
-    if (type !== 'BOOKMARK' && isBound(object as PersistentVolumeClaim)) return;
+    if (type !== 'BOOKMARK' && isBound(object as PersistentVolumeClaim))
+      return object as PersistentVolumeClaim;
   }
   throw timeout(`timed out waiting for claim ${namespace}/${name} to be bound`, 0);
 }
