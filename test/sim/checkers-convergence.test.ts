@@ -1,0 +1,217 @@
+import { describe, expect, it } from 'vitest';
+
+import { ClusterConverges } from '../../sim/checkers/cluster/cluster-converges.ts';
+import type { ClusterHealth } from '../../sim/cluster/cluster-health.ts';
+import type { ApiObject, ObjectMeta } from '../../src/api/types/meta.ts';
+import type { Pod } from '../../src/api/types/pod.ts';
+import { timingOf } from '../../src/cluster/timing.ts';
+import { firstViolation, type Fact } from './checker-facts.ts';
+import { container, nodeOf, objectOf, podOf, readyStatus, sampled, stored } from './cluster-facts.ts';
+
+const started = (): Fact => ({
+  type: 'settle-started',
+  model: { timing: timingOf.fast, behaviours: [], serviceRulesOf: () => ({ find: () => undefined }) },
+});
+const base = [
+  nodeOf('a'),
+  { ...nodeOf('default'), kind: 'Namespace' },
+  objectOf('v1', 'ServiceAccount', 'default', {}, { uid: 'account' }),
+];
+
+/** Returns the violation of a cluster that stays in one state, or `held` or `not-exercised`. */
+function outcomeOf(
+  objects: readonly ApiObject[],
+  running: readonly Pod[] = [],
+  health: Partial<ClusterHealth> = {},
+): string {
+  const checker = new ClusterConverges();
+  const facts = [
+    ...[...base, ...objects, ...running].map((one) => stored(one)),
+    ...running.map((pod) => container('started', pod)),
+  ];
+  const message = firstViolation(checker, [
+    ...facts,
+    started(),
+    sampled(health),
+    5000,
+    sampled(health),
+    500_000,
+    sampled(health),
+  ]);
+  return message ?? (checker.exercised ? 'held' : 'not-exercised');
+}
+
+const ownedBy = ({ apiVersion, kind, metadata: { name, uid } }: ApiObject): Partial<ObjectMeta> => ({
+  ownerReferences: [{ apiVersion, kind, name, uid, controller: true }],
+});
+const readyPod = (name: string, metadata: Partial<ObjectMeta> = {}): Pod =>
+  podOf(name, { nodeName: 'a' }, metadata, readyStatus);
+const selector = { matchLabels: { app: 'web' } };
+const template = { metadata: { labels: { app: 'web' } }, spec: podOf('').spec };
+const one = { replicas: 1, readyReplicas: 1, availableReplicas: 1, updatedReplicas: 1 };
+const workload = (
+  kind: string,
+  spec: object,
+  status: object = one,
+  metadata: Partial<ObjectMeta> = {},
+): ApiObject =>
+  objectOf(
+    kind === 'Job' ? 'batch/v1' : 'apps/v1',
+    kind,
+    'web',
+    { spec: { selector, template, ...spec }, status },
+    { uid: kind, ...metadata },
+  );
+const revisionOf = (owner: ApiObject): ApiObject =>
+  objectOf(
+    'apps/v1',
+    'ControllerRevision',
+    'web-new',
+    { data: { spec: { template: { ...template, $patch: 'replace' } } } },
+    ownedBy(owner),
+  );
+const deleting = { deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 30 };
+
+describe('cluster-converges', () => {
+  it('is not exercised while a fault is active', () => {
+    expect(outcomeOf([])).toBe('held');
+    expect(outcomeOf([podOf('p')], [], { fault: 'the store has no quorum' })).toBe('not-exercised');
+  });
+
+  it('requires an unscheduled pod to fit nowhere', () => {
+    const unschedulable = { conditions: [{ type: 'PodScheduled', status: 'False' as const }] };
+    expect(outcomeOf([podOf('p', {}, {}, unschedulable)])).toBe(
+      'the cluster has not converged after 500 s without faults: Pod default/p is not scheduled although it fits on a',
+    );
+    expect(outcomeOf([podOf('p', { nodeSelector: { gpu: 'yes' } }, {}, unschedulable)])).toBe('held');
+  });
+
+  it('lets a pod stay terminating only on a lost node', () => {
+    const taints = (['NoSchedule', 'NoExecute'] as const).map((effect) => ({
+      key: 'node.kubernetes.io/unreachable',
+      effect,
+    }));
+    expect(
+      outcomeOf([nodeOf('lost', { taints }, {}, 'Unknown'), podOf('p', { nodeName: 'lost' }, deleting)]),
+    ).toBe('held');
+    expect(outcomeOf([podOf('p', { nodeName: 'a' }, deleting)])).toContain(
+      'Pod default/p is still terminating',
+    );
+  });
+
+  it.each<[string, ApiObject[], Pod[]?]>([
+    ['Node lost is Ready although no kubelet runs', [nodeOf('lost')]],
+    ['Node b is not Ready although its kubelet runs', [nodeOf('b', {}, {}, 'Unknown')]],
+    ['reports its container main as running, but it is not', [readyPod('p')]],
+    ['has not started its container main', [podOf('p', { nodeName: 'a' })]],
+    [
+      'is Failed, but its container main still runs',
+      [],
+      [podOf('p', { nodeName: 'a' }, {}, { phase: 'Failed' })],
+    ],
+    ['has outlived its owner ReplicaSet web', [], [readyPod('p', ownedBy(workload('ReplicaSet', {})))]],
+    [
+      'still held by the finalizer foregroundDeletion',
+      [objectOf('v1', 'Secret', 's', {}, { ...deleting, finalizers: ['foregroundDeletion'] })],
+    ],
+    [
+      'is Bound, but its volume v does not',
+      [
+        objectOf('v1', 'PersistentVolumeClaim', 'c', {
+          spec: { volumeName: 'v' },
+          status: { phase: 'Bound' },
+        }),
+      ],
+    ],
+    [
+      'does not list p in its EndpointSlice',
+      [objectOf('v1', 'Service', 's', { spec: { selector: { app: 'web' } } })],
+      [readyPod('p')],
+    ],
+    [
+      'status.currentHealthy 0 instead of 1',
+      [objectOf('policy/v1', 'PodDisruptionBudget', 'b', { spec: { selector, minAvailable: 1 } })],
+      [readyPod('p')],
+    ],
+    [
+      'reports 1 of pods as used instead of 0',
+      [
+        objectOf('v1', 'ResourceQuota', 'q', {
+          spec: { hard: { pods: '1' } },
+          status: { hard: { pods: '1' }, used: { pods: '1' } },
+        }),
+      ],
+    ],
+    ['is done but not marked', [workload('Job', { completions: 1 }, { succeeded: 1 })]],
+    ['has 0 active pods instead of 1', [workload('Job', { completions: 2 }, { succeeded: 1 })]],
+    ['has no pod for a', [workload('DaemonSet', {}), revisionOf(workload('DaemonSet', {}))]],
+  ])('reports: %s', (problem, objects, running) => {
+    expect(outcomeOf(objects, running)).toContain(problem);
+  });
+
+  it('requires a ReplicaSet to have its pods, unless admission rejects them', () => {
+    const withOnePod = (set: ApiObject): string => outcomeOf([set], [readyPod('p', ownedBy(set))]);
+    const withoutAccount = { ...template, spec: { ...template.spec, serviceAccountName: 'missing' } };
+    expect(withOnePod(workload('ReplicaSet', { replicas: 1 }))).toBe('held');
+    expect(withOnePod(workload('ReplicaSet', { replicas: 2 }))).toContain('has 1 active pods instead of 2');
+    expect(withOnePod(workload('ReplicaSet', { replicas: 2, template: withoutAccount }))).toBe('held');
+    expect(withOnePod(workload('ReplicaSet', {}, one, { generation: 2 }))).toContain(
+      'observedGeneration 0 instead of 2',
+    );
+  });
+
+  it('requires a rollout to finish, unless its new pods are unavailable', () => {
+    const withNewPod = (isReady: boolean): string => {
+      const available = isReady ? 1 : 0;
+      const counts = (total: number, ready: number) => ({
+        replicas: total,
+        readyReplicas: ready,
+        availableReplicas: ready,
+      });
+      const deployment = workload('Deployment', {}, { ...counts(2, 1 + available), updatedReplicas: 1 });
+      const current = workload('ReplicaSet', {}, counts(1, available), {
+        ...ownedBy(deployment),
+        name: 'new',
+        uid: 'new',
+      });
+      const old = workload(
+        'ReplicaSet',
+        { template: { ...template, metadata: {} } },
+        one,
+        ownedBy(deployment),
+      );
+      const gated = podOf('q', { schedulingGates: [{ name: 'gate' }] }, ownedBy(current));
+      const running = [readyPod('p', ownedBy(old)), ...(isReady ? [readyPod('q', ownedBy(current))] : [])];
+      return outcomeOf([deployment, current, old, ...(isReady ? [] : [gated])], running);
+    };
+    expect(withNewPod(false)).toBe('held');
+    expect(withNewPod(true)).toContain('for 1 new and 1 old pods instead of 1 new ones, and could proceed');
+  });
+
+  it('requires a StatefulSet to update its pods above the partition', () => {
+    const withPartition = (partition: number): string => {
+      const set = workload(
+        'StatefulSet',
+        { updateStrategy: { rollingUpdate: { partition } } },
+        { ...one, updatedReplicas: 0 },
+      );
+      return outcomeOf([set, revisionOf(set)], [readyPod('web-0', ownedBy(set))]);
+    };
+    expect(withPartition(1)).toBe('held');
+    expect(withPartition(0)).toContain('has not updated the pod web-0');
+  });
+
+  it('reports an object that keeps changing, unless a CronJob explains it', () => {
+    const secret = objectOf('v1', 'Secret', 's');
+    const flapping = (...objects: ApiObject[]) =>
+      firstViolation(new ClusterConverges(), [
+        ...[...base, ...objects].map((object) => stored(object)),
+        started(),
+        ...Array.from({ length: 30 }, (_, i) => [1000 * i, stored(secret, 'MODIFIED'), sampled()]).flat(),
+      ]);
+    expect(flapping()).toBe(
+      'the cluster does not stay converged: it changed 21 times after it had converged, most recently Secret default/s',
+    );
+    expect(flapping(objectOf('batch/v1', 'CronJob', 'c', { spec: {} }))).toBeUndefined();
+  });
+});
