@@ -1,4 +1,4 @@
-# All servers but one restart at once, so that many agents relist (Kubernetes issues 86430 and 87794). Each
+# All servers but one restart at once, so that many agents relist (Kubernetes pull request 86430). Each
 # API server must list each kind from the store only once and serve the agents from its cache. The store stays
 # available and the cluster settles.
 name: relist-herd

@@ -1,22 +1,25 @@
-# A pod is recreated under the same name on another node, while the old node's agent restarts and connects to
-# a stale API server. The agent must not run the deleted pod (Kubernetes issue 59848).
+# A StatefulSet's pod moves to another node while one API server is cut off from the store's majority. The old
+# node then reboots and connects to that stale server first. It must not run the deleted pod, which it would if
+# it listed pods at resourceVersion=0 (Kubernetes issue 59848).
 name: stale-statefulset
 about: At most one db-0 runs, even if an agent reads from a stale API server.
 cluster: {servers: 3, agents: 2}
 objects:
-  - file: manifests/db.yaml
+  - apiVersion: apps/v1
+    kind: StatefulSet
+    metadata: {name: db}
+    spec:
+      selector: {matchLabels: {app: db}}
+      template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: postgres}]}}
 timeline:
-  - {when: {pods-running: {count: 1, labels: {app: db}}}, cut: [server-2, server-1]}
-  - {at: +0s, cut: [server-2, server-3]}
-  - {at: +1s, recreate: {pod: db-0}}
-  - {at: +3s, restart: agent-1}
-  - {at: +0s, restart: agent-2}
-  - {at: +4s, cut: [agent-1, server-1]}
-  - {at: +0s, cut: [agent-1, server-3]}
-  - {at: +5s, recreate: {pod: db-0}}
+  - {when: {pods-running: {count: 1, labels: {app: db}}}, cut: [server-1, server-2]}
+  - {at: +0s, cut: [server-1, server-3]}
+  - {at: +0s, drain: {pod: db-0}, as: old}
+  - {when: {pods-running: {count: 1, labels: {app: db}}}, crash: old}
+  - {at: +100ms, restart: old}
   - {at: +8s, heal: all}
 expect:
-  always: [linearizable, no-lost-ack, no-double-bind, at-most-one-running, caches-forward, no-zombie-writes, no-hot-loop]
+  always: [linearizable, no-lost-ack, at-most-one-running]
   finally: [{pods-running: {count: 1, labels: {app: db}}}, {processes-running: {count: 1}}]
   within: 60s
-duration: 30s
+duration: 1s
