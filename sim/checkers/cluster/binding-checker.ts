@@ -13,8 +13,8 @@ import type {
   Violation,
 } from '../../cluster/observations.ts';
 import { LeaderCaches } from './leader-caches.ts';
+import { namesakesSince, versionsSince } from './past-versions.ts';
 import { nameOf, type Neighbours, type Placed } from './scheduling-rules.ts';
-import { Versions } from './versions.ts';
 
 /** A scheduler's choice of a node, with everything that it may have been based on. */
 export interface Decision {
@@ -72,9 +72,6 @@ export abstract class BindingChecker implements Checker {
   ];
   exercised = false;
   readonly #caches = new LeaderCaches('kube-scheduler');
-  /** Pods by UID and nodes by name, with only the changes that affect scheduling. */
-  readonly #pods = new Versions<Pod>();
-  readonly #nodes = new Versions<Node>();
   /** The revisions of the last changes to node labels, node taints and namespaces, and of the last claim deletion. */
   readonly #changedAt = { labels: 0, taints: 0, namespaces: 0, claims: 0 };
   /** By pod UID. */
@@ -124,8 +121,6 @@ export abstract class BindingChecker implements Checker {
       const before = previous as Node | undefined;
       if (isRelabelled()) this.#changedAt.labels = revision;
       else if (!equalJson(object.spec, before?.spec)) this.#changedAt.taints = revision;
-      else if (equalJson(object.status?.allocatable, before?.status?.allocatable)) return undefined;
-      this.#nodes.add(object.metadata.name, revision, change === 'DELETED' ? undefined : object);
     } else if (isKind(object, namespaces) && isRelabelled()) this.#changedAt.namespaces = revision;
     else if (isKind(object, persistentVolumeClaims) && change === 'DELETED')
       this.#changedAt.claims = revision;
@@ -142,13 +137,11 @@ export abstract class BindingChecker implements Checker {
     const before = fact.previous as Pod | undefined;
     const node = pod.spec.nodeName;
     if (change === 'DELETED') {
-      this.#pods.add(uid, revision, undefined);
       for (const byUid of [this.#attempts, this.#knownAtCreation, this.#suspects]) byUid.delete(uid);
       return undefined;
     }
-    if (before === undefined || affectsScheduling(before, pod)) this.#pods.add(uid, revision, pod);
     if (before === undefined && node === undefined && claimsOf(pod).length > 0)
-      this.#knownAtCreation.set(uid, this.#knowledgeOf(this.#caches.leader, atMillis));
+      this.#knownAtCreation.set(uid, this.#knowledgeOf(this.#caches.leader, atMillis, state));
     // A pod that is created with a node name bypasses the scheduler.
     if (node === undefined || change === 'ADDED' || before?.spec.nodeName !== undefined) return undefined;
     if (this.#sequence === 0) {
@@ -163,7 +156,7 @@ export abstract class BindingChecker implements Checker {
 
   #sent({ host, podUid, node, atMillis }: Observation & { type: 'binding-sent' }, state: ClusterState): void {
     const pod = state.byUid(podUid) as Pod | undefined;
-    const known = this.#knownAtCreation.get(podUid) ?? this.#knowledgeOf(host, atMillis);
+    const known = this.#knownAtCreation.get(podUid) ?? this.#knowledgeOf(host, atMillis, state);
     const attempt = { host, node, sequence: ++this.#sequence, atMillis, isAssumed: true };
     if (pod === undefined) return;
     const earlier = (this.#attempts.get(podUid) ?? []).filter((one) => one.node !== node);
@@ -171,8 +164,8 @@ export abstract class BindingChecker implements Checker {
     if (pod.spec.nodeName === undefined) this.#decide(pod, node, host, known, state);
   }
 
-  #knowledgeOf(host: string, nowMillis: number): Knowledge {
-    const seen = (resource: string): number => this.#caches.seen(host, resource, nowMillis);
+  #knowledgeOf(host: string, nowMillis: number, { history }: ClusterState): Knowledge {
+    const seen = (resource: string): number => this.#caches.seen(history, host, resource, nowMillis);
     return {
       pods: seen('pods'),
       nodes: seen('nodes'),
@@ -184,15 +177,20 @@ export abstract class BindingChecker implements Checker {
 
   #decide(pod: Pod, node: string, host: string | undefined, known: Knowledge, state: ClusterState): void {
     const { uid } = pod.metadata;
-    const nodeVersions = this.#nodes.since(node, known.nodes);
-    if (nodeVersions.length === 0 || !this.#nodes.reaches(known.nodes) || !this.#pods.reaches(known.pods))
+    const { history } = state;
+    const nodeVersions = namesakesSince<Node>(history, { kind: 'Node', name: node }, known.nodes);
+    if (
+      nodeVersions.length === 0 ||
+      !history.isRetained('Node', known.nodes) ||
+      !history.isRetained('Pod', known.pods)
+    )
       return;
     const honoursTaints = pod.spec.topologySpreadConstraints?.some((one) => one.nodeTaintsPolicy === 'Honor');
     const knewTopology =
       Math.max(this.#changedAt.labels, honoursTaints === true ? this.#changedAt.taints : 0) <= known.nodes &&
-      this.#pods
-        .since(uid, known.pods)
-        .every(({ metadata }) => equalJson(metadata.labels, pod.metadata.labels));
+      versionsSince(history.track(uid), known.pods).every(({ metadata }) =>
+        equalJson(metadata.labels, pod.metadata.labels),
+      );
     const neighbours = this.#neighbours(uid, host, known, state);
     const claims = this.#changedAt.claims <= known.claims ? claimsOf(pod) : [];
     const wrong = this.check({ pod, node, nodeVersions, neighbours, knewTopology, claims }, state);
@@ -225,14 +223,14 @@ export abstract class BindingChecker implements Checker {
       const { uid } = pod.metadata;
       if (uid === own || isPodTerminal(pod)) continue;
       const { nodeName } = pod.spec;
-      const isInCache = nodeName !== undefined && this.#pods.changedAt(uid) <= known.pods;
+      const track = state.history.track<Pod>(uid)!;
+      const isInCache = nodeName !== undefined && track.at(-1)!.revision <= known.pods;
       const attempt = isInCache ? undefined : this.#attempts.get(uid)?.at(-1);
       const node = nodeName ?? attempt?.node;
       if (node === undefined) continue;
-      const versions = isInCache ? [] : this.#pods.since(uid, known.pods);
+      const versions = isInCache ? [] : versionsSince(track, known.pods);
       if (!versions.every((version) => hasSameFootprint(version, pod))) continue;
-      const wasSeen =
-        isInCache || (versions[0]?.spec.nodeName === node && this.#pods.existedAt(uid, known.pods));
+      const wasSeen = isInCache || (versions[0]?.spec.nodeName === node && track[0]!.revision <= known.pods);
       const isAssumed =
         attempt?.isAssumed === true &&
         attempt.host === host &&
@@ -261,19 +259,12 @@ export abstract class BindingChecker implements Checker {
       if (claimsOf(pod).length > 0 || state.byUid(pod.metadata.uid) === undefined) return everywhere;
       return (this.#attempts.get(pod.metadata.uid) ?? []).map(({ node }) => node);
     };
-    return [...this.#pods.keys()]
-      .flatMap((uid) => (uid === own ? [] : this.#pods.since(uid, known.pods)))
+    return [...state.history.ofKind('Pod')]
+      .flatMap((track) => versionsSince(track, known.pods))
+      .filter((pod) => isKind(pod, pods))
+      .filter(({ metadata }) => metadata.uid !== own)
       .flatMap((pod) => (isPodTerminal(pod) ? [] : nodesOf(pod).map((node) => ({ pod, node }))));
   }
-}
-
-function affectsScheduling(before: Pod, after: Pod): boolean {
-  return (
-    before.spec.nodeName !== after.spec.nodeName ||
-    isPodTerminal(before) !== isPodTerminal(after) ||
-    isPodTerminating(before) !== isPodTerminating(after) ||
-    !hasSameFootprint(before, after)
-  );
 }
 
 /** Reports whether two versions of a pod have the same labels and requests. A resize changes the requests. */

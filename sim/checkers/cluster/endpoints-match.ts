@@ -1,9 +1,8 @@
-import { equalJson } from '../../../src/api/formats/json.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
-import { pods, services } from '../../../src/client/resources.ts';
+
 import { electedComponentOf, operationOf } from '../../cluster/api-request.ts';
-import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
+import { objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../cluster/observations.ts';
 import {
   expectedEntry,
@@ -13,7 +12,7 @@ import {
   type Publication,
 } from './endpoint-rules.ts';
 import { LeaderCaches } from './leader-caches.ts';
-import { Versions } from './versions.ts';
+import { namesakesSince, versionsSince } from './past-versions.ts';
 
 /** The revisions up to which the controllers must know pods and Services. */
 interface Knowledge {
@@ -29,36 +28,28 @@ interface Knowledge {
  */
 export class EndpointsMatch implements Checker {
   readonly name = 'endpoints-match';
-  readonly factTypes: readonly FactType[] = ['object-changed', 'cache-moved'];
+  readonly factTypes: readonly FactType[] = ['object-changed'];
   exercised = false;
   readonly #caches = new LeaderCaches('kube-controller-manager');
-  /** Pods by UID, and Services by namespace and name. */
-  readonly #pods = new Versions<Pod>();
-  readonly #services = new Versions<Service>();
   /** By the UID of a publication, what the controllers knew when its current version was stored. */
   readonly #known = new Map<string, Knowledge>();
 
-  observe(observation: Observation): Violation | undefined {
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
     this.#caches.observe(observation);
     if (observation.type !== 'object-changed') return undefined;
-    const { object, change, revision, request, atMillis } = observation;
-    const { uid, namespace, name } = object.metadata;
+    const { object, change, request, atMillis } = observation;
+    const { uid, namespace } = object.metadata;
     const isDeleted = change === 'DELETED';
-    if (isKind(object, pods)) {
-      const before = observation.previous as Pod | undefined;
-      if (isDeleted || before === undefined || !equalJson(publishedPartOf(before), publishedPartOf(object)))
-        this.#pods.add(uid, revision, isDeleted ? undefined : object);
-    } else if (isKind(object, services))
-      this.#services.add(`${namespace}/${name}`, revision, isDeleted ? undefined : object);
     if (!isPublication(object)) return undefined;
     const known = this.#known.get(uid) ?? { pods: 0, services: 0 };
-    const seen = (resource: string): number => this.#caches.seen(this.#caches.leader, resource, atMillis);
+    const seen = (resource: string): number =>
+      this.#caches.seen(state.history, this.#caches.leader, resource, atMillis);
     if (isDeleted) this.#known.delete(uid);
     else this.#known.set(uid, { pods: seen('pods'), services: seen('services') });
     // The garbage collector also writes these objects, but only their metadata.
     if (isDeleted || request === undefined || electedComponentOf(request) === undefined) return undefined;
     if (!request.user.includes('endpoint')) return undefined;
-    const wrong = this.#check(object, known);
+    const wrong = this.#check(object, known, state);
     const label = objectLabel(object);
     return (
       wrong && {
@@ -75,14 +66,24 @@ export class EndpointsMatch implements Checker {
     return undefined;
   }
 
-  #check(publication: Publication, known: Knowledge): { problem: string; podName: string } | undefined {
-    if (!this.#pods.reaches(known.pods) || !this.#services.reaches(known.services)) return undefined;
-    const serviceVersions = this.#services.since(serviceKeyOf(publication), known.services);
+  #check(
+    publication: Publication,
+    known: Knowledge,
+    { history }: ClusterState,
+  ): { problem: string; podName: string } | undefined {
+    if (!history.isRetained('Pod', known.pods) || !history.isRetained('Service', known.services))
+      return undefined;
+    const [namespace, name = ''] = serviceKeyOf(publication).split('/');
+    const serviceVersions = namesakesSince<Service>(
+      history,
+      { kind: 'Service', namespace, name },
+      known.services,
+    );
     for (const { podUid, podName, entry } of publishedIn(publication)) {
       this.exercised = true;
-      const allowed = this.#pods
-        .since(podUid, known.pods)
-        .flatMap((pod) => serviceVersions.map((service) => expectedEntry(publication.kind, service, pod)));
+      const allowed = versionsSince(history.track<Pod>(podUid), known.pods).flatMap((pod) =>
+        serviceVersions.map((service) => expectedEntry(publication.kind, service, pod)),
+      );
       if (allowed.includes(entry)) continue;
       const expected = allowed.at(-1);
       const instead = expected === undefined ? 'should not be listed' : `should be "${expected}"`;
@@ -90,9 +91,4 @@ export class EndpointsMatch implements Checker {
     }
     return undefined;
   }
-}
-
-function publishedPartOf({ metadata, status = {} }: Pod): unknown {
-  const ready = status.conditions?.find(({ type }) => type === 'Ready')?.status;
-  return [metadata.labels, metadata.deletionTimestamp, status.phase, status.podIP, ready];
 }

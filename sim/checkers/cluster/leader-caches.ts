@@ -1,12 +1,11 @@
 import { leases } from '../../../src/client/resources.ts';
 import { isKind } from '../../cluster/cluster-state.ts';
+import type { ObjectHistory } from '../../cluster/object-history.ts';
 import type { Observation } from '../../cluster/observations.ts';
 
 /** Tracks how far the informers of a leader-elected component have certainly advanced. */
 export class LeaderCaches {
   readonly #component: string;
-  /** By cache: its revision, and the one that it had before the instant of its last move. */
-  readonly #positions = new Map<string, { revision: number; before: number; atMillis: number }>();
   /** For each host, the revision at which it last acquired the Lease. */
   readonly #electedAt = new Map<string, number>();
   #holder = '';
@@ -23,13 +22,7 @@ export class LeaderCaches {
   }
 
   observe(observation: Observation): void {
-    if (observation.type === 'cache-moved') {
-      const { cache, resourceVersion: revision, atMillis } = observation;
-      if (!cache.includes(this.#component)) return;
-      const last = this.#positions.get(cache);
-      const before = last?.atMillis === atMillis ? last.before : (last?.revision ?? 0);
-      this.#positions.set(cache, { revision, before, atMillis });
-    } else if (observation.type === 'object-changed' && isKind(observation.object, leases)) {
+    if (observation.type === 'object-changed' && isKind(observation.object, leases)) {
       const { metadata, spec } = observation.object;
       const holder = spec.holderIdentity ?? '';
       if (metadata.name !== this.#component || metadata.namespace !== 'kube-system') return;
@@ -46,9 +39,9 @@ export class LeaderCaches {
    * Returns a revision up to which the component on `host` must know the changes of a resource. A leader must
    * know everything from before its election. Events of this instant may not have reached their handlers yet.
    */
-  seen(host: string, resource: string, nowMillis: number): number {
-    const position = this.#positions.get(`${host} ${this.#component} ${resource}`);
-    const revision = position?.atMillis === nowMillis ? position.before : position?.revision;
-    return Math.max(revision ?? 0, this.#electedAt.get(host) ?? 0);
+  seen(history: ObjectHistory, host: string, resource: string, nowMillis: number): number {
+    const positions = history.positionsOf(`${host} ${this.#component} ${resource}`);
+    const position = positions.findLast(({ atMillis }) => atMillis < nowMillis);
+    return Math.max(position?.revision ?? 0, this.#electedAt.get(host) ?? 0);
   }
 }
