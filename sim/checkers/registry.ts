@@ -72,7 +72,7 @@ export const checkers = {
   'quota-kept': () => new QuotaKept(),
   'claims-kept': () => new ClaimsKept(),
   ...workloadCheckers,
-} satisfies Readonly<Record<string, () => Checker>>;
+} satisfies Readonly<Record<string, () => Checker & { readonly exercised: boolean }>>;
 
 export type CheckerName = keyof typeof checkers;
 
