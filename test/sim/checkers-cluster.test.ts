@@ -38,7 +38,7 @@ describe('no-overcommit', () => {
   const node: Node = {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: metadata('n'),
+    metadata: { name: 'n', uid: 'n', resourceVersion: '1', creationTimestamp: '' },
     spec: {},
     status: { allocatable: { cpu: '1', memory: '1Gi', pods: '3' } },
   };
