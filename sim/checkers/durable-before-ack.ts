@@ -19,6 +19,7 @@ type DiskRead = Observation & { readonly type: 'disk-read' };
  * - acknowledge entries only once they are durable on its disk;
  * - request or grant a vote only once the vote and its term are durable;
  * - apply an entry, and so respond to a client, only once it is durable on its own disk and on a majority;
+ * - replace its vote only in a later term;
  * - remove entries from the end of its log only if they conflict with the leader's;
  * - replace entries by a snapshot only once the snapshot's state is durable;
  * - restart only with the term, the vote and the log that are durable.
@@ -44,12 +45,9 @@ export class DurableBeforeAck implements Checker {
   #newestApplied = 0;
 
   observe(observation: Observation): Violation | undefined {
-    const truncation =
-      observation.type === 'entries-saved'
-        ? this.#checkTruncation(observation.member, observation.entries)
-        : undefined;
+    const loss = this.#checkWrite(observation);
     this.#logs.observe(observation);
-    const message = truncation ?? this.#check(observation);
+    const message = loss ?? this.#check(observation);
     return message === undefined
       ? undefined
       : { checker: this.name, atMillis: observation.atMillis, message };
@@ -57,6 +55,17 @@ export class DurableBeforeAck implements Checker {
 
   finish(): undefined {
     return undefined;
+  }
+
+  /** Checks a write against the durable state that it replaces. */
+  #checkWrite(observation: Observation): string | undefined {
+    if (observation.type === 'entries-saved')
+      return this.#checkTruncation(observation.member, observation.entries);
+    if (observation.type !== 'hard-state-saved') return undefined;
+    const { member, hardState } = observation;
+    const before = this.#logs.hardStateOf(member);
+    if (before === undefined || retainsVote(hardState, before.term, before.vote)) return undefined;
+    return `${member} replaced ${hardStateText(before)} on its disk by ${hardStateText(hardState)}`;
   }
 
   #check(observation: Observation): string | undefined {

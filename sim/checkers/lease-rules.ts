@@ -46,6 +46,8 @@ export class LeaseRules implements Checker {
   readonly #calls = new Map<string, Call>();
   readonly #leaseOfKey = new Map<string, LeaseId>();
   readonly #ends: 'observed' | 'reported';
+  /** The store's revision after the previous request. */
+  #revision: number | undefined;
 
   constructor(options: { readonly ends?: 'observed' | 'reported' } = {}) {
     this.#ends = options.ends ?? 'observed';
@@ -68,12 +70,18 @@ export class LeaseRules implements Checker {
         );
       case 'revision-applied':
         return this.#violation(observation.atMillis, this.#changed(observation.events));
-      case 'request-applied':
-        if (observation.request.type !== 'lease-revoke') return undefined;
+      case 'request-applied': {
+        const { request, events, revision, atMillis } = observation;
+        const created = revision - (this.#revision ?? revision);
+        this.#revision = revision;
+        if (request.type !== 'lease-revoke') return undefined;
         return this.#violation(
-          observation.atMillis,
-          this.#ended(observation.request.id, observation.events, observation.revision, observation.atMillis),
+          atMillis,
+          created > 1
+            ? `the keys of lease ${request.id} were deleted in ${created} revisions up to ${revision}, instead of one`
+            : this.#ended(request.id, events, revision, atMillis),
         );
+      }
       default:
         return undefined;
     }

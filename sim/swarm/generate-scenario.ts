@@ -50,7 +50,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
       'request-timeout': raft.chance(isAboutConsensus ? 0.5 : 0.1) ? raft.pick(['100ms', '500ms']) : '3s',
       // Usually choose small thresholds, so that snapshots, log compaction and snapshot transfers happen
       // often.
-      'snapshot-entries': shape.pick([2 + shape.integer(20), 50, 1000]),
+      'snapshot-entries': shape.pick([1 + shape.integer(3), 2 + shape.integer(20), 50, 1000]),
       'catch-up-entries': shape.pick([0, shape.integer(6), 20, 500]),
       'segment-bytes': shape.pick([500 + shape.integer(4000), 20_000, 1_000_000]),
       // The commit intervals of `drydock etcd` and `drydock server`.
@@ -103,7 +103,7 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
   const kv = {
     clients: 1 + random.integer(6),
     keys: 1 + random.integer(5),
-    pause: formatMillis(random.pick([5, 20, 50, 200])),
+    pause: formatMillis(random.pick(isAboutConsensus ? [20, 50, 200, 500] : [5, 20, 50, 200])),
     mix: {
       get: mix(),
       put: 1 + mix(),
@@ -119,17 +119,19 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
   };
   const some = <T>(chance: number, generate: () => T): T | undefined =>
     random.chance(chance) ? generate() : undefined;
+  // A scenario about consensus spends its CPU time on elections rather than on clients.
+  const scale = isAboutConsensus ? 0.4 : 1;
   const others = {
-    watch: some(0.5, () => ({ watchers: 1 + random.integer(4), ...client() })),
-    lease: some(0.4, () => ({ holders: 1 + random.integer(3), ...client() })),
-    lock: some(0.3, () => ({ holders: 2 + random.integer(3), ...client() })),
-    compact: some(0.4, () => ({
+    watch: some(0.6 * scale, () => ({ watchers: 1 + random.integer(4), ...client() })),
+    lease: some(0.5 * scale, () => ({ holders: 1 + random.integer(3), ...client() })),
+    lock: some(0.3 * scale, () => ({ holders: 2 + random.integer(3), ...client() })),
+    compact: some(0.5 * scale, () => ({
       every: formatMillis(random.between(100, 2000)),
       keep: random.pick([0, random.integer(5), random.integer(50)]),
       defragment: random.chance(0.5),
     })),
-    auth: some(0.15, () => ({ users: 1 + random.integer(3) })),
-    snapshot: some(0.2, () => ({ every: formatMillis(random.between(500, 3000)) })),
+    auth: some(0.25 * scale, () => ({ users: 1 + random.integer(3) })),
+    snapshot: some(0.2 * scale, () => ({ every: formatMillis(random.between(500, 3000)) })),
     membership: some(isAboutConsensus ? 0.5 : 0.15, () => ({
       every: formatMillis(random.pick([30, 200, random.between(500, 3000)])),
       concurrent: random.pick([1, 2, 2, 3]),

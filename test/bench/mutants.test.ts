@@ -1,9 +1,9 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { applyEdits } from '../../bench/mutants/mutant.ts';
-import { mutants } from '../../bench/mutants/registry.ts';
+import { clusterMutants, mutants, storeMutants } from '../../bench/mutants/registry.ts';
 import { isWitnessed, summarize } from '../../bench/mutants/results.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 
@@ -18,6 +18,25 @@ describe('the mutants', () => {
     }
     expect(mutant.witnesses).not.toEqual([]);
     expect(mutant.witnesses.filter((file) => !existsSync(join(packageDirectory, file)))).toEqual([]);
+  });
+
+  it('number at least 20 in the store and 20 above it', () => {
+    expect(storeMutants.length).toBeGreaterThanOrEqual(20);
+    expect(clusterMutants.length).toBeGreaterThanOrEqual(20);
+  });
+
+  it('include every upstream issue that a shipped scenario cites, with that scenario as a witness', () => {
+    const files = readdirSync(join(packageDirectory, 'scenarios')).filter((file) => file.endsWith('.yaml'));
+    const citations = files.flatMap((name) => {
+      const file = `scenarios/${name}`;
+      const text = read(file).replaceAll(/\s*\n# /g, ' ');
+      const lists = text.match(/\bissues? \d+((, | and )\d+)*|raft-dev \d+|Cloudflare/g) ?? [];
+      return lists.flatMap((list) => (list.match(/\d+/g) ?? [list]).map((bug) => ({ file, bug })));
+    });
+    expect(citations).toContainEqual({ file: 'scenarios/watch-time-travel.yaml', bug: '20221' });
+    const isPlanted = ({ file, bug }: (typeof citations)[number]) =>
+      mutants.some(({ upstream, witnesses }) => upstream?.includes(bug) && witnesses.includes(file));
+    expect(citations.filter((citation) => !isPlanted(citation))).toEqual([]);
   });
 
   it('have distinct names', () => {

@@ -63,6 +63,11 @@ describe('durable-before-ack', () => {
     );
   });
 
+  it('lets only a later term replace a vote', () => {
+    expect(durable(syncs('b', 2), syncs('b', 2, 'a'), syncs('b', 3))).toBeUndefined();
+    expect(durable(syncs('b', 2, 'a'), syncs('b', 2))).toContain('by term 2 with no vote');
+  });
+
   it('lets only a conflict truncate the log', () => {
     const log = saves('b', entry(1, 1), entry(2, 1), entry(3, 1));
     expect(durable(log, saves('b', entry(2, 2)))).toBeUndefined();

@@ -41,6 +41,12 @@ describe('lease-rules', () => {
   const check = (...facts: (Fact | number)[]): string | undefined =>
     firstViolation(new LeaseRules(), [...granted, ...facts]);
 
+  it('reports a revocation that takes several revisions', () => {
+    const before = requestApplied({ type: 'compact', revision: 1 }, [attached[1]]);
+    expect(check(call('revoke'), before, ends(remove('k1', 4), remove('k2', 4)))).toBeUndefined();
+    expect(check(call('revoke'), before, ends(remove('k2', 5)))).toContain('deleted in 2 revisions up to 5');
+  });
+
   it('reports a lease that expires before its acknowledged TTL', () => {
     expect(check(5000, ends())).toBeUndefined();
     expect(check(4900, ends())).toBe(

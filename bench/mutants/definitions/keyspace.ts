@@ -118,7 +118,7 @@ export const keyspaceMutants: readonly Mutant[] = [
       },
     ],
     witnesses: ['bench/mutants/witnesses/store/deposed-lessor.yaml'],
-    witnessSeeds: 20,
+    witnessSeeds: 10,
   },
   {
     name: 'revocation-is-not-atomic',

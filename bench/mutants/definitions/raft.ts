@@ -101,8 +101,7 @@ export const raftMutants: readonly Mutant[] = [
         replace: 'false',
       },
     ],
-    witnesses: ['bench/mutants/witnesses/store/snapshot-over-suffix.yaml'],
-    witnessSeeds: 10,
+    witnesses: ['bench/mutants/witnesses/store/returning-leader.yaml'],
   },
   {
     name: 'stale-append-truncates',
@@ -128,7 +127,6 @@ export const raftMutants: readonly Mutant[] = [
       },
     ],
     witnesses: ['bench/mutants/witnesses/store/snapshot-over-suffix.yaml'],
-    witnessSeeds: 20,
   },
   {
     name: 'read-without-quorum',
@@ -205,7 +203,7 @@ export const raftMutants: readonly Mutant[] = [
       },
     ],
     witnesses: ['scenarios/membership-across-terms.yaml'],
-    witnessSeeds: 20,
+    witnessSeeds: 40,
   },
   {
     name: 'learner-counts-toward-commit',

@@ -1,6 +1,7 @@
 import { timingOf } from '../../../src/cluster/timing.ts';
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import { pointFaults } from '../../actions/at-point.ts';
+import type { RandomStream } from '../../core/random-streams.ts';
 import { formatMillis, pickHost, step, type SwarmContext, type SwarmFault } from '../fault.ts';
 
 const { tickMillis, electionTicks } = timingOf.default.store;
@@ -22,13 +23,19 @@ function aimAt({ random, atMillis }: SwarmContext, point: string, fault: string)
   });
 }
 
+/** Heals the network. The messages that a cut has held back arrive late, unless a reset drops them first. */
+function healSteps(random: RandomStream, atMillis: number): readonly ReturnType<typeof step>[] {
+  const reset = random.chance(0.6) ? [step(atMillis, { reset: { between: ['servers', 'followers'] } })] : [];
+  return [...reset, step(atMillis, { heal: 'all' })];
+}
+
 /** Cuts a host from the other servers but not from its clients, and heals it later. */
 function cutFromPeers(context: SwarmContext, host: string): readonly ReturnType<typeof step>[] {
   const { random, atMillis } = context;
   const peers = host === 'leader' ? ['followers'] : context.servers.filter((other) => other !== host);
   return [
     ...peers.map((peer) => step(atMillis, { cut: [host, peer] })),
-    step(atMillis + random.between(300, 3000), { heal: 'all' }),
+    ...healSteps(random, atMillis + random.between(300, 3000)),
   ];
 }
 
@@ -61,7 +68,7 @@ export const consensusFaults: readonly SwarmFault[] = [
     name: 'leader cut for one election',
     generate: ({ random, atMillis, electionMillis = tickMillis * electionTicks }) => [
       step(atMillis, { cut: ['leader', 'followers'] }),
-      step(atMillis + electionMillis * random.between(1.1, 2.2), { heal: 'all' }),
+      ...healSteps(random, atMillis + electionMillis * random.between(1.1, 2.2)),
     ],
   },
   { name: 'cut from peers', generate: (context) => cutFromPeers(context, pickHost(context)) },
