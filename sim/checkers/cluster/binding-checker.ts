@@ -161,7 +161,9 @@ export abstract class BindingChecker implements Checker {
     if (pod === undefined) return;
     const earlier = (this.#attempts.get(podUid) ?? []).filter((one) => one.node !== node);
     this.#attempts.set(podUid, [...earlier, attempt]);
-    if (pod.spec.nodeName === undefined) this.#decide(pod, node, host, known, state);
+    // A deposed leader's binding is fenced, and its caches may be older than `known`.
+    const isDeposed = this.#caches.leader !== '' && this.#caches.leader !== host;
+    if (pod.spec.nodeName === undefined && !isDeposed) this.#decide(pod, node, host, known, state);
   }
 
   #knowledgeOf(host: string, nowMillis: number, { history }: ClusterState): Knowledge {

@@ -64,6 +64,8 @@ export class ClusterConverges implements Checker {
   #recent: readonly Change[] = [];
   #changeCount = 0;
   #relapses = 0;
+  /** Whether the last sample had no discrepancy, and nothing in progress. */
+  #wasConverged = false;
   /** The last time at which something changed or was not converged. */
   #busyAtMillis = 0;
 
@@ -121,7 +123,9 @@ export class ClusterConverges implements Checker {
     const timeoutMillis = timeoutOf(model, disturbedAtMillis);
     const overdue: Discrepancy[] = [];
     const open = new Map<string, number>();
-    for (const discrepancy of discrepanciesOf(snapshot)) {
+    const discrepancies = discrepanciesOf(snapshot);
+    this.#wasConverged = discrepancies.length === 0;
+    for (const discrepancy of discrepancies) {
       const { label, namespace, problem, extraMillis = 0, isProgress } = discrepancy;
       if (isProgress === true && nowMillis > startMillis + waitMillisMax) continue;
       // Counts may change while the discrepancy stays.
@@ -161,7 +165,7 @@ export class ClusterConverges implements Checker {
     const unexplained = this.#changes.filter(({ namespace }) => !restless.has(namespace));
     this.#changes = [];
     if (unexplained.length === 0) return;
-    if (this.#open.size === 0) this.#relapses++;
+    if (this.#wasConverged) this.#relapses++;
     this.#changeCount += unexplained.length;
     this.#recent = [...this.#recent, ...unexplained].slice(-shownMax);
     this.#busyAtMillis = unexplained.at(-1)!.operation.atMillis;

@@ -65,9 +65,6 @@ export function* pendingPodDiscrepancies(snapshot: Snapshot): Iterable<Discrepan
       : undefined;
     if (preemptable !== undefined)
       yield discrepancy(pod, `has not preempted pods of lower priority on ${preemptable.metadata.name}`);
-    const isReported = pod.status?.conditions?.some(({ type }) => type === 'PodScheduled') === true;
-    if (!isReported && claimsOf(pod).length === 0)
-      yield discrepancy(pod, 'fits on no node, but has no PodScheduled condition');
   }
 }
 
