@@ -1,4 +1,4 @@
-import { readdirSync, realpathSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { compareStrings } from '../../src/base/order.ts';
@@ -14,6 +14,8 @@ export function fileReader(directory: string): ReadFile {
     const path = resolve(directory, name);
     if (isDirectory(path)) return manifestsBelow(path);
     const text = readInput(path);
+    // Windows PowerShell redirects output as UTF-16, whose byte order mark is two invalid UTF-8 bytes.
+    if (text?.startsWith('\uFFFD\uFFFD') === true) return readFileSync(path, 'utf16le');
     if (text !== undefined) return text;
     throw new Error(
       `cannot read ${name}: it does not exist; manifest paths are relative to the scenario's directory`,

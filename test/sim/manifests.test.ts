@@ -152,9 +152,10 @@ spec:
     onTestFinished(() => rmSync(directory, { recursive: true }));
     for (const name of ['a', '.git']) mkdirSync(join(directory, name));
     symlinkSync(directory, join(directory, 'a/loop'));
-    const files = { 'c.yaml': 'c', 'a/z.yml': 'a', 'b.json': 'b', '.git/d.yaml': 'd', 'e.md': 'e' };
+    const files = { 'c.yaml': 'c', 'a/z.yml': 'a', '.git/d.yaml': 'd', 'e.md': 'e' };
     for (const [file, name] of Object.entries(files))
       writeFileSync(join(directory, file), configMap(`name: ${name}`));
+    writeFileSync(join(directory, 'b.json'), `\uFEFF${configMap('name: b')}`, 'utf16le');
     const { manifests } = loadManifests('.', fileReader(directory));
     expect(manifests.map(({ location }) => location)).toEqual(['./a/z.yml:1', './b.json:1', './c.yaml:1']);
   });
