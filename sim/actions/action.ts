@@ -162,20 +162,25 @@ export const selectorTest: Schema = {
   anyOf: selectorKeys.map((key) => ({ required: [key] })),
 };
 
+const roleDescription =
+  "a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}";
+
+export const roleSchema: Schema = { $ref: '#/definitions/role', description: roleDescription };
+export const rolesSchema: Schema = { $ref: '#/definitions/roles', description: roleDescription };
+
 /** The definitions that other schemas refer to. Inlined in every action, they would be slow to compile. */
 export const schemaDefinitions: Schema = {
-  selector: objectSchema({ zone: { type: 'string' }, nodes: labelsSchema, ...podSelectorProperties }),
+  role: either(
+    { type: 'object' },
+    objectSchema({ zone: { type: 'string' }, nodes: labelsSchema, ...podSelectorProperties }),
+    { type: 'string', description: roleDescription },
+  ),
+  roles: either(
+    { type: 'array' },
+    { type: 'array', items: roleSchema, minItems: 1, description: 'one or more roles' },
+    roleSchema,
+  ),
 };
-
-export const roleSchema: Schema = either(
-  { type: 'object' },
-  { $ref: '#/definitions/selector' },
-  {
-    type: 'string',
-    description:
-      "a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}",
-  },
-);
 
 /** A file or directory of manifests, or an inline object. */
 export const manifestSchema: Schema = either(
@@ -191,12 +196,6 @@ export const manifestSchema: Schema = either(
     type: 'object',
     description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
   },
-);
-
-export const rolesSchema: Schema = either(
-  { type: 'array' },
-  { type: 'array', items: roleSchema, minItems: 1, description: 'one or more roles' },
-  roleSchema,
 );
 
 /**

@@ -73,7 +73,11 @@ export function parseScenario(
     errorAt(lines.linePos(plain.error.offset).line, plain.error.message);
     return failure();
   }
-  validate ??= new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true }).compile(scenarioSchema);
+  // Inlining and optimizing take longer than they save, because a process validates few scenarios.
+  const compiler = { inlineRefs: false, code: { optimize: false } };
+  validate ??= new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true, ...compiler }).compile(
+    scenarioSchema,
+  );
   if (!validate(plain.value)) {
     for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
       errorAt(lineOf(document, lines, path, key), message);
