@@ -639,7 +639,7 @@ describe('errors at run time', () => {
       .replace(second, '{when: {pods-running: {count: 9}}, within: 4s, heal: all}');
     expect(await violationsOf(waiting)).toEqual([
       expect.stringMatching(
-        /^scenario: s.yaml:7: the step's condition was not met within 4000 ms \(0 of 9 pods are running: Pod default\/hello-\w+: Pending: Unschedulable: .*\); increase `within`, or change the condition$/,
+        /^scenario: s.yaml:7: the step's condition was not met within 4000 ms \(0 of 9 pods are running: Pod default\/hello-\w+: Pending: the kubelet of agent-\d has not reported on it.*\); increase `within`, or change the condition$/,
       ),
     ]);
   });
