@@ -21,24 +21,27 @@ describe('the cluster swarm', () => {
   });
 
   it('generates every kind of workload, operation and perturbation', () => {
-    const kinds = generated.flatMap(({ objects }) => objects!.map((object) => 'kind' in object && object.kind));
+    const kinds = generated.flatMap(({ objects }) =>
+      objects!.map((object) => 'kind' in object && object.kind),
+    );
     expect([...new Set(kinds)].toSorted().join(' ')).toBe(
       'ConfigMap CronJob CustomResourceDefinition DaemonSet Deployment HorizontalPodAutoscaler Job Namespace Pod ' +
         'PodDisruptionBudget PriorityClass ReplicaSet ReplicationController ResourceQuota Service StatefulSet Widget',
     );
     const actions = new Set(generated.flatMap(({ timeline }) => timeline!.flatMap(Object.keys)));
-    const operations = 'apply patch delete scale rollout evict drain join renew crash kill cut pause'.split(' ');
+    const operations = 'apply patch delete scale rollout evict drain join renew crash kill cut pause'.split(
+      ' ',
+    );
     const expected = [...operations, ...perturbationActions.map(({ name }) => name)];
     expect(expected.filter((name) => !actions.has(name))).toEqual([]);
   });
 
-  it('restarts every agent that it stops, and ends by clearing all faults', () => {
+  it('restarts the hosts that a named fault stops, and ends by clearing all faults', () => {
     for (const { timeline = [] } of generated) {
       expect(timeline.slice(-2)).toMatchObject([{ mend: 'all' }, { heal: 'all' }]);
       for (const [i, step] of timeline.entries()) {
-        const stopped = step['crash'] ?? step['kill'];
-        if (!/agent|zone/.test(JSON.stringify(stopped ?? ''))) continue;
-        expect(timeline.slice(i).map(({ restart }) => restart)).toContain(step.as ?? stopped);
+        if (step.as === undefined || !('crash' in step || 'kill' in step)) continue;
+        expect(timeline.slice(i).map(({ restart }) => restart)).toContain(step.as);
       }
     }
   });

@@ -1,4 +1,4 @@
-/** The faults that the cluster swarm aims at an operation. Each includes its own recovery. */
+/** The faults that the cluster swarm aims at an operation. Each ends by itself, except for the loss of an agent. */
 
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
@@ -106,6 +106,7 @@ export const agentFaults: Readonly<Record<string, ClusterFault>> = {
       ? { zone: random.pick(shape.zones) }
       : random.pick(shape.agents),
   ),
+  'permanent loss': ({ random, shape }) => [[soonMillis(random), { crash: shape.agents.at(-1) }]],
   'crash at a write': ({ random }) => {
     const point = { component: 'kubelet', nth: count(random, 1, 4), when: random.pick(['before', 'after']) };
     return [[0, { 'crash-at-write': { ...point, 'restart-after': duration(random, 20, 2000) } }]];

@@ -7,13 +7,14 @@ import {
   mergePatch,
   podWriters,
   referenceTo,
+  type Actions,
   type Application,
   type ClusterShape,
   type Fields,
   type Manifest,
 } from './application.ts';
 import { count, sometimes, type Features } from './features.ts';
-import { dedicatedTaint, diskLabel, quantityOf } from './pod-template.ts';
+import { dedicatedTaint, diskLabel, quantityOf, sharedTaint } from './pod-template.ts';
 
 export function generateShape(random: RandomStream, features: Features): ClusterShape {
   const names = (prefix: string, length: number): string[] =>
@@ -51,11 +52,11 @@ export function generateNodeGroups(
 
 export function nodeOperations(random: RandomStream, { agents }: ClusterShape): Application {
   const pickNode = (): Manifest => manifest('v1 Node', { name: random.pick(agents) });
-  const reverted = (first: Fields, second: Fields) =>
-    [
-      [0, first],
-      [random.between(500, 6000), second],
-    ] as const;
+  // Some changes are permanent, so that the cluster must also converge with them.
+  const reverted = (first: Fields, second: Fields): Actions => [
+    [0, first],
+    ...(random.chance(0.8) ? [[random.between(500, 6000), second] as const] : []),
+  ];
   return {
     objects: [],
     writers: [['taint-eviction', 'pods'], ['node-lifecycle', 'nodes'], ['kubelet', 'nodes'], ...podWriters],
@@ -71,8 +72,9 @@ export function nodeOperations(random: RandomStream, { agents }: ClusterShape): 
       taint: () => {
         const node = pickNode();
         const taint = { key: dedicatedTaint, effect: random.pick(['NoSchedule', 'NoExecute', 'NoExecute']) };
-        const setTaints = (taints: Fields[] | null): Fields => mergePatch(node, { spec: { taints } });
-        return reverted(setTaints([taint]), setTaints(null));
+        const setTaints = (taints: readonly Fields[]): Fields => mergePatch(node, { spec: { taints } });
+        const others = random.chance(0.3) ? [{ key: sharedTaint, effect: 'NoExecute' }] : [];
+        return reverted(setTaints([taint, ...others]), setTaints(others));
       },
       'relabel a node': () => {
         const node = pickNode();

@@ -9,6 +9,8 @@ const hostnameLabel = 'kubernetes.io/hostname';
 /** A node label and a taint key that the generated nodes may have, and that operations change. */
 export const diskLabel = 'disk';
 export const dedicatedTaint = 'dedicated';
+/** A taint key that all generated pods tolerate. */
+export const sharedTaint = 'shared';
 export const containerPort = 8080;
 /** The priority classes of a seed with priorities, and their values. */
 export const priorities = { low: 10, high: 1000 };
@@ -29,6 +31,10 @@ export function hasProbes(features: Features): boolean {
   return features.has('probes', 0.6);
 }
 
+function hasLivenessProbes(features: Features): boolean {
+  return features.has('liveness probes', 0.25);
+}
+
 export function generatePodTemplate(
   context: ApplicationContext,
   { spec = {}, container = {} }: { readonly spec?: Fields; readonly container?: Fields } = {},
@@ -45,11 +51,17 @@ export function generatePodTemplate(
   const main = {
     name: 'main',
     image: `${name}:1`,
-    ports: [{ name: 'http', containerPort }],
+    ports: [
+      {
+        name: 'http',
+        containerPort,
+        ...(features.has('host ports', 0.1) && sometimes(random, 0.5, { hostPort: 8000 })),
+      },
+    ],
     resources: { requests: requestOf(units) },
     ...(hasProbes(features) && {
       readinessProbe: probe,
-      ...sometimes(random, 0.3, { livenessProbe: { ...probe, initialDelaySeconds: 3 } }),
+      ...(hasLivenessProbes(features) && { livenessProbe: { ...probe, initialDelaySeconds: 3 } }),
     }),
     ...container,
   };
@@ -113,7 +125,7 @@ function generatePlacement({ random, features, name, neighbours, shape }: Applic
     }),
     ...(affinity.nodeAffinity === undefined &&
       uses('node selector') && { nodeSelector: { [diskLabel]: 'ssd' } }),
-    ...(random.chance(0.3) && { tolerations: [toleration] }),
+    tolerations: [{ key: sharedTaint, operator: 'Exists' }, ...(random.chance(0.4) ? [toleration] : [])],
   };
 }
 
@@ -124,6 +136,12 @@ export function generateBehaviour({ random, features, name }: ApplicationContext
     random.chance(0.7) && { [feature]: formatMillis(random.between(50, millisMax)) };
   const crashes = features.has('crashing containers', 0.2) && random.chance(0.4);
   const crash = { after: formatMillis(random.between(500, 8000)), code: 1, times: count(random, 1, 2) };
+  const failsProbes = hasProbes(features) && features.has('failing probes', 0.4) && random.chance(0.5);
+  const probe = hasLivenessProbes(features) ? random.pick(['readiness', 'liveness']) : 'readiness';
+  const period = {
+    at: formatMillis(random.between(4000, 17_000)),
+    for: formatMillis(random.between(2500, 4000)),
+  };
   return {
     labels: { app: name },
     container: 'main',
@@ -131,6 +149,7 @@ export function generateBehaviour({ random, features, name }: ApplicationContext
     ...delay('start', 0.4, 800),
     ...delay('ready', 0.7, 2000),
     ...delay('stop', 0.6, 3000),
+    ...(failsProbes && { fail: { [probe]: period } }),
     ...(exit === undefined ? crashes && { exit: crash } : { exit }),
   };
 }

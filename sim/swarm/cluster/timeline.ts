@@ -34,11 +34,13 @@ export function generateTimeline(
   const join = shape.joiningAgent;
   if (join !== undefined) random.pick(operations).generate = () => [[0, { join }]];
   const faults = chooseFaults(streams.stream('swarm/fault kinds'), features);
+  const lastOperations = [...new Map(operations.map((each) => [each.writers, each])).values()];
   const faultRandom = streams.stream('swarm/faults');
   // Faults come first, so that a perturbation is armed before the operation with the same time.
   const timed: TimedStep[] = [
     ...faults.flatMap((fault, i) => {
-      const { atMillis, writers } = faultRandom.pick(operations);
+      // Later operations hide a missed reconcile, so the last ones get more faults.
+      const { atMillis, writers } = faultRandom.pick(faultRandom.chance(0.3) ? lastOperations : operations);
       return shifted(atMillis, fault({ random: faultRandom, shape, writers, name: `fault-${i + 1}` }));
     }),
     ...operations.flatMap(({ atMillis, generate }) => shifted(atMillis, generate()).map(inBackground)),
