@@ -43,6 +43,8 @@ export abstract class WorkloadChecker implements Checker {
   observe(observation: Observation, state: ClusterState): Violation | undefined {
     if (observation.type !== 'object-changed' || observation.request === undefined) return undefined;
     const { object, previous, request, atMillis } = observation;
+    // The API server changes some objects in another's transaction, such as the IPAddress of a Service.
+    if (request.verb === 'delete' && request.name !== object.metadata.name) return undefined;
     const isRemoval = observation.change === 'DELETED';
     const isDeletion =
       previous !== undefined && !isTerminating(previous) && (isRemoval || isTerminating(object));

@@ -91,6 +91,12 @@ describe('justified-deletions', () => {
     expect(cluster().delete(user, pod, forced)).toBeUndefined();
   });
 
+  it('ignores an object that the API server removes together with the deleted one', () => {
+    const address = object('IPAddress', '10.96.0.5', { metadata: { namespace: undefined as never } });
+    const deletion = { verb: 'delete', name: 'web', deletion: {} } as const;
+    expect(cluster(address).write('namespace-controller', address, deletion, 'DELETED')).toBeUndefined();
+  });
+
   it('protects claims, volumes and finished Jobs', () => {
     const claim = object('PersistentVolumeClaim', 'data');
     expect(cluster(claim).delete('statefulset-controller', claim)).toContain('no rule lets it delete');
