@@ -11,7 +11,10 @@ timeline:
   - {when: {pods-running: {count: 3, labels: {app: hello}}}, crash: servers}
   - {at: +500ms, restart: servers}
   - {when: {leader: present}, scale: {rc: hello, replicas: 5}}
-  - {at: +1s, crash: servers}
+  # Slow syncs leave writes in the page cache when the power fails.
+  - {at: +700ms, disk: {host: servers, slow-sync: 500ms}}
+  - {at: +300ms, crash: servers}
+  - {at: +0s, mend: all}
   - {at: +2s, restart: servers}
   # One server restarts late, after the others have compacted the entries that it needs.
   - {when: {leader: present}, crash: 'follower[0]', as: late}

@@ -143,15 +143,21 @@ export class SimulatedHttp implements Http {
         'http',
         { hello, identity, timeoutMillis },
         (end) => {
-          const exchange = new ClientExchange(end, resolve, reject, (head) => {
-            const stream = new SimulatedStream(end, address.host, this.#fabric.options.windowBytes);
-            stream.events = must(
-              accept,
-              'the server upgraded a connection without an upgrade request',
-            )(stream);
-            resolve(head);
-            return stream;
-          });
+          const exchange = new ClientExchange(
+            end,
+            this.#fabric.options.windowBytes,
+            resolve,
+            reject,
+            (head) => {
+              const stream = new SimulatedStream(end, address.host, this.#fabric.options.windowBytes);
+              stream.events = must(
+                accept,
+                'the server upgraded a connection without an upgrade request',
+              )(stream);
+              resolve(head);
+              return stream;
+            },
+          );
           const timer = this.#incarnation.after(timeoutMillis, 'http timeout', () => {
             end.destroy(
               'ETIMEDOUT',
@@ -283,6 +289,9 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
   /** The response's status, once its head has arrived. */
   status: number | undefined;
   readonly #end: ConnectionEnd;
+  readonly #windowBytes: number;
+  /** Body bytes that were read since the last credit. */
+  #readBytes = 0;
   readonly #resolve: (response: HttpResponse) => void;
   readonly #reject: (error: NetworkError) => void;
   readonly #upgrade: (head: HttpResponse) => SimulatedStream;
@@ -297,11 +306,13 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
 
   constructor(
     end: ConnectionEnd,
+    windowBytes: number,
     resolve: (response: HttpResponse) => void,
     reject: (error: NetworkError) => void,
     upgrade: (head: HttpResponse) => SimulatedStream,
   ) {
     this.#end = end;
+    this.#windowBytes = windowBytes;
     this.#resolve = resolve;
     this.#reject = reject;
     this.#upgrade = upgrade;
@@ -367,8 +378,12 @@ class ClientExchange implements EndEvents, AsyncIterableIterator<Uint8Array> {
   }
 
   #deliver(bytes: Uint8Array, resolve: (result: IteratorResult<Uint8Array>) => void): void {
-    const credit: Credit = { bytes: bytes.length };
-    this.#end.sendCoalescing(credit);
+    this.#readBytes += bytes.length;
+    // As in HTTP/2, the window is updated once half of it has been read.
+    if (2 * this.#readBytes >= this.#windowBytes) {
+      this.#end.sendCoalescing({ bytes: this.#readBytes } satisfies Credit);
+      this.#readBytes = 0;
+    }
     resolve({ done: false, value: bytes });
   }
 

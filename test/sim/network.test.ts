@@ -126,6 +126,37 @@ describe('links', () => {
   });
 });
 
+describe('a streamed HTTP response', () => {
+  it('stops at the window while it is not read, and then arrives in full', async () => {
+    const world = new World({ seed: 1, engine, network: { windowBytes: 1000 } });
+    const address = { host: 'server', port: 1 };
+    let sentBytes = 0;
+    let readBytes = 0;
+    async function* body() {
+      while (sentBytes < 10_000) {
+        sentBytes += 100;
+        yield new Uint8Array(100);
+      }
+    }
+    world.addHost('server').boot(async ({ network }) => {
+      await network.http.serve(address, async () => ({ status: 200, headers: {}, body: body() }), {
+        tls: 'none',
+      });
+    });
+    world.addHost('client').boot(async ({ clock, network }) => {
+      await clock.sleep(5);
+      const request = { method: 'GET', path: '/', headers: {}, body: new Uint8Array() };
+      const response = await network.http.request(address, request, { tls: 'none' });
+      await clock.sleep(1000);
+      for await (const chunk of response.body as AsyncIterable<Uint8Array>) readBytes += chunk.length;
+    });
+    await world.run({ forMillis: 500 });
+    expect(sentBytes).toBe(1000);
+    await world.run({ forMillis: 2000 });
+    expect(readBytes).toBe(10_000);
+  });
+});
+
 describe('addresses', () => {
   it('route to the host that owns them, and loopback routes to the caller', async () => {
     const world = new World({ seed: 1, engine });
