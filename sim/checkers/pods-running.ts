@@ -53,9 +53,12 @@ export class PodsRunning implements Monitor {
 
   observe(observation: Observation, state: ClusterState): void {
     this.#state = state;
-    if (observation.type === 'container-changed') this.#update(observation.process.podUid);
-    else if (observation.type === 'object-changed' && isKind(observation.object, pods))
+    if (observation.type === 'container-changed') {
+      const { podUid } = observation.process;
+      this.#update(podUid);
+    } else if (observation.type === 'object-changed' && isKind(observation.object, pods)) {
       this.#update(observation.object.metadata.uid);
+    }
   }
 
   explain(): Unmet {

@@ -142,7 +142,8 @@ export class Recorder implements Checker, PacketListener {
         this.#object(at, observation.object, state, observation.request);
         break;
       case 'container-changed': {
-        const pod = state.byUid(observation.process.podUid);
+        const { podUid } = observation.process;
+        const pod = state.byUid(podUid);
         if (pod !== undefined) this.#object(at, pod, state, undefined);
         break;
       }
