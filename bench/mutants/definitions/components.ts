@@ -147,7 +147,7 @@ export const componentMutants: readonly Mutant[] = [
         replace: "client.list({ ...selection, limit: pageSize, resourceVersion: '0' });",
       },
     ],
-    witnesses: ['scenarios/stale-statefulset.yaml'],
+    witnesses: ['scenarios/stale-statefulset.yaml', `${witnesses}/stale-list.yaml`],
     witnessSeeds: 2,
   },
   {
