@@ -78,6 +78,7 @@ const slow = [
   'sim/perturbations.test.ts',
   'sim/scenario-errors.test.ts',
   'sim/scenarios.test.ts',
+  'sim/swarm-cluster.test.ts',
   'sim/swarm.test.ts',
   'sim/workloads/attribution.test.ts',
   'skip-reporter.test.ts',
