@@ -29,7 +29,7 @@ const servers = 3;
 /** Holds when all nodes are ready and every workload has its current pods running, and no others. */
 const settled = [
   "nodes.all(n, n.hasCondition('Ready'))",
-  '(deployments + replicasets + statefulsets + replicationcontrollers).all(w, w.status.?observedGeneration.orValue(0) == w.metadata.generation && w.status.?availableReplicas.orValue(0) == w.spec.replicas)',
+  '(deployments + replicasets + statefulsets + replicationcontrollers).all(w, w.spec.?paused.orValue(false) || w.status.?observedGeneration.orValue(0) == w.metadata.generation && w.status.?availableReplicas.orValue(0) == w.spec.replicas)',
   'deployments.all(d, d.spec.?paused.orValue(false) || d.status.?updatedReplicas.orValue(0) == d.spec.replicas)',
   'daemonsets.all(d, d.status.?observedGeneration.orValue(0) == d.metadata.generation && d.status.?numberAvailable.orValue(0) == d.status.desiredNumberScheduled)',
   "pods.all(p, p.spec.restartPolicy != 'Always' || p.status.phase == 'Failed' || !has(p.metadata.deletionTimestamp) && p.hasCondition('Ready') && p.isServing())",

@@ -22,8 +22,8 @@ type Requirements = ReadonlyMap<string, readonly (string | undefined)[]>;
 
 const hostnameLabel = 'kubernetes.io/hostname';
 const zoneLabels = new Set([zoneLabel, 'failure-domain.beta.kubernetes.io/zone']);
-/** Labels that every kubelet sets itself. */
-const kubeletLabels = new Set([hostnameLabel, 'kubernetes.io/os', 'kubernetes.io/arch']);
+/** Labels that a simulated node cannot choose. */
+const kubeletLabels = new Set([hostnameLabel, 'kubernetes.io/os']);
 const zonesDefault = 3;
 export const zonesMax = 26;
 const nodesPerZoneDefault = 2;

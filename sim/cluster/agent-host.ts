@@ -112,7 +112,7 @@ export class AgentHost {
         capacity,
         nodeInfo: {
           operatingSystem: 'linux',
-          architecture: 'amd64',
+          architecture: this.#template?.labels['kubernetes.io/arch'] ?? 'amd64',
           osImage: 'drydock-sim',
           kubeletVersion: releases[host.release].kubernetes,
         },

@@ -89,10 +89,15 @@ describe('the scenarios of an application', () => {
         .filter((name) => name !== 'heal')
         .join(' ');
     });
-    expect(actions).toEqual([
-      ...['crash restart', 'crash restart', 'drain uncordon', 'rollout', 'rollout crash restart'],
-      ...['cut', 'cut', 'drain uncordon', 'rollout', 'rollout cut crash restart'],
+    const [first, second] = [actions.slice(0, 5), actions.slice(5)];
+    expect(first).toEqual([
+      'crash restart',
+      'crash restart',
+      'drain uncordon',
+      'rollout',
+      'rollout crash restart',
     ]);
+    expect(second).toEqual(['cut', 'cut', 'drain uncordon', 'rollout', 'rollout cut crash restart']);
   });
 
   it('fail every node once, in an order that depends only on the seed', () => {

@@ -12,7 +12,7 @@ import { TestSummary, type TestReport } from '../../../../sim/application/test-r
 import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
 import { renderTest } from '../../../../sim/node/application-text.ts';
 import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
-import { rebaseManifests, sourceText } from '../../../../sim/node/source.ts';
+import { loadScenario, rebaseManifests, sourceText } from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
 import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
@@ -186,6 +186,8 @@ async function run(
 ): Promise<TestReport> {
   const source = { type: 'application', application: plan.application, words } as const;
   const summary = new TestSummary(plan, (seed) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`);
+  // Report an invalid scenario before any thread starts.
+  loadScenario(source, options.seeds.from);
   const stop = new AbortController();
   await sweep({
     ...options,
