@@ -10,8 +10,7 @@ import type { Clock } from '../../src/platform/clock.ts';
 import type { Http, HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { Host } from '../core/host.ts';
-import type { World } from '../core/world.ts';
+import type { PerturbedHost, PerturbedWorld } from './environment.ts';
 import type { TapOptions } from '../network/simulated-http.ts';
 import { PerturbedWatch } from './perturbed-watch.ts';
 import { componentOf, selects, type ComponentRequest, type Selection } from './selection.ts';
@@ -46,7 +45,7 @@ const routineWrites = /^(leases|events|tokenreviews|subjectaccessreviews)\/|^ser
 
 /** The active perturbations of a run. */
 export class Perturbations {
-  readonly #world: World;
+  readonly #world: PerturbedWorld;
   #storeRevision: (() => number) | undefined;
   #writes: WritePerturbation[] = [];
   #lags: Lag[] = [];
@@ -54,9 +53,12 @@ export class Perturbations {
   /** The open watches, with the boot of the host that opened each. */
   readonly #watches = new Map<PerturbedWatch, { request: ComponentRequest; epoch: number }>();
   /** What runs when its time comes, or when the faults of one of its hosts are cleared. */
-  readonly #pending = new Set<{ readonly hosts: Set<Host>; readonly run: (host: Host) => void }>();
+  readonly #pending = new Set<{
+    readonly hosts: Set<PerturbedHost>;
+    readonly run: (host: PerturbedHost) => void;
+  }>();
 
-  constructor(world: World) {
+  constructor(world: PerturbedWorld) {
     this.#world = world;
   }
 
@@ -99,7 +101,7 @@ export class Perturbations {
   }
 
   /** Ends the perturbations of a host. Its held writes and events are delivered at once. */
-  clear(host: Host): void {
+  clear(host: PerturbedHost): void {
     for (const { hosts, run } of this.#pending) if (hosts.has(host)) run(host);
     const active = [...this.#writes, ...this.#lags, ...this.#staleCaches].map(({ selection }) => selection);
     for (const { hosts } of [...active, ...this.#pending]) hosts.delete(host);
@@ -108,7 +110,7 @@ export class Perturbations {
   }
 
   /** Returns `platform` with an HTTP client that is subject to perturbations, if `identity` is a component's. */
-  intercept(platform: Platform, host: Host, identity: Identity | undefined): Platform {
+  intercept(platform: Platform, host: PerturbedHost, identity: Identity | undefined): Platform {
     if (this.#storeRevision === undefined || identity === undefined) return platform;
     const component = componentOf(identity);
     if (component === undefined) return platform;
@@ -218,7 +220,7 @@ export class Perturbations {
   }
 
   /** Calls `run` for each of `hosts` after `millis`, or when that host's faults are cleared. */
-  #later(hosts: Set<Host>, millis: number, run: (host: Host) => void): void {
+  #later(hosts: Set<PerturbedHost>, millis: number, run: (host: PerturbedHost) => void): void {
     const pending = { hosts, run };
     this.#pending.add(pending);
     this.#world.schedule(millis, 'perturbation', () => {

@@ -3,7 +3,7 @@ import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json
 import type { ResourceRequest } from '../../src/apiserver/requests/request-info.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
-import type { Host } from '../core/host.ts';
+import type { PerturbedHost } from './environment.ts';
 
 /** The components that have their own API client and informers. */
 export const clientComponents = ['controller-manager', 'scheduler', 'kubelet', 'proxy'] as const;
@@ -11,7 +11,7 @@ export type ClientComponent = (typeof clientComponents)[number];
 
 /** A request of a component to an API server. */
 export interface ComponentRequest {
-  readonly host: Host;
+  readonly host: PerturbedHost;
   readonly component: ClientComponent;
   readonly http: HttpRequest;
   readonly info: ResourceRequest;
@@ -20,7 +20,7 @@ export interface ComponentRequest {
 /** Selects the requests that a perturbation affects. */
 export interface Selection {
   /** A host is removed when its faults are cleared. */
-  readonly hosts: Set<Host>;
+  readonly hosts: Set<PerturbedHost>;
   readonly component: ClientComponent;
   /** The service account of one controller. If undefined, all controllers are selected. */
   readonly account: string | undefined;

@@ -5,19 +5,18 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
-import type { Host } from '../core/host.ts';
-import type { World } from '../core/world.ts';
+import type { PerturbedHost, PerturbedWorld } from './environment.ts';
 
 /** A write that a component is about to send. */
 export interface PendingWrite {
-  readonly host: Host;
+  readonly host: PerturbedHost;
   /** The sender's clock. Its timers do not fire after the sender has crashed, or while it is paused. */
   readonly clock: Clock;
   /** Aborts when the sender gives up. */
   readonly signal: AbortSignal | undefined;
   send(): Promise<HttpResponse>;
   /** Sends the write from another host, with the sender's credentials, whatever has become of the sender. */
-  sendFrom(relay: Host): Promise<HttpResponse>;
+  sendFrom(relay: PerturbedHost): Promise<HttpResponse>;
   /** Calls `release` after `millis`, or earlier if the faults of the sender's host are cleared. */
   hold(millis: number, release: () => void): void;
 }
@@ -26,7 +25,11 @@ export interface PendingWrite {
 export type WriteFault = (write: PendingWrite) => Promise<HttpResponse>;
 
 /** Kills the sender's process before the write is sent, or after it has taken effect. */
-export function crashSender(world: World, when: 'before' | 'after', restartAfterMillis?: number): WriteFault {
+export function crashSender(
+  world: PerturbedWorld,
+  when: 'before' | 'after',
+  restartAfterMillis?: number,
+): WriteFault {
   return async (write) => {
     const { host } = write;
     if (when === 'after') await write.send();
@@ -45,7 +48,12 @@ export function crashSender(world: World, when: 'before' | 'after', restartAfter
  * Holds the write at `relay`, like a load balancer with a long queue. With `timeoutMillis`, the sender receives
  * status 504 after that time, and the write is still delivered.
  */
-export function delayWrite(world: World, relay: Host, byMillis: number, timeoutMillis?: number): WriteFault {
+export function delayWrite(
+  world: PerturbedWorld,
+  relay: PerturbedHost,
+  byMillis: number,
+  timeoutMillis?: number,
+): WriteFault {
   return (write) =>
     new Promise((resolve, reject) => {
       const { clock, signal } = write;
@@ -66,7 +74,7 @@ export function delayWrite(world: World, relay: Host, byMillis: number, timeoutM
 }
 
 /** Lets the server process the write, and resets the connection in place of the response. */
-export function loseResponse(world: World): WriteFault {
+export function loseResponse(world: PerturbedWorld): WriteFault {
   return async (write) => {
     await write.send();
     world.hits.hit('response-lost');
@@ -75,7 +83,7 @@ export function loseResponse(world: World): WriteFault {
 }
 
 /** Responds with status 500 without processing the write, as a server does if an admission webhook is down. */
-export function rejectWrite(world: World): WriteFault {
+export function rejectWrite(world: PerturbedWorld): WriteFault {
   return async ({ clock }) => {
     world.hits.hit('write-rejected');
     await clock.sleep(1);
