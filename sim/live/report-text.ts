@@ -16,7 +16,7 @@ export function renderReal(scenario: Scenario, report: RealReport): string {
       'unchecked',
       notJudged.length === 0 ? 'none' : `${notJudged.join(', ')} (these need the members' internal state)`,
     ],
-    ...notes.map((note): [string, string] => ['note', note]),
+    ...[...notes, ...report.notices].map((note): [string, string] => ['note', note]),
     ...(folder === undefined ? [] : [['data', folder] as const]),
   ];
   return [

@@ -41,7 +41,33 @@ export interface Violation {
   /** The simulated time of the violation. */
   readonly atMillis: number;
   readonly message: string;
+  /** The API objects involved, such as `Pod default/web-0`. */
+  readonly objects?: readonly string[];
+  /** The requests and client operations involved, oldest first. */
+  readonly operations?: readonly {
+    readonly atMillis: number;
+    readonly actor?: string;
+    readonly description: string;
+  }[];
 }
+
+/** What the `service` workload observed for one Service. */
+export type ServiceResult = { readonly service: string } & (
+  | {
+      readonly status: 'measured';
+      /** The share of requests that succeeded, from 0 to 1. */
+      readonly availability: number;
+      /** The length of the longest outage in which no endpoint answered. */
+      readonly longestOutageMillis: number;
+      readonly outages: readonly {
+        readonly extent: 'full' | 'partial';
+        readonly startMillis: number;
+        readonly endMillis: number;
+        readonly cause: string;
+      }[];
+    }
+  | { readonly status: 'never-answered' | 'not-tested'; readonly reason: string }
+);
 
 /** For one version of drydock, the scenario and the seed determine every field except `realMillis`. */
 export interface ScenarioResult {
@@ -51,6 +77,14 @@ export interface ScenarioResult {
   readonly verdict: 'passed' | 'failed';
   /** In order of simulated time. Empty if the run passed. */
   readonly violations: readonly Violation[];
+  /** The outcome of each checker and assertion. */
+  readonly checkers: Readonly<Record<string, 'held' | 'violated' | 'not-exercised'>>;
+  /** The pods that were not ready at the end, each with its own reason. */
+  readonly podProblems: readonly { readonly object: string; readonly reason: string }[];
+  /** The parts of the scenario that were skipped or adapted. */
+  readonly notices: readonly string[];
+  /** Present if the scenario has a `service` workload. */
+  readonly services?: readonly ServiceResult[];
   readonly simulatedMillis: number;
   /** The wall-clock duration of the simulation. */
   readonly realMillis: number;

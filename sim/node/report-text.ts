@@ -59,6 +59,7 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
     ...tallyLines(report.services),
+    ...labelled('notice', report.notices),
   ];
   for (const { name: probe, about } of missed)
     lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));

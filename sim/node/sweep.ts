@@ -1,4 +1,5 @@
 import { tallyServices, type ServiceTally } from '../availability/service-tally.ts';
+import { compareStrings } from '../../src/base/order.ts';
 import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
 import type { Counts } from '../scenario/report.ts';
@@ -58,10 +59,13 @@ export interface SweepReport {
   readonly checkers: OccurrenceCounts;
   /** The results of a scenario file's `service` workload. */
   readonly services: Readonly<ServiceTally>;
+  /** The distinct notices of a scenario file's runs, up to a limit. */
+  readonly notices: readonly string[];
 }
 
 /** The maximum number of failure reports that a sweep retains. */
 const failureReportsMax = 100;
+const noticesMax = 50;
 
 /**
  * Runs a scenario, or generated swarm scenarios, with many seeds in parallel. A swarm sweep without a last seed
@@ -90,7 +94,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
         if (seed === undefined) return;
         const report = await thread.run(seed);
         totals.add(report);
-        if (options.source.type === 'file') tallyServices(totals.services, seed, report.services);
+        if (options.source.type === 'file') totals.addDetails(report);
         if (options.source.type === 'swarm') totals.scopes[options.source.scope ?? scopeOf(seed)]++;
         steering?.record(seed, report);
         options.onReport?.(report);
@@ -113,11 +117,12 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 class Totals {
   seeds = 0;
   readonly scopes = { store: 0, cluster: 0 };
-  readonly services: ServiceTally = {};
   failed: TimedReport[] = [];
   failures = 0;
   simulatedMillis = 0;
   #events = 0;
+  readonly #services: ServiceTally = {};
+  readonly #notices = new Set<string>();
   readonly #steps: Tally = new Map();
   readonly #checkers: Tally = new Map();
   readonly #faults: Tally = tallyOf(faultKinds);
@@ -145,6 +150,12 @@ class Totals {
     this.failed = this.failed.toSorted((a, b) => a.seed - b.seed).slice(0, failureReportsMax);
   }
 
+  /** Adds what can be summed only if all runs have the same scenario. */
+  addDetails({ seed, services, notices }: TimedReport): void {
+    tallyServices(this.#services, seed, services);
+    for (const notice of notices) if (this.#notices.size < noticesMax) this.#notices.add(notice);
+  }
+
   report(cpuMillis: number, realMillis: number): SweepReport {
     return {
       seeds: this.seeds,
@@ -161,7 +172,8 @@ class Totals {
       branches: Object.fromEntries(this.#branches),
       probes: Object.fromEntries(this.#probes),
       checkers: Object.fromEntries(this.#checkers),
-      services: this.services,
+      services: this.#services,
+      notices: [...this.#notices].toSorted(compareStrings),
     };
   }
 }
