@@ -4,21 +4,12 @@ import { createReadStream, existsSync, mkdtempSync, rmSync, statSync, writeFileS
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { Ajv } from 'ajv';
-import { LineCounter, parseDocument } from 'yaml';
-
-import { mapOf } from '../../src/api/formats/json.ts';
-import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { usageError } from '../../src/host/options.ts';
-import { objectSchema } from '../actions/action.ts';
-import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
+import { parseBehaviours } from '../application/parse-behaviours.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
-import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
 import { ObjectCatalog, type FileReference } from '../manifests/object-catalog.ts';
 import { formatErrors } from '../scenario/parse-scenario.ts';
-import { scopeOf } from '../scenario/scenario-scope.ts';
-import { formatPath, schemaErrors } from '../scenario/schema-errors.ts';
 import { fileReader } from './manifest-files.ts';
 
 const streamBytesMax = 64 * 1024 ** 2;
@@ -95,41 +86,12 @@ async function readAll(stream: AsyncIterable<Buffer>, name: string): Promise<Buf
   return Buffer.concat(chunks);
 }
 
-/**
- * Reads a list of behaviours, which may be under the key `behaviours` as in a scenario.
- *
- * @throws UserError (exit code 2) with the file and line
- */
+/** Reads the file of `--behaviours`. @throws UserError (exit code 2) with the file and line */
 export function loadBehaviours(file: string, catalog: ObjectCatalog): readonly Behaviour[] {
   const text = readInput(file);
   if (text === undefined)
     throw usageError(`invalid --behaviours ${JSON.stringify(file)}: the file does not exist`);
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, logLevel: 'error' });
-  const [syntax] = document.errors;
-  if (syntax !== undefined)
-    throw usageError(`${file}:${lines.linePos(syntax.pos[0]).line}: ${yamlErrorMessage(syntax)}`);
-  const plain = toPlain(document);
-  if (!plain.ok)
-    throw usageError(`${file}:${lines.linePos(plain.error.offset).line}: ${plain.error.message}`);
-  const hasKey = 'behaviours' in mapOf(plain.value);
-  const value = hasKey ? plain.value : { behaviours: plain.value };
-  const errors: string[] = [];
-  const errorAt = (path: YamlPath, message: string, key?: string): void =>
-    void errors.push(`${file}:${lineOf(document, lines, hasKey ? path : path.slice(1), key)}: ${message}`);
-  const ajv = new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true });
-  const validate = ajv.compile<{ readonly behaviours: readonly Behaviour[] }>(
-    objectSchema({ behaviours: behavioursSchema }),
-  );
-  if (!validate(value)) {
-    for (const { path, key, message } of schemaErrors(validate.errors ?? [])) errorAt(path, message, key);
-    throw usageError(formatErrors(errors));
-  }
-  // Behaviours do not refer to hosts.
-  const scope = scopeOf({ servers: 1, agents: 0, nodes: [], serverZones: [] }, catalog);
-  validateBehaviours(value.behaviours, scope, (path, message) =>
-    errorAt(path, `${formatPath(path)}${message}`),
-  );
-  if (errors.length > 0) throw usageError(formatErrors(errors));
-  return value.behaviours;
+  const parsed = parseBehaviours(text, file, catalog);
+  if (!parsed.ok) throw usageError(formatErrors(parsed.error));
+  return parsed.value;
 }
