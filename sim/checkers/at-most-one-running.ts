@@ -6,7 +6,7 @@ import { isKind, type ContainerProcess } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Running {
-  readonly process: ContainerProcess;
+  readonly actual: ContainerProcess;
   readonly sinceMillis: number;
 }
 
@@ -34,28 +34,28 @@ export class AtMostOneRunning implements Checker {
   observe(observation: Observation): Violation | undefined {
     if (observation.type === 'object-changed') this.#objectChanged(observation);
     if (observation.type !== 'container-changed' || observation.change === 'readiness') return undefined;
-    const { process, change, atMillis } = observation;
-    const name = `${process.namespace}/${process.pod}`;
+    const { process: actual, change, atMillis } = observation;
+    const name = `${actual.namespace}/${actual.pod}`;
     const others = (this.#running.get(name) ?? []).filter(
-      (one) => one.process.node !== process.node || one.process.pid !== process.pid,
+      (one) => one.actual.node !== actual.node || one.actual.pid !== actual.pid,
     );
-    const running = change === 'ended' ? others : [...others, { process, sinceMillis: atMillis }];
+    const running = change === 'ended' ? others : [...others, { actual, sinceMillis: atMillis }];
     if (running.length === 0) this.#running.delete(name);
     else this.#running.set(name, running);
-    if (change === 'ended' || this.#released.has(process.podUid)) return undefined;
+    if (change === 'ended' || this.#released.has(actual.podUid)) return undefined;
     this.exercised = true;
     const rival = others.find(
-      ({ process: { podUid, node } }) =>
-        (podUid !== process.podUid || node !== process.node) && !this.#released.has(podUid),
+      ({ actual: { podUid, node } }) =>
+        (podUid !== actual.podUid || node !== actual.node) && !this.#released.has(podUid),
     );
     if (rival === undefined) return undefined;
-    const both = [rival, { process, sinceMillis: atMillis }];
+    const both = [rival, { actual, sinceMillis: atMillis }];
     return {
       checker: this.name,
       atMillis,
-      message: `${name} started on ${process.node} at ${atMillis.toFixed(0)} ms while still running on ${rival.process.node} (since ${rival.sinceMillis.toFixed(0)} ms)`,
-      objects: [`Pod ${name}`, ...new Set(both.map((one) => `Node ${one.process.node}`))],
-      operations: both.map(({ process: { node, container, podUid }, sinceMillis }) => ({
+      message: `${name} started on ${actual.node} at ${atMillis.toFixed(0)} ms while still running on ${rival.actual.node} (since ${rival.sinceMillis.toFixed(0)} ms)`,
+      objects: [`Pod ${name}`, ...new Set(both.map((one) => `Node ${one.actual.node}`))],
+      operations: both.map(({ actual: { node, container, podUid }, sinceMillis }) => ({
         atMillis: sinceMillis,
         actor: `the kubelet on ${node}`,
         description: `start container ${container} of Pod ${name} with UID ${podUid}`,

@@ -13,12 +13,15 @@ import type {
   SnapshotMetadata,
   Term,
 } from '../../src/raft/types.ts';
-import type { ClusterModel } from '../checkers/cluster/convergence/snapshot.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { ClusterHealth } from './cluster-health.ts';
+import type { ClusterModel } from './cluster-model.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
 import type { ServiceReport } from '../availability/service-report.ts';
+import type { Violation } from './violation.ts';
+
+export type { InvolvedOperation, Violation } from './violation.ts';
 
 /**
  * A fact about a run, as delivered to checkers. Observing never changes the cluster's behaviour. `atMillis`
@@ -264,27 +267,6 @@ export type ClusterFact =
 type Stamped = { atMillis: number } & Fact;
 
 export type FactType = Fact['type'];
-
-/** A violated guarantee and its evidence. */
-export interface Violation {
-  readonly checker: string;
-  /** The host, client or Raft member ID where it was observed, if there is a single one. */
-  readonly where?: string;
-  readonly atMillis: number;
-  readonly message: string;
-  /** The API objects involved, as `objectLabel` names them. */
-  readonly objects?: readonly string[];
-  /** The operations that led to the violation, oldest first. */
-  readonly operations?: readonly InvolvedOperation[];
-}
-
-/** A request, write or client operation that is part of a violation's evidence. */
-export interface InvolvedOperation {
-  readonly atMillis: number;
-  /** The client, component or host that performed it, if known. */
-  readonly actor?: string;
-  readonly description: string;
-}
 
 /** The interval between `tick` facts. */
 export const tickMillis = 250;

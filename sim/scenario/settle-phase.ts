@@ -1,6 +1,6 @@
 import { timingOf } from '../../src/cluster/timing.ts';
 import { ClusterConverges } from '../checkers/cluster/cluster-converges.ts';
-import { HealthSampler } from '../cluster/cluster-health.ts';
+import { HealthSampler } from '../cluster/health-sampler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Checker, FactSink } from '../cluster/observations.ts';
 import type { World } from '../core/world.ts';

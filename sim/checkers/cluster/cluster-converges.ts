@@ -4,6 +4,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { leases, nodes } from '../../../src/client/resources.ts';
 import { operationOf } from '../../cluster/api-request.ts';
 import type { ClusterHealth } from '../../cluster/cluster-health.ts';
+import type { ClusterModel } from '../../cluster/cluster-model.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import type {
   Checker,
@@ -14,7 +15,7 @@ import type {
 } from '../../cluster/observations.ts';
 import { discrepanciesOf } from './convergence/discrepancies.ts';
 import { restlessNamespaces } from './convergence/restless.ts';
-import { Snapshot, waitMillisMax, type ClusterModel, type Discrepancy } from './convergence/snapshot.ts';
+import { Snapshot, waitMillisMax, type Discrepancy } from './convergence/snapshot.ts';
 
 /** How long nothing may change for the cluster to count as converged. */
 const quietMillis = 3000;

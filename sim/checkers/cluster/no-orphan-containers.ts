@@ -111,7 +111,7 @@ export class NoOrphanContainers implements Checker {
     if (request.verb !== 'delete' && !hasFinished) return undefined;
     this.exercised = true;
     // A delayed write can take effect after a restarted kubelet has started the container again.
-    const left = running.find((process) => this.#startedAt.get(keyOf(process))! < request.sentAtMillis);
+    const left = running.find((one) => this.#startedAt.get(keyOf(one))! < request.sentAtMillis);
     if (left === undefined) return undefined;
     const what =
       request.verb === 'delete'
@@ -132,16 +132,16 @@ export class NoOrphanContainers implements Checker {
     );
   }
 
-  #started(process: ContainerProcess, atMillis: number): Violation | undefined {
-    this.#startedAt.set(keyOf(process), atMillis);
-    const deletion = this.#deletions.get(process.podUid);
+  #started(running: ContainerProcess, atMillis: number): Violation | undefined {
+    this.#startedAt.set(keyOf(running), atMillis);
+    const deletion = this.#deletions.get(running.podUid);
     if (deletion === undefined) return undefined;
-    const hasRestarted = (this.#downAt.get(process.node) ?? -1) > deletion.atMillis;
+    const hasRestarted = (this.#downAt.get(running.node) ?? -1) > deletion.atMillis;
     if (!hasRestarted && atMillis < (deletion.seenAtMillis ?? Infinity) + reactionMillis) return undefined;
     const why = hasRestarted ? 'before the kubelet started' : 'and the kubelet had received that';
     return this.#violation(
       deletion,
-      process,
+      running,
       atMillis,
       `started although the pod was deleted at ${deletion.atMillis.toFixed(0)} ms, ${why}`,
     );
@@ -151,15 +151,15 @@ export class NoOrphanContainers implements Checker {
     for (const node of health.downAgents) this.#downAt.set(node, nowMillis);
     if (health.fault !== undefined || this.#deletions.size === 0) return undefined;
     const recoveredAtMillis = (health.disturbedAtMillis ?? -Infinity) + recoveryMillis;
-    for (const process of state.containers()) {
-      const deletion = this.#deletions.get(process.podUid);
-      if (deletion?.seenAtMillis === undefined || !health.upAgents.has(process.node)) continue;
+    for (const running of state.containers()) {
+      const deletion = this.#deletions.get(running.podUid);
+      if (deletion?.seenAtMillis === undefined || !health.upAgents.has(running.node)) continue;
       const { seenAtMillis, graceMillis } = deletion;
       if (nowMillis <= Math.max(seenAtMillis + reactionMillis, recoveredAtMillis) + graceMillis) continue;
       const seconds = ((nowMillis - seenAtMillis) / 1000).toFixed(0);
       return this.#violation(
         deletion,
-        process,
+        running,
         nowMillis,
         `still runs ${seconds} s after the kubelet received the pod's deletion; the grace period is ${graceMillis / 1000} s`,
       );

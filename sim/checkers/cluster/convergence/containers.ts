@@ -40,10 +40,10 @@ function* podDiscrepancies(pod: Pod, snapshot: Snapshot): Iterable<Discrepancy> 
   for (const container of [...initContainers, ...containers]) {
     const { name } = container;
     const status = statuses.get(name);
-    const [process, ...duplicates] = processes.filter((one) => one.container === name);
+    const [actual, ...duplicates] = processes.filter((one) => one.container === name);
     if (duplicates.length > 0)
       yield discrepancy(pod, `runs its container ${name} ${duplicates.length + 1} times`);
-    if (process !== undefined) yield* running(pod, container, status, process, snapshot);
+    if (actual !== undefined) yield* running(pod, container, status, actual, snapshot);
     else if (status?.state?.running !== undefined)
       yield discrepancy(pod, `reports its container ${name} as running, but it is not`);
     else if (!isHeldUp) yield* notRunning(pod, container, status, snapshot);
@@ -77,7 +77,7 @@ function* running(
   pod: Pod,
   container: Container,
   status: ContainerStatus | undefined,
-  process: ContainerProcess,
+  actual: ContainerProcess,
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
   const { name, image, readinessProbe, startupProbe, lifecycle } = container;
@@ -86,7 +86,7 @@ function* running(
   const completes = isInit || (pod.spec.restartPolicy ?? 'Always') !== 'Always';
   const startMillis =
     upperMillis(behaviour?.start) + upperMillis(behaviour?.ready) + (completes ? completionMillis : 0);
-  if (snapshot.ageOf(process) < startMillis && (completes || !process.ready))
+  if (snapshot.ageOf(actual) < startMillis && (completes || !actual.ready))
     yield discrepancy(pod, `waits for its container ${name}`, { isProgress: true });
   if (status?.state?.running === undefined) {
     yield discrepancy(pod, `does not report its container ${name} as running`, {
@@ -102,8 +102,8 @@ function* running(
   const isModelled = (image !== 'host' || behaviour !== undefined) && behaviour?.port === undefined;
   const isKnown =
     isModelled && probes.every(({ httpGet, tcpSocket }) => isDeclared((httpGet ?? tcpSocket)?.port));
-  if (probes.length > 0 && (!isKnown || (readinessProbe === undefined && !process.ready))) return;
-  const isReady = probes.length === 0 || process.ready;
+  if (probes.length > 0 && (!isKnown || (readinessProbe === undefined && !actual.ready))) return;
+  const isReady = probes.length === 0 || actual.ready;
   const extraMillis = probes.reduce(
     (sum, { initialDelaySeconds = 0, periodSeconds = 10, successThreshold = 1, failureThreshold = 3 }) =>
       sum +

@@ -4,19 +4,10 @@ import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../../src/client/resources.ts';
-import type { Timing } from '../../../../src/cluster/timing.ts';
 import type { ClusterHealth } from '../../../cluster/cluster-health.ts';
+import type { ClusterModel } from '../../../cluster/cluster-model.ts';
 import { objectLabel, type ClusterState, type ContainerProcess } from '../../../cluster/cluster-state.ts';
-import type { Behaviour } from '../../../cluster/containers/behaviour.ts';
 import { worldStartMillis } from '../../../core/clock.ts';
-import type { ServiceRules } from '../../../network/service-rules.ts';
-
-/** What convergence depends on besides the objects and the containers. */
-export interface ClusterModel {
-  readonly timing: Timing;
-  readonly behaviours: readonly Behaviour[];
-  serviceRulesOf(node: string): Pick<ServiceRules, 'find'>;
-}
 
 /** A difference between the cluster and its specification, which the cluster must remove. */
 export interface Discrepancy {

@@ -1,0 +1,97 @@
+import type { FaultKind } from '../core/fault-hits.ts';
+import type { Host } from '../core/host.ts';
+import type { World } from '../core/world.ts';
+import type { Cluster } from './cluster.ts';
+import type { ClusterHealth } from './cluster-health.ts';
+
+/** Perturbations are noticed by their effects. */
+const perturbations: readonly FaultKind[] = [
+  'write-delayed',
+  'write-rejected',
+  'response-lost',
+  'event-delayed',
+  'events-skipped',
+  'watch-expired',
+  'list-stale',
+];
+const clockFaults: readonly FaultKind[] = ['clock-jump', 'clock-rate', 'clock-strobe'];
+/** Leases and heartbeats tolerate a clock that is this much faster or slower. */
+const clockRateFactorMax = 1.2;
+
+/** Samples the health of a cluster. */
+export class HealthSampler {
+  readonly #world: World;
+  readonly #cluster: Cluster;
+  /** Changes whenever a host starts or stops, or a perturbation takes effect. */
+  #fingerprint: string | undefined;
+  #disturbedAtMillis: number | undefined;
+
+  constructor(world: World, cluster: Cluster) {
+    this.#world = world;
+    this.#cluster = cluster;
+  }
+
+  sample(): ClusterHealth {
+    const { now, atlas, hits } = this.#world;
+    const { agents, servers } = this.#cluster;
+    // A server with a damaged disk may fail at every start.
+    const intact = servers.filter((host) => !atlas.damaged.has(host));
+    const hosts = [...intact, ...agents];
+    const fingerprint = [
+      ...hosts.map(({ isUp, epoch }) => (isUp ? epoch : 0)),
+      ...perturbations.map((kind) => hits.counts.get(kind)),
+    ].join();
+    const fault =
+      this.#storeFault(intact) ??
+      this.#networkFault() ??
+      hosts.map((host) => hostFault(host, now)).find(Boolean);
+    if (fault !== undefined || fingerprint !== (this.#fingerprint ?? fingerprint))
+      this.#disturbedAtMillis = now;
+    this.#fingerprint = fingerprint;
+    return {
+      fault,
+      disturbedAtMillis: this.#disturbedAtMillis,
+      upAgents: new Set(agents.filter(({ isUp }) => isUp).map(({ name }) => name)),
+      downAgents: agents.filter(({ isUp }) => !isUp).map(({ name }) => name),
+      hasTrueClocks: clockFaults.every((kind) => !hits.counts.has(kind)),
+    };
+  }
+
+  #storeFault(intact: readonly Host[]): string | undefined {
+    const { store, servers } = this.#cluster;
+    if (this.#world.atlas.isUnlimited) return 'the store may have lost data';
+    const up = intact.filter(({ isUp }) => isUp);
+    // With membership changes, the set of voters is not known here.
+    const needed = store.hasMembershipChanges ? servers.length : Math.floor(servers.length / 2) + 1;
+    if (up.length < needed) return 'the store has no quorum';
+    return up.some((host) => (store.member(host)?.alarms().length ?? 0) > 0)
+      ? 'the store has an alarm'
+      : undefined;
+  }
+
+  #networkFault(): string | undefined {
+    for (const { isBlocked, loopback, faults, from, to } of this.#world.fabric.paths()) {
+      const { lossProbability = 0, latencyMillis, slowness, bytesPerSecond } = faults;
+      const isImpaired =
+        lossProbability > 0 || slowness > 1 || (latencyMillis ?? bytesPerSecond) !== undefined;
+      if (!loopback && (isBlocked || isImpaired)) return `the path from ${from.name} to ${to.name} is faulty`;
+    }
+    return undefined;
+  }
+}
+
+function hostFault(
+  { name, isUp, pausedUntilMillis, disk, clock, points }: Host,
+  nowMillis: number,
+): string | undefined {
+  if (!isUp) return undefined;
+  if (pausedUntilMillis > nowMillis) return `${name} is paused`;
+  if (Math.max(clock.rate, 1 / clock.rate) > clockRateFactorMax) return `the clock of ${name} drifts`;
+  if (points.hasRareBranches) return `${name} takes rare code paths`;
+  const { stalledUntilMillis, capacityBytes, corruptsTails: _, ...amounts } = disk.faults;
+  const isFaulty =
+    stalledUntilMillis > nowMillis ||
+    capacityBytes !== undefined ||
+    Object.values(amounts).some((amount) => amount > 0);
+  return isFaulty ? `the disk of ${name} is faulty` : undefined;
+}
