@@ -4,6 +4,7 @@ import { faultKinds } from '../core/fault-hits.ts';
 import { probes } from '../probes/registry.ts';
 import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
+import { tuneEngineForSweeps } from './engine-tuning.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { seedCount, seedsIn, type Seeds } from './seeds.ts';
@@ -72,6 +73,7 @@ const noticesMax = 50;
  * is steered by coverage, and skips seeds.
  */
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
+  tuneEngineForSweeps();
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
   const totals = new Totals();

@@ -8,32 +8,11 @@ import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 import { generateSwarmScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
 import { Trace } from '../../../sim/core/trace.ts';
+import type { BenchCase } from './bench-case.ts';
 import { clusterSeeds } from './cluster-seeds.ts';
 import { CpuTime } from './cpu-time.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
-
-/** One row of the results table. A row without a target is informational. */
-export interface Row {
-  readonly id: string;
-  readonly title: string;
-  readonly unit: string;
-  readonly atLeast?: number;
-  readonly atMost?: number;
-}
-
-/** Measured values by row ID. */
-export type Figures = Readonly<Record<string, number>>;
-
-export interface BenchCase {
-  readonly name: string;
-  readonly rows: readonly Row[];
-  /**
-   * Runs the case. With `quick`, it runs only part of the workload, as a smoke test. `seeds` is the value of
-   * --seeds.
-   */
-  readonly measure: (quick: boolean, seeds: number | undefined) => Promise<Figures>;
-}
 
 export const cases: readonly BenchCase[] = [
   {

@@ -1,7 +1,8 @@
 import { assert } from '../../../src/base/assert.ts';
+import { tuneEngineForSweeps } from '../../../sim/node/engine-tuning.ts';
 import { SimulationThread } from '../../../sim/node/simulation-thread.ts';
 import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
-import type { BenchCase } from './cases.ts';
+import type { BenchCase } from './bench-case.ts';
 import { CpuTime } from './cpu-time.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';
 import { clusterRollout } from './scenarios.ts';
@@ -30,6 +31,7 @@ export const clusterSeeds: BenchCase = {
     { id: 'replaced', title: '… workers replaced because of their memory', unit: 'workers', atMost: 0 },
   ],
   async measure(quick, seeds = quick ? seedsMin : seedsDefault) {
+    tuneEngineForSweeps();
     const text = scenarioText(clusterRollout);
     const source = { type: 'text', text, file: clusterRollout.name, directory: process.cwd() } as const;
     const thread = new SimulationThread({ source, twice: false });

@@ -1,7 +1,7 @@
 import Table from 'cli-table3';
 
 import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
-import type { BenchCase, Figures, Row } from './cases.ts';
+import type { BenchCase, Figures, Row } from './bench-case.ts';
 
 /** A row as saved in bench/results/sim.json. */
 export interface MeasuredRow extends Row {
