@@ -71,6 +71,18 @@ export const consensusFaults: readonly SwarmFault[] = [
       ...healSteps(random, atMillis + electionMillis * random.between(1.1, 2.2)),
     ],
   },
+  {
+    // The leader resumes with its clients' requests queued, and without any message from its successor.
+    name: 'leader cut and paused',
+    generate({ random, atMillis }) {
+      const pauseMillis = random.between(300, 2500);
+      return [
+        step(atMillis, { cut: ['leader', 'followers'] }),
+        step(atMillis, { pause: { host: 'leader', for: formatMillis(pauseMillis) } }),
+        ...healSteps(random, atMillis + pauseMillis + random.between(10, 500)),
+      ];
+    },
+  },
   { name: 'cut from peers', generate: (context) => cutFromPeers(context, pickHost(context)) },
   {
     name: 'leader without acknowledgements',

@@ -1,8 +1,16 @@
 name: deposed-lessor
-about: Leaders are paused for less than a TTL while clients renew leases.
+about: Leaders are cut from their peers and paused while clients renew leases.
 cluster: {store: 3, tick: 20ms, election-ticks: 5}
 workload: {lease: {holders: 20, keys: 1}}
 timeline:
-  - {at: 0ms, at-point: {host: servers, point: raft.elected, fault: pause, after: 1s..2s, for: 1200ms..1800ms, times: 20}}
+  - {at: 2s, cut: [leader, followers]}
+  - {at: +0s, pause: {host: leader, for: 1500ms}}
+  - {at: +1700ms, heal: all}
+  - {at: 5s, cut: [leader, followers]}
+  - {at: +0s, pause: {host: leader, for: 1500ms}}
+  - {at: +1700ms, heal: all}
+  - {at: 8s, cut: [leader, followers]}
+  - {at: +0s, pause: {host: leader, for: 1500ms}}
+  - {at: +1700ms, heal: all}
 expect: {always: [lease-rules]}
-duration: 20s
+duration: 15s
