@@ -10,7 +10,10 @@ objects:
     metadata: {name: db}
     spec:
       selector: {matchLabels: {app: db}}
-      template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: postgres}]}}
+      template:
+        metadata: {labels: {app: db}}
+        # A deleted pod would get no token, which would keep it from starting.
+        spec: {automountServiceAccountToken: false, containers: [{name: db, image: postgres}]}
 timeline:
   - {when: {pods-running: {count: 1, labels: {app: db}}}, cut: [server-1, server-2]}
   - {at: +0s, cut: [server-1, server-3]}

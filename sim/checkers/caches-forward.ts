@@ -1,19 +1,35 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { Fifo } from '../core/fifo.ts';
+
+/** The number of recent changes against which a list is checked. */
+const changesMax = 1000;
 
 /**
- * Checks that an informer's cache never goes back in time without a relist. Resource versions from a watch
- * must not fall below those of the preceding list or watch. Only a new list may be older (Kubernetes' "stale
- * reads", Sieve's time travel).
+ * Checks that an informer's cache never goes back in time (Kubernetes' "stale reads", Sieve's time travel).
+ * Resource versions from a watch must not fall below those of the preceding list or watch. A list must include every
+ * change that was stored before it was requested, because a restarted component has no other way to detect a stale
+ * server.
  */
 export class CachesForward implements Checker {
   readonly name = 'caches-forward';
-  readonly factTypes: readonly FactType[] = ['cache-moved'];
+  readonly factTypes: readonly FactType[] = ['cache-moved', 'object-changed'];
   exercised = false;
   readonly #newest = new Map<string, { readonly version: number; readonly atMillis: number }>();
 
+  readonly #changes = new Fifo<{ readonly revision: number; readonly atMillis: number }>();
+
   observe(observation: Observation): Violation | undefined {
+    if (observation.type === 'object-changed') {
+      this.#changes.push({ revision: observation.revision, atMillis: observation.atMillis });
+      if (this.#changes.size > changesMax) this.#changes.shift();
+    }
     if (observation.type !== 'cache-moved') return undefined;
-    const { cache, resourceVersion, relisted, atMillis } = observation;
+    const { cache, resourceVersion, relisted, listedAtMillis, atMillis } = observation;
+    const required = listedAtMillis === undefined ? 0 : this.#revisionBefore(listedAtMillis);
+    if (resourceVersion < required) {
+      const message = `the cache of ${cache} was filled from a stale list: it has version ${resourceVersion}, but revision ${required} was stored before the list was requested`;
+      return { checker: this.name, atMillis, message };
+    }
     const newest = this.#newest.get(cache);
     // A watch without a list feeds no cache, and several may run at once.
     if (!relisted && newest === undefined) return undefined;
@@ -26,5 +42,13 @@ export class CachesForward implements Checker {
 
   finish(): undefined {
     return undefined;
+  }
+
+  #revisionBefore(millis: number): number {
+    for (let i = this.#changes.size - 1; i >= 0; i--) {
+      const { revision, atMillis } = this.#changes.at(i)!;
+      if (atMillis < millis) return revision;
+    }
+    return 0;
   }
 }

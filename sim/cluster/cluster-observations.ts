@@ -27,14 +27,22 @@ export function observeApiClient(client: ApiClient, bus: ObservationBus, user: C
       };
       return {
         get: (...args) => resource.get(...args),
-        list: (options = {}) =>
-          resource.list(options).then((list) => {
+        list: (options = {}) => {
+          const requested = options.continue === undefined && { listedAtMillis: bus.nowMillis };
+          return resource.list(options).then((list) => {
             const resourceVersion = Number(list.metadata.resourceVersion);
             // An informer replaces its cache after the last page.
             if ((list.metadata.continue ?? '') === '')
-              bus.emit({ type: 'cache-moved', cache: cacheOf(options), resourceVersion, relisted: true });
+              bus.emit({
+                type: 'cache-moved',
+                cache: cacheOf(options),
+                resourceVersion,
+                relisted: true,
+                ...requested,
+              });
             return list;
-          }),
+          });
+        },
         watch: (options) =>
           tapped(resource.watch(options), ({ object }) => {
             const resourceVersion = Number(object.metadata.resourceVersion);

@@ -261,6 +261,8 @@ export type ClusterFact =
       readonly cache: string;
       readonly resourceVersion: number;
       readonly relisted: boolean;
+      /** When the list was requested. It is set for the first page only. */
+      readonly listedAtMillis?: number;
     };
 
 /** A fact whose timestamp can be assigned. */

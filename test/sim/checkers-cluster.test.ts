@@ -71,6 +71,20 @@ describe('caches-forward', () => {
     relisted,
   });
 
+  it('requires a list to include the changes from before its request', () => {
+    const listed = (listedAtMillis: number): Fact => ({
+      type: 'cache-moved',
+      cache: 'agent-1 pods',
+      resourceVersion: 4,
+      relisted: true,
+      listedAtMillis,
+    });
+    const check = (millis: number) =>
+      firstViolation(new CachesForward(), [10, changed(pod('p', '1'), 5), 30, listed(millis)]);
+    expect(check(5)).toBeUndefined();
+    expect(check(20)).toContain('it has version 4, but revision 5 was stored before the list was requested');
+  });
+
   it('allows a cache to go back in time only with a relist', () => {
     expect(
       firstViolation(new CachesForward(), [moved(5, true), moved(6), moved(6), moved(3, true), moved(4)]),
@@ -123,7 +137,7 @@ describe('observeApiClient', () => {
     expect(got).toEqual(['8', '9']);
     const cache = 'server-1 manager pods (default)';
     expect(seen).toEqual([
-      { type: 'cache-moved', cache, resourceVersion: 7, relisted: true },
+      { type: 'cache-moved', cache, resourceVersion: 7, relisted: true, listedAtMillis: 3 },
       { type: 'cache-moved', cache, resourceVersion: 8, relisted: false },
       { type: 'cache-moved', cache, resourceVersion: 9, relisted: false },
     ]);

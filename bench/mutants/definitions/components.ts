@@ -165,9 +165,9 @@ export const componentMutants: readonly Mutant[] = [
     about: "A leader's writes carry no fencing token, so they can take effect after its term.",
     edits: [
       {
-        file: 'src/client/fenced-client.ts',
-        find: 'unfenced.withFencingToken?.(token)',
-        replace: 'undefined',
+        file: 'src/client/http-api-client.ts',
+        find: '[fencingTokenHeader]: fencingToken',
+        replace: '',
       },
     ],
     witnesses: [`${witnesses}/late-write.yaml`],
