@@ -70,8 +70,10 @@ class VolumeBinder {
     this.#volumes = volumes.lister;
     this.#classes = informers.get(storageClasses).lister;
     claims.addHandler({
-      deleted: ({ spec }) => {
-        if ((spec.volumeName ?? '') !== '') queue.add(spec.volumeName!);
+      // A claim that is deleted before its binding is complete does not name its volume.
+      deleted: ({ metadata: { uid } }) => {
+        for (const volume of this.#volumes.list())
+          if (volume.spec.claimRef?.uid === uid) queue.add(keyOf(volume));
       },
     });
     const addVolume = (volume: PersistentVolume): void => {

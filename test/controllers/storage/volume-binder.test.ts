@@ -64,6 +64,19 @@ describe('the volume binder', () => {
     expect(claimStates('c')).toEqual(['c: Bound → late']);
   });
 
+  it('releases the volume of a claim that is deleted before it is bound', async () => {
+    lab = new ControllerHarness(volumeBinder);
+    claim('a', {}, { finalizers: [], deletionTimestamp: '2026-01-01T00:00:00Z' });
+    volume('new', '10Gi', {
+      claimRef: { namespace: 'default', name: 'a', uid: claimNamed('a')!.metadata.uid },
+    });
+    await lab.advanceSeconds(3);
+    expect(volumeNamed('new')?.status?.phase).toBe('Pending');
+    lab.server.remove('/api/v1/namespaces/default/persistentvolumeclaims/a');
+    await lab.advanceSeconds(3);
+    expect(volumeNamed('new')?.status?.phase).toBe('Released');
+  });
+
   it('respects pre-bound volumes and claims', async () => {
     lab = new ControllerHarness(volumeBinder);
     volume('kept', '10Gi', { claimRef: { namespace: 'default', name: 'b' } });
