@@ -1,5 +1,6 @@
 import { durationMillis } from '../actions/action.ts';
 import { fullMillisOf } from '../availability/outage-tracker.ts';
+import { neverAnsweredName } from '../availability/service-bounds.ts';
 import type { Measurement, Outage } from '../availability/service-report.ts';
 import { targetLabel } from '../availability/service-workload.ts';
 import type { Violation } from '../cluster/observations.ts';
@@ -78,7 +79,7 @@ interface ServiceTotals {
   readonly findings: Map<string, Finding>;
 }
 
-const boundNames = new Set(['availability', 'longest-outage']);
+const boundNames = new Set(['availability', 'longest-outage', neverAnsweredName]);
 
 /** Accumulates the reports of an application's runs. */
 export class TestSummary {

@@ -30,6 +30,9 @@ type DeletionType =
   | 'scaled-to-zero'
   | 'deletion';
 
+/** A container that exited at most this long before a failure has caused it, even if it runs again. */
+const restartMillisMax = 2000;
+
 /** By the reason of the pod's DisruptionTarget condition. */
 const disruptions: Readonly<Record<string, PodFailure['type'] & (DeletionType | 'node-not-ready')>> = {
   EvictionByEvictionAPI: 'eviction',
@@ -65,7 +68,7 @@ export function podFailureOf(
 }
 
 function containerFailureOf(
-  { pod, startedMillis = Infinity, exitedMillis }: PodRecord,
+  { pod, exitedMillis }: PodRecord,
   sinceMillis: number,
   state: ClusterState,
 ): PodFailure | undefined {
@@ -75,7 +78,7 @@ function containerFailureOf(
   const service = processes.find(({ failedDependency }) => failedDependency !== undefined)?.failedDependency;
   if (service !== undefined) return { type: 'dependency', service };
   const isRunning = processes.length >= pod.spec.containers.length;
-  if (exitedMillis !== undefined && (!isRunning || startedMillis >= sinceMillis))
+  if (exitedMillis !== undefined && (!isRunning || exitedMillis >= sinceMillis - restartMillisMax))
     return { type: 'container-exit', detail: exitDetailOf(pod) };
   const unready = pod.spec.containers.filter(
     ({ name }) => !processes.some(({ container, ready }) => container === name && ready),

@@ -6,7 +6,10 @@ import { outageText, percentText, secondsText } from './service-text.ts';
 /** Returns how a measurement violates a bound, and the outage that contributes most. */
 type Rule = (measurement: Measurement) => { readonly problem: string; readonly outage: Outage } | undefined;
 
-/** Checks a bound for every Service of the `service` workload. A Service that never answered violates it. */
+/** A name of its own keeps `sim shrink` from reducing an outage to an application that never starts. */
+export const neverAnsweredName = 'service-answers';
+
+/** Checks a bound for every Service of the `service` workload. A Service that never answered fails the run. */
 class ServiceBound implements Checker {
   readonly name: string;
   readonly factTypes: readonly FactType[] = ['services-measured'];
@@ -25,7 +28,8 @@ class ServiceBound implements Checker {
       this.exercised = true;
       if (report.status !== 'measured') {
         const message = `Service ${report.service} never answered: ${report.reason}`;
-        return { checker: this.name, atMillis: observation.atMillis, message };
+        this.exercised = false;
+        return { checker: neverAnsweredName, atMillis: observation.atMillis, message };
       }
       const found = this.#rule(report);
       if (found === undefined) continue;

@@ -27,7 +27,11 @@ describe('drydock sim test', () => {
     expect(report.services[0]?.outages).toMatchObject([{ reason: 'recreate-strategy', exceedsLimit: true }]);
     expect(readFileSync(join(directory, 'out/report.xml'), 'utf8')).toContain('tests="3" failures="1"');
     const replay = spawnSync('sh', ['-c', `${report.services[0]?.replay} --json`], options);
-    expect(JSON.parse(replay.stdout)).toEqual(report);
+    // Notices name the file that was read.
+    expect(JSON.parse(replay.stdout)).toEqual({
+      ...report,
+      notices: [expect.stringContaining('input-1.yaml:3')],
+    });
   }, 120_000);
 
   it('saves a scenario that does not need the piped input', () => {
