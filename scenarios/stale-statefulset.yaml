@@ -1,6 +1,6 @@
-# A StatefulSet's pod moves to another node while one API server is cut off from the store's majority, and the
-# others' caches lag. The old node then reboots. It must not run the deleted pod, which it would if it
-# listed pods at resourceVersion=0 (Kubernetes issue 59848).
+# A StatefulSet's pod moves to another node while the API servers' caches lag. The old node then reboots during a
+# partition. It must not run the deleted pod, which it would if it listed pods at resourceVersion=0 (Kubernetes
+# issue 59848).
 name: stale-statefulset
 about: At most one db-0 runs, even if an agent reads from a stale API server.
 cluster: {servers: 3, agents: 2}
@@ -15,13 +15,12 @@ objects:
         # A deleted pod would get no token, which would keep it from starting.
         spec: {automountServiceAccountToken: false, containers: [{name: db, image: postgres}]}
 timeline:
-  - {when: {pods-running: {count: 1, labels: {app: db}}}, cut: [server-1, server-2]}
-  - {at: +0s, cut: [server-1, server-3]}
-  - {at: +0s, stale-list: {component: kubelet, resource: pods, for: 2m}}
+  - {when: {pods-running: {count: 1, labels: {app: db}}}, stale-list: {component: kubelet, resource: pods, for: 2m}}
   - {at: +0s, drain: {pod: db-0}, as: old}
-  - {when: {pods-running: {count: 1, labels: {app: db}}}, crash: old}
+  - {at: +3s, cut: leader}
+  - {at: +0s, crash: old}
   - {at: +100ms, restart: old}
-  - {at: +5s, heal: all}
+  - {at: +10s, heal: all}
 expect:
   always: [linearizable, no-lost-ack, at-most-one-running]
   finally: [{pods-running: {count: 1, labels: {app: db}}}, {processes-running: {count: 1}}]
