@@ -123,12 +123,16 @@ const changeAcrossTerms: Probe = {
 
 /** Rare states of Raft, in which its subtler rules matter. */
 export const raftProbes: readonly Probe[] = [
-  snapshotOverConflict,
-  laterTermOverwritten,
   earlierTermAppended,
   leaderTransferred,
   restartedAfterVote,
   deposedLeaderActive,
   concurrentChanges,
+];
+
+/** States that only a few seeds in a hundred reach, or fewer. They steer a sweep, but it need not reach them. */
+export const rarestRaftProbes: readonly Probe[] = [
+  snapshotOverConflict,
+  laterTermOverwritten,
   changeAcrossTerms,
 ];

@@ -3,7 +3,7 @@ import type { MemberId } from '../../src/raft/types.ts';
 import type { FactType, Observation } from '../cluster/observations.ts';
 import { clusterProbes } from './cluster-probes.ts';
 import type { Probe } from './probe.ts';
-import { raftProbes } from './raft-probes.ts';
+import { raftProbes, rarestRaftProbes } from './raft-probes.ts';
 
 /** Returns a stateless probe that matches facts of one type, optionally filtered by a predicate. */
 function fact<T extends FactType>(
@@ -151,4 +151,4 @@ const storeProbes: readonly Probe[] = [
 
 export const probesByScope = { store: storeProbes, cluster: clusterProbes };
 
-export const probes: readonly Probe[] = [...storeProbes, ...clusterProbes];
+export const probes: readonly Probe[] = [...storeProbes, ...rarestRaftProbes, ...clusterProbes];
