@@ -24,7 +24,7 @@ export function generateClusterScenario(seed: number): RawScenario {
   const shape = generateShape(random, features);
   const applications = [
     ...generateApplications(streams, features, shape),
-    nodeOperations(streams.stream('swarm/nodes'), shape),
+    nodeOperations(streams.stream('swarm/nodes'), features, shape),
   ];
   const objects = applications.flatMap((each) => each.objects);
   const demand = applications.reduce((sum, each) => sum + (each.demand ?? 0), 0);

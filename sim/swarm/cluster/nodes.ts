@@ -14,7 +14,7 @@ import {
   type Manifest,
 } from './application.ts';
 import { count, sometimes, type Features } from './features.ts';
-import { dedicatedTaint, diskLabel, quantityOf, sharedTaint } from './pod-template.ts';
+import { dedicatedTaint, diskLabel, hasTimedTolerations, quantityOf, sharedTaint } from './pod-template.ts';
 
 export function generateShape(random: RandomStream, features: Features): ClusterShape {
   const names = (prefix: string, length: number): string[] =>
@@ -39,7 +39,7 @@ export function generateNodeGroups(
 ): readonly Fields[] {
   const headroom = features.has('full nodes', 0.4) ? random.between(0.8, 1.4) : 4;
   const units = Math.max(3, Math.ceil((demand * headroom) / agents.length));
-  const taints = [{ key: dedicatedTaint, effect: random.pick(['NoSchedule', 'NoExecute']) }];
+  const taints = generateTaints(random, features);
   return [...agents, ...(joiningAgent === undefined ? [] : [joiningAgent])].map((name, i) => ({
     count: 1,
     ...(name === joiningAgent && { joined: false }),
@@ -50,7 +50,17 @@ export function generateNodeGroups(
   }));
 }
 
-export function nodeOperations(random: RandomStream, { agents }: ClusterShape): Application {
+function generateTaints(random: RandomStream, features: Features): readonly Fields[] {
+  // A pod that tolerates NoExecute for a time would be scheduled on the node and evicted again for ever.
+  const evicting = hasTimedTolerations(features) ? ['NoExecute', 'NoSchedule'] : ['NoExecute'];
+  return (random.chance(0.6) ? evicting : ['NoSchedule']).map((effect) => ({ key: dedicatedTaint, effect }));
+}
+
+export function nodeOperations(
+  random: RandomStream,
+  features: Features,
+  { agents }: ClusterShape,
+): Application {
   const pickNode = (): Manifest => manifest('v1 Node', { name: random.pick(agents) });
   // Some changes are permanent, so that the cluster must also converge with them.
   const reverted = (first: Fields, second: Fields): Actions => [
@@ -71,10 +81,9 @@ export function nodeOperations(random: RandomStream, { agents }: ClusterShape): 
       ],
       taint: () => {
         const node = pickNode();
-        const taint = { key: dedicatedTaint, effect: random.pick(['NoSchedule', 'NoExecute', 'NoExecute']) };
         const setTaints = (taints: readonly Fields[]): Fields => mergePatch(node, { spec: { taints } });
         const others = random.chance(0.3) ? [{ key: sharedTaint, effect: 'NoExecute' }] : [];
-        return reverted(setTaints([taint, ...others]), setTaints(others));
+        return reverted(setTaints([...generateTaints(random, features), ...others]), setTaints(others));
       },
       'relabel a node': () => {
         const node = pickNode();

@@ -31,6 +31,10 @@ export function hasProbes(features: Features): boolean {
   return features.has('probes', 0.6);
 }
 
+export function hasTimedTolerations(features: Features): boolean {
+  return features.has('timed tolerations', 0.5);
+}
+
 function hasLivenessProbes(features: Features): boolean {
   return features.has('liveness probes', 0.25);
 }
@@ -115,7 +119,10 @@ function generatePlacement({ random, features, name, neighbours, shape }: Applic
     ...random.pick([
       {},
       { effect: 'NoSchedule' },
-      { effect: 'NoExecute', tolerationSeconds: count(random, 1, 6) },
+      {
+        effect: 'NoExecute',
+        ...(hasTimedTolerations(features) && { tolerationSeconds: count(random, 1, 6) }),
+      },
     ]),
   };
   return {
