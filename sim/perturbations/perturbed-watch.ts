@@ -9,7 +9,7 @@ const expiredEvent = encodeUtf8(
   `${JSON.stringify({ type: 'ERROR', object: failureStatus(410, 'Expired', 'too old resource version') })}\n`,
 );
 
-export interface WatchSchedule {
+interface WatchSchedule {
   /** The virtual time in milliseconds. */
   now(): number;
   /** Called for each chunk that arrives. */

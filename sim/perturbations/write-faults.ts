@@ -8,7 +8,7 @@ import type { HttpResponse } from '../../src/platform/http.ts';
 import type { PerturbedHost, PerturbedWorld } from './environment.ts';
 
 /** A write that a component is about to send. */
-export interface PendingWrite {
+interface PendingWrite {
   readonly host: PerturbedHost;
   /** The sender's clock. Its timers do not fire after the sender has crashed, or while it is paused. */
   readonly clock: Clock;

@@ -6,7 +6,7 @@ import { formatMillis } from '../fault.ts';
 import type { Actions, ClusterShape, Fields, Writer } from './application.ts';
 import { count, sometimes } from './features.ts';
 
-export interface FaultContext {
+interface FaultContext {
   readonly random: RandomStream;
   readonly shape: ClusterShape;
   /** The writes that the operation causes. */
