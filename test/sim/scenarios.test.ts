@@ -136,7 +136,8 @@ it('lost-disk.yaml wipes a disk within the limits of the atlas', async () => {
 describe('a run', () => {
   it('depends only on its seed, however microtasks are drained', async () => {
     const report = await run(store);
-    expect(report).toMatchObject({ verdict: 'passed', simulatedMillis: expect.closeTo(4000, -1) as number });
+    // The run lasts 4 s, and then until the cluster has been quiet for 3 s since its bootstrap.
+    expect(report).toMatchObject({ verdict: 'passed', simulatedMillis: 4500 });
     expect(await run(store, { engine: slowEngine })).toEqual(report);
     expect((await run(store, { seed: 2 })).traceHash).not.toBe(report.traceHash);
   });
@@ -192,7 +193,7 @@ describe('a run', () => {
   it('reports the host and time of a failed assertion, and skips the final expectations', async () => {
     const withPods: Scenario = {
       ...store,
-      expect: { ...store.expect, finally: [{ type: 'pods-running', options: { count: 1 } }] },
+      expect: { ...store.expect, finally: [{ type: 'pods-running', options: { count: 1 }, staysMillis: 0 }] },
     };
     const { verdict, violations } = await run(withPods, { storeClient: failTenthRead });
     expect(verdict).toBe('failed');
@@ -211,7 +212,7 @@ describe('a run', () => {
       ...store,
       expect: {
         ...store.expect,
-        finally: [{ type: 'pods-running', options: { count: 1 } }],
+        finally: [{ type: 'pods-running', options: { count: 1 }, staysMillis: 0 }],
         withinMillis: 500,
       },
     };
