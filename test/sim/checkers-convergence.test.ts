@@ -1,6 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import { ClusterConverges } from '../../sim/checkers/cluster/cluster-converges.ts';
+import { restlessNamespaces } from '../../sim/checkers/cluster/convergence/restless.ts';
+import { Snapshot } from '../../sim/checkers/cluster/convergence/snapshot.ts';
+import { ClusterState } from '../../sim/cluster/cluster-state.ts';
 import type { ClusterHealth } from '../../sim/cluster/cluster-health.ts';
 import type { ApiObject, ObjectMeta } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
@@ -213,5 +216,38 @@ describe('cluster-converges', () => {
       'the cluster does not stay converged: it changed 21 times after it had converged, most recently Secret default/s',
     );
     expect(flapping(objectOf('batch/v1', 'CronJob', 'c', { spec: {} }))).toBeUndefined();
+  });
+
+  it('lets a pod be evicted again and again by a taint that it tolerates for a time', () => {
+    const taint = { key: 'spot', effect: 'NoExecute' as const };
+    const restless = (tolerationSeconds) => {
+      const pod = podOf('p', { tolerations: [{ ...taint, operator: 'Exists', tolerationSeconds }] });
+      const state = new ClusterState();
+      for (const object of [nodeOf('a', { taints: [taint] }), pod]) state.applyObject(object, false, 1);
+      const inputs = { state, health: sampled().health, model: started().model };
+      return restlessNamespaces(new Snapshot(inputs)).has('default');
+    };
+    expect([restless(5), restless(undefined)]).toEqual([true, false]);
+  });
+
+  it('accepts an orphaned EndpointSlice, but not an Endpoints object, without its Service', () => {
+    const managed = (apiVersion, kind, label, controller) =>
+      objectOf(
+        apiVersion,
+        kind,
+        'web',
+        {},
+        { labels: { [`${label}.kubernetes.io/managed-by`]: controller } },
+      );
+    const slice = managed(
+      'discovery.k8s.io/v1',
+      'EndpointSlice',
+      'endpointslice',
+      'endpointslice-controller.k8s.io',
+    );
+    expect(outcomeOf([slice])).toBe('held');
+    expect(outcomeOf([managed('v1', 'Endpoints', 'endpoints', 'endpoint-controller')])).toContain(
+      'Endpoints default/web has outlived its Service',
+    );
   });
 });

@@ -1,3 +1,4 @@
+import { tolerates } from '../../../../src/api/nodes/toleration.ts';
 import { allContainers, allContainerStatuses } from '../../../../src/api/pods/all-containers.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { cronJobs, horizontalPodAutoscalers, jobs } from '../../../../src/client/resources.ts';
@@ -16,7 +17,7 @@ export function restlessNamespaces(snapshot: Snapshot): ReadonlySet<string | und
     ...state.list(jobs).filter((job) => !isFinished(job) && job.spec.suspend !== true),
     ...state.list(cronJobs).filter(({ spec }) => spec.suspend !== true),
     ...state.list(horizontalPodAutoscalers),
-    ...snapshot.pods.filter((pod) => keepsFailing(pod, snapshot)),
+    ...snapshot.pods.filter((pod) => keepsFailing(pod, snapshot) || keepsBeingEvicted(pod, snapshot)),
   ];
   const namespaces = sources.map(({ metadata }) => metadata.namespace);
   return new Set(namespaces.length === 0 ? [] : [...namespaces, undefined, 'kube-system']);
@@ -33,4 +34,13 @@ function keepsFailing(pod: Pod, snapshot: Snapshot): boolean {
       return true;
     return (status?.restartCount ?? 0) > 0 && mayExit(pod, container, snapshot);
   });
+}
+
+/** A pod that tolerates a live node's NoExecute taint for a limited time may be scheduled there again each time. */
+function keepsBeingEvicted({ spec: { tolerations = [] } }: Pod, snapshot: Snapshot): boolean {
+  const limited = tolerations.filter(({ tolerationSeconds }) => tolerationSeconds !== undefined);
+  return [...snapshot.nodes.values()]
+    .filter(({ metadata }) => snapshot.isLive(metadata.name))
+    .flatMap(({ spec }) => spec?.taints ?? [])
+    .some((taint) => taint.effect === 'NoExecute' && limited.some((one) => tolerates(one, taint)));
 }

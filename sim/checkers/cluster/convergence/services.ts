@@ -35,8 +35,12 @@ export function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy>
     }
     yield* routeDiscrepancies(service, snapshot);
   }
-  for (const one of publications)
-    if (!keys.has(serviceKeyOf(one)) && !isDeleting(one)) yield discrepancy(one, 'has outlived its Service');
+  for (const one of publications) {
+    // A Service that is deleted with `cascade: orphan` leaves its EndpointSlices behind.
+    const isOrphaned = one.kind === 'EndpointSlice' && (one.metadata.ownerReferences ?? []).length === 0;
+    if (!keys.has(serviceKeyOf(one)) && !isDeleting(one) && !isOrphaned)
+      yield discrepancy(one, 'has outlived its Service');
+  }
 }
 
 function* entryDiscrepancies(
