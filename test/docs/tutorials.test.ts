@@ -53,6 +53,7 @@ describe('the manual', { timeout }, () => {
   it('finds, shrinks and fixes a failing scenario', async () => {
     const { stdout, read } = await runLocally('failure-scenarios');
     expect(stdout).toContain('write-gap');
+    expect(stdout).toContain('the only replica of web was on agent-');
     expect(read('outage-1-min.yaml')).toContain('cut: leader');
     expect(read('outage-1-min.yaml')).not.toContain('clock:');
   });
