@@ -87,6 +87,21 @@ class DisruptionReconciler {
       statefulSets,
     ];
     this.#owners = new Map(kinds.map((ref) => [kindNameOf(ref), informers.get(ref).lister]));
+    // A controller's scale can change, or reach the cache, without any change of its pods.
+    const addScaledBudgets = ({ metadata }: ScalableObject): void => {
+      for (const budget of listNamespace(this.#budgets, metadata.namespace ?? ''))
+        if (needsScale(budget)) queue.add(keyOf(budget));
+    };
+    for (const ref of kinds) {
+      informers.get(ref).addHandler({
+        added: addScaledBudgets,
+        updated: (before, after) => {
+          const isSameOwner = controllerOf(before)?.uid === controllerOf(after)?.uid;
+          if (before.spec.replicas !== after.spec.replicas || !isSameOwner) addScaledBudgets(after);
+        },
+        deleted: addScaledBudgets,
+      });
+    }
   }
 
   async reconcile(key: ObjectKey): Promise<void> {
