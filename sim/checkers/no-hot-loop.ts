@@ -44,15 +44,34 @@ interface Group {
  */
 export class NoHotLoop implements Checker {
   readonly name = 'no-hot-loop';
-  readonly factTypes: readonly FactType[] = ['object-changed'];
+  readonly factTypes: readonly FactType[] = ['object-changed', 'health-sampled'];
   exercised = false;
   readonly #groups = new Map<string, Group>();
   /** By namespace, the changes of pods and those made by users. Statuses, endpoints and quotas follow them. */
   readonly #causes = new Map<string | undefined, Window>();
+  /** A loop that is reported at the next health sample, unless a lagging informer explains it. */
+  #suspected: Violation | undefined;
+  #sampledAtMillis = 0;
 
   observe(observation: Observation, state: ClusterState): Violation | undefined {
-    if (observation.type !== 'object-changed' || heartbeatKinds.has(observation.object.kind))
-      return undefined;
+    if (observation.type === 'object-changed' && !heartbeatKinds.has(observation.object.kind))
+      this.#suspected ??= this.#count(observation, state);
+    if (observation.type !== 'health-sampled') return undefined;
+    // Components with different views undo each other's work until the views agree. For example, a scheduler
+    // that has not seen a taint binds each replacement of an evicted pod to the same node.
+    if (observation.health.informersLagUntilMillis > this.#sampledAtMillis) {
+      this.#suspected = undefined;
+      for (const group of this.#groups.values()) group.changes = new Window();
+    }
+    this.#sampledAtMillis = observation.atMillis;
+    return this.#suspected;
+  }
+
+  finish(): Violation | undefined {
+    return this.#suspected;
+  }
+
+  #count(observation: Observation & { type: 'object-changed' }, state: ClusterState): Violation | undefined {
     const { object, change, request, atMillis } = observation;
     const { uid, name, namespace, ownerReferences: [owner] = [] } = object.metadata;
     const causes = this.#causes.get(namespace) ?? new Window();
@@ -86,10 +105,6 @@ export class NoHotLoop implements Checker {
       objects: ownerObject === undefined ? [label] : [label, objectLabel(ownerObject)],
       operations: request === undefined ? [] : [operationOf(request, label)],
     };
-  }
-
-  finish(): undefined {
-    return undefined;
   }
 
   #groupOf({ kind, metadata: { ownerReferences, namespace, name } }: ApiObject): Group {

@@ -4,6 +4,8 @@ export interface ClusterHealth {
   readonly fault: string | undefined;
   /** When a fault was last active, or a host last started or stopped. */
   readonly disturbedAtMillis: number | undefined;
+  /** The time until which a perturbation has delayed, or will delay, the events of an informer. */
+  readonly informersLagUntilMillis: number;
   /** The agents whose main process is running, and the others. */
   readonly upAgents: ReadonlySet<string>;
   readonly downAgents: readonly string[];

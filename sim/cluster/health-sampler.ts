@@ -51,6 +51,7 @@ export class HealthSampler {
     return {
       fault,
       disturbedAtMillis: this.#disturbedAtMillis,
+      informersLagUntilMillis: this.#world.perturbations.lagsUntilMillis,
       upAgents: new Set(agents.filter(({ isUp }) => isUp).map(({ name }) => name)),
       downAgents: agents.filter(({ isUp }) => !isUp).map(({ name }) => name),
       hasTrueClocks: clockFaults.every((kind) => !hits.counts.has(kind)),

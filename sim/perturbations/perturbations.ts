@@ -67,6 +67,11 @@ export class Perturbations {
     this.#storeRevision = storeRevision;
   }
 
+  /** The end of the last lag, or 0 if there has been none. */
+  get lagsUntilMillis(): number {
+    return Math.max(0, ...this.#lags.map(({ untilMillis }) => untilMillis));
+  }
+
   perturbWrites(perturbation: WritePerturbation): void {
     this.#writes.push(perturbation);
   }

@@ -31,7 +31,7 @@ function createContext(count = 4, seed = 1) {
     world,
     api: {} as ApiClient,
     hosts: (role) => (role === 'servers' ? servers : [world.host(role)]),
-    objects: [],
+    notice: () => {},
     sleep: async () => {},
   };
   return { world, hosts, servers, on: context };

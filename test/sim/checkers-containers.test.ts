@@ -116,6 +116,16 @@ describe('endpoints-match', () => {
 });
 
 describe('no-hot-loop', () => {
+  it('accepts a loop only while an informer lags', () => {
+    const loop = Array.from({ length: 100 }, () => stored(pod, 'MODIFIED'));
+    const lagging = () => sampled({ informersLagUntilMillis: 300 });
+    const excused = [100, ...loop, 250, lagging(), 500, lagging()];
+    expect(firstViolation(new NoHotLoop(), excused)).toBeUndefined();
+    expect(firstViolation(new NoHotLoop(), [...excused, ...loop, 750, lagging()])).toMatch(
+      /^66 changes in 5000 ms/,
+    );
+  });
+
   it('accepts the deletion of many pods at once', () => {
     const ownerReferences = [{ apiVersion: 'v1', kind: 'ReplicationController', name: 'rc', uid: 'rc' }];
     const all = Array.from({ length: 40 }, (_, i) => podOf(`p${i}`, {}, { ownerReferences }));

@@ -111,6 +111,7 @@ export function sampled(health: Partial<ClusterHealth> = {}): Fact {
   const healthy = {
     fault: undefined,
     disturbedAtMillis: undefined,
+    informersLagUntilMillis: 0,
     upAgents: new Set(['a', 'b']),
     downAgents: [],
     hasTrueClocks: true,
