@@ -54,8 +54,10 @@ describe('drydock sim', () => {
         sim('--swarm', '--seed', '2', '--json'),
         sim(generated, '--seed', '2', '--json'),
       ]);
+      // Notices name the scenario's file.
+      const fileText = asFile.stdout.replaceAll(/[^"]*drawn\.yaml/g, 'swarm-2.yaml');
       const { realMillis: _one, ...first } = JSON.parse(asSwarm.stdout) as Record<string, unknown>;
-      const { realMillis: _other, ...second } = JSON.parse(asFile.stdout) as Record<string, unknown>;
+      const { realMillis: _other, ...second } = JSON.parse(fileText) as Record<string, unknown>;
       expect(second).toEqual(first);
     },
   );
