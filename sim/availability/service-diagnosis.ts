@@ -80,6 +80,11 @@ export class ServiceDiagnosis implements OutageExplainer {
       (wasStarting ? ({ type: 'no-readiness-probe' } as const) : undefined);
     if (failure === undefined)
       return this.#diagnosis({ reason: 'unknown', cause: `a request to ${subject} failed: ${error}` }, [pod]);
+    if (this.#service().spec.publishNotReadyAddresses === true) {
+      const cause = `${subject} received requests while it was down, because the Service sets publishNotReadyAddresses`;
+      const remedy = 'send client traffic through a Service without publishNotReadyAddresses';
+      return this.#diagnosis({ reason: 'not-ready-published', cause, remedy }, [pod]);
+    }
     if (failure.type === 'node-failure') {
       const cause = `${subject} stayed in the endpoints for a while after ${pod.spec.nodeName} ${faultTexts[failure.fault]}`;
       const remedy =

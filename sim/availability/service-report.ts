@@ -18,6 +18,7 @@ export type OutageReason =
   | 'no-readiness-probe'
   | 'stopped-while-in-endpoints'
   | 'stale-endpoints'
+  | 'not-ready-published'
   | 'dependency'
   | 'container-exit'
   | 'not-ready'

@@ -44,6 +44,7 @@ const workloads: Readonly<Record<string, WorkloadOptions>> = {
 const services = [
   ...Object.keys(workloads).map((name) => service(name)),
   service('headless', { clusterIP: 'None', selector: { app: 'wide' } }),
+  service('published', { publishNotReadyAddresses: true, selector: { app: 'wide' } }),
   service('typo'),
   service('external', { type: 'ExternalName', externalName: 'example.com', selector: undefined }),
 ];
@@ -122,6 +123,7 @@ describe('the service workload', () => {
       /stopped before it was removed from the endpoints: no preStop delay$/,
     );
     expect(outagesOf('wide', 'partial').at(-1)).toMatch(/stayed in the endpoints .* agent-[12] lost power$/);
+    expect(outagesOf('published', 'partial').at(-1)).toMatch(/the Service sets publishNotReadyAddresses$/);
   });
 
   it('tries the other addresses of a headless Service', () => {
