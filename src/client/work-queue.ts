@@ -4,7 +4,10 @@ import type { Clock, Timer } from '../platform/clock.ts';
 export interface WorkQueueOptions {
   /** The first delay of `addRateLimited` for a key. It doubles with each failure. Defaults to 5 ms. */
   readonly baseDelayMillis?: number;
-  /** The maximum delay. Defaults to client-go's 1000 seconds. */
+  /**
+   * The maximum delay. Defaults to 60 s instead of client-go's 1000 s. Each event for a failing key doubles its
+   * delay too, so a few seconds of rejections would otherwise stall it for a quarter of an hour.
+   */
   readonly maxDelayMillis?: number;
 }
 
@@ -38,7 +41,7 @@ export class WorkQueue {
   constructor(clock: Clock, options: WorkQueueOptions = {}) {
     this.#clock = clock;
     this.#baseDelayMillis = options.baseDelayMillis ?? 5;
-    this.#maxDelayMillis = options.maxDelayMillis ?? 1_000_000;
+    this.#maxDelayMillis = options.maxDelayMillis ?? 60_000;
   }
 
   /** The number of keys waiting for a worker. */

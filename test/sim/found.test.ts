@@ -20,6 +20,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'endpoints-stay-stale.yaml': ['event-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
+  'quota-stalls-replicaset.yaml': [],
   'restarted-node.yaml': ['crash'],
   'shared-claim.yaml': ['event-delayed'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],

@@ -21,10 +21,8 @@ import { Snapshot, waitMillisMax, type Discrepancy } from './convergence/snapsho
 const quietMillis = 3000;
 /** In a restless namespace, a discrepancy that is younger than this does not prevent convergence. */
 const transientMillis = 1000;
-/** Covers the longest fixed retry interval, which is 60 s, and an informer's longest backoff after it. */
+/** Covers the longest retry interval, which is 60 s, and an informer's longest backoff after it. */
 const retriesMillis = 90_000;
-/** A work queue's backoff doubles up to this limit, so a retry can come as late as the faults have lasted. */
-const backoffMillisMax = 1_000_000;
 /** How often a converged cluster may change again. Controllers also write what no discrepancy describes. */
 const relapsesMax = 20;
 /** The changes that convergence can explain: a base amount, plus an amount for each object. */
@@ -121,7 +119,7 @@ export class ClusterConverges implements Checker {
     const restless = restlessNamespaces(snapshot);
     this.#countChanges(restless);
     const disturbedAtMillis = health.disturbedAtMillis ?? 0;
-    const timeoutMillis = timeoutOf(model, disturbedAtMillis);
+    const timeoutMillis = timeoutOf(model);
     const overdue: Discrepancy[] = [];
     const open = new Map<string, number>();
     const discrepancies = discrepanciesOf(snapshot);
@@ -200,12 +198,12 @@ export class ClusterConverges implements Checker {
   }
 }
 
-/** Returns how long a discrepancy may last after faults that ended at `disturbedAtMillis`. */
-function timeoutOf({ timing }: ClusterModel, disturbedAtMillis: number): number {
+/** Returns how long a discrepancy may last without faults. */
+function timeoutOf({ timing }: ClusterModel): number {
   const { nodeStartupGraceMillis, missingNodeQuarantineMillis } = timing.controllers;
   const failoverMillis =
     timing.leaderElection.leaseDurationMillis + nodeStartupGraceMillis + missingNodeQuarantineMillis;
-  return retriesMillis + failoverMillis + Math.min(disturbedAtMillis, backoffMillisMax);
+  return retriesMillis + failoverMillis;
 }
 
 function isHeartbeat({ object, previous }: Observation & { type: 'object-changed' }): boolean {
