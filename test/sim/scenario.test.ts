@@ -25,8 +25,8 @@ describe('parseScenario', () => {
     });
     expect(expected.always).toHaveLength(9);
     expect(expected.finally).toEqual([
-      { type: 'pods-running', options: { count: 10, labels: { app: 'hello' } } },
-      { type: 'processes-running', options: { count: 10 } },
+      { type: 'pods-running', options: { count: 10, labels: { app: 'hello' } }, staysMillis: 0 },
+      { type: 'processes-running', options: { count: 10 }, staysMillis: 0 },
     ]);
     expect([duration, expected.withinMillis]).toEqual([30_000, 60_000]);
   });

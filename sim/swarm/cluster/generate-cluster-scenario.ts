@@ -26,7 +26,9 @@ export function generateClusterScenario(seed: number): RawScenario {
     ...generateApplications(streams, features, shape),
     nodeOperations(streams.stream('swarm/nodes'), features, shape),
   ];
-  const objects = applications.flatMap((each) => each.objects);
+  // The kinds that a quota limits come before it, because their rejection would fail the scenario.
+  const rankOf = ({ kind }: Manifest): number => Number(kind !== 'Pod' && kind !== 'ConfigMap');
+  const objects = applications.flatMap((each) => each.objects).toSorted((a, b) => rankOf(a) - rankOf(b));
   const demand = applications.reduce((sum, each) => sum + (each.demand ?? 0), 0);
   const timeline = generateTimeline(streams, features, shape, applications);
   const hasBrokenImage = JSON.stringify(timeline).includes(`:${brokenTag}"`);
