@@ -7,8 +7,8 @@ import { generateSwarmScenario } from './generate-scenario.ts';
 export const swarmScopes = ['store', 'cluster'] as const;
 export type SwarmScope = (typeof swarmScopes)[number];
 
-/** A cluster seed costs several times as much as a store seed, so this gives both a similar share of CPU time. */
-const clusterShare = 1 / 6;
+/** A cluster seed costs about eight times as much as a store seed, so this gives both a similar share of CPU time. */
+const clusterShare = 1 / 9;
 
 /** Returns the scope of a seed in a swarm that covers both. It is random, so that every shard gets both. */
 export function scopeOf(seed: number): SwarmScope {
