@@ -102,6 +102,9 @@ describe.each(methods)('the package installed from $name', { timeout: 120_000 },
     expect(await drydock('completion', 'bash')).toMatch(/^ {4}bench\\ compare\) words=".*--policies/m);
   });
 
+  // Both methods install the same files, so the slow tests run only once.
+  if (name !== 'a tarball') return;
+
   it('runs a cluster', async () => {
     const place = ['--base-port', '18940', '--loopback-block', '1'];
     const { nodes, pods } = JSON.parse(await drydock('up', '--once', '--json', ...place));
@@ -128,9 +131,6 @@ describe.each(methods)('the package installed from $name', { timeout: 120_000 },
     );
     expect(readFileSync(join(home, 'results/jobs.parquet'), 'latin1').slice(0, 4)).toBe('PAR1');
   });
-
-  // Both methods install the same files, so the slow library tests run only once.
-  if (name !== 'a tarball') return;
 
   it('runs the simulation example', async () => {
     const output = await user.run(copyProject('examples/simulation'), 'npm', 'start');

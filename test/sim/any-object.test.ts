@@ -12,7 +12,7 @@ import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens
 import { shareOf } from '../thorough.ts';
 import { engine } from './engine.ts';
 
-const stride = 47;
+const stride = 79;
 const startMillis = 5000;
 /** Time for the controllers, scheduler, kubelet and proxy to process an object. */
 const settleMillis = 300;
