@@ -16,7 +16,7 @@ describe('parseScenario', () => {
     if (!parsed.ok) throw new Error(parsed.error.join('\n'));
     const { cluster, manifests, timeline, expect: expected, durationMillis: duration } = parsed.value;
     expect(cluster).toMatchObject({ servers: 3, agents: 3 });
-    expect(manifests.map(({ object }) => object.kind)).toEqual(['ReplicationController', 'Service']);
+    expect(manifests.map(({ object }) => object.kind)).toEqual(['Service', 'ReplicationController']);
     expect(timeline.map(({ action }) => action.name)).toEqual(['scale', 'crash', 'cut', 'heal', 'restart']);
     expect(timeline[1]).toMatchObject({
       trigger: { type: 'after', millis: 100 },
