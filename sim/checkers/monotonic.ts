@@ -1,4 +1,4 @@
-import type { HardState, MemberId } from '../../src/raft/types.ts';
+import type { MemberId } from '../../src/raft/types.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
 
 interface Progress {
@@ -22,16 +22,23 @@ export class Monotonic implements Checker {
   ];
   exercised = false;
   readonly #progress = new Map<MemberId, Progress>();
-  readonly #durable = new Map<MemberId, HardState>();
+  readonly #durable = new Map<MemberId, { readonly term: number; readonly commit: number }>();
 
   observe(observation: Observation): Violation | undefined {
     switch (observation.type) {
-      case 'log-opened':
-        this.#progress.delete(observation.member);
-        // The disk may have been wiped or swapped, so take its contents as the new baseline.
-        if (observation.hardState === undefined) this.#durable.delete(observation.member);
-        else this.#durable.set(observation.member, observation.hardState);
+      case 'log-opened': {
+        const { member, hardState, snapshot: applied } = observation;
+        this.#progress.delete(member);
+        // The disk may have been wiped or swapped, so take its contents as the new baseline. Recovery raises the
+        // commit index to the applied index, and a new segment may then repeat the lower one that is stored.
+        if (hardState === undefined) this.#durable.delete(member);
+        else
+          this.#durable.set(member, {
+            ...hardState,
+            commit: hardState.commit > applied.index ? hardState.commit : 0,
+          });
         return undefined;
+      }
       case 'hard-state-saved': {
         const { member, hardState } = observation;
         const last = this.#durable.get(member);

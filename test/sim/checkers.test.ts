@@ -269,6 +269,13 @@ describe('durability', () => {
     );
     const wiped: Fact = { ...(opened(a) as Fact & { type: 'log-opened' }) };
     expect(forward(hard(a, 2, b, 5), wiped, hard(a, 1, b, 0))).toBeUndefined();
+    const recovered = (applied: number): Fact => ({
+      ...wiped,
+      snapshot: { ...wiped.snapshot, index: applied },
+      hardState: { term: 2, vote: b, commit: 5 },
+    });
+    expect(forward(recovered(5), hard(a, 2, b, 4))).toBeUndefined();
+    expect(forward(recovered(3), hard(a, 2, b, 4))).toContain('commit index fell from 5 to 4');
   });
 
   it('hash-kv-equal: members with the same compact revision have the same hash', () => {
