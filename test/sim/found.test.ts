@@ -21,6 +21,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'quota-stalls-replicaset.yaml': [],
+  'recreate-stalls.yaml': [],
   'restarted-node.yaml': ['crash'],
   'shared-claim.yaml': ['event-delayed'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],

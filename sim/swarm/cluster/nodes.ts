@@ -51,7 +51,7 @@ export function generateNodeGroups(
 }
 
 function generateTaints(random: RandomStream, features: Features): readonly Fields[] {
-  // A pod that tolerates NoExecute for a time would be scheduled on the node and evicted again for ever.
+  // A pod that tolerates NoExecute for a time would be scheduled on the node and evicted again forever.
   const evicting = hasTimedTolerations(features) ? ['NoExecute', 'NoSchedule'] : ['NoExecute'];
   return (random.chance(0.6) ? evicting : ['NoSchedule']).map((effect) => ({ key: dedicatedTaint, effect }));
 }

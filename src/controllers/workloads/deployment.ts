@@ -391,9 +391,12 @@ function creationCondition(
 
 /** Reports whether the desired replica count has changed since the ReplicaSets were last scaled. */
 function wasResized({ spec }: Deployment, { newest, old }: DeploymentReplicaSets): boolean {
-  return [...(newest === undefined ? [] : [newest]), ...old].some((set) => {
+  const active = [...(newest === undefined ? [] : [newest]), ...old].filter((set) => replicasOf(set) > 0);
+  // Recreate does not scale several ReplicaSets in proportion, so that resize would block the rollout forever.
+  if (spec.strategy?.type === 'Recreate' && active.length > 1) return false;
+  return active.some((set) => {
     const desired = intAnnotation(set, desiredReplicasAnnotation);
-    return replicasOf(set) > 0 && desired !== undefined && desired !== (spec.replicas ?? 1);
+    return desired !== undefined && desired !== (spec.replicas ?? 1);
   });
 }
 
