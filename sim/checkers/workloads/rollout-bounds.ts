@@ -115,8 +115,8 @@ function checkAvailability(
   const replicas = replicasOf(deployment);
   const isCurrent = isSameTemplate(set.spec.template, deployment.spec.template);
   if (replicasOf(set) >= replicas) return undefined;
-  if (isScaling) return `wants ${replicas} replicas`;
   if (deployment.spec.strategy?.type === 'Recreate' && !isCurrent) return undefined;
+  if (isScaling) return `wants ${replicas} replicas`;
   const keptOf = (one: ReplicaSet): number => Math.min(one.status?.availableReplicas ?? 0, replicasOf(one));
   if (keptOf(set) === Math.min(set.status?.availableReplicas ?? 0, before)) return undefined;
   const { maxUnavailable } = boundsOf(deployment);
