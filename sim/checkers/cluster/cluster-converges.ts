@@ -144,7 +144,7 @@ export class ClusterConverges implements Checker {
     const quietSinceMillis = Math.max(this.#busyAtMillis, disturbedAtMillis, open.size > 0 ? startMillis : 0);
     if (nowMillis - quietSinceMillis >= quietMillis) return this.#decide(true);
     // Each discrepancy that is old enough to become overdue is awaited, unless faults keep coming.
-    const limitMillis = startMillis + 2 * timeoutOf(model, startMillis);
+    const limitMillis = startMillis + 2 * timeoutMillis;
     const isAwaited =
       disturbedAtMillis < limitMillis &&
       [...open.values()].some((since) => since < limitMillis - retriesMillis);
