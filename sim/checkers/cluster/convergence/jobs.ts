@@ -38,8 +38,10 @@ export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
       ? finishedProblem(job, active, snapshot)
       : unfinishedProblem(job, pods, snapshot);
     if (problem !== undefined) yield discrepancy(job, problem, afterExpectations);
-    if (!mayRejectPod(job, job.spec.template, snapshot))
-      yield* statusDiscrepancies(job, { active: active.length, ready: active.filter(isPodReady).length });
+    if (mayRejectPod(job, job.spec.template, snapshot)) continue;
+    // The controller writes no status while it still expects a pod that it has created.
+    const actual = { active: active.length, ready: active.filter(isPodReady).length };
+    for (const one of statusDiscrepancies(job, actual)) yield { ...one, ...afterExpectations };
   }
   for (const cronJob of state.list(cronJobs).filter((one) => !isDeleting(one))) {
     for (const { uid, name } of cronJob.status?.active ?? []) {
