@@ -41,12 +41,6 @@ export class ClusterState {
   /** By the UID of an existing object. */
   readonly #createRevisions = new Map<string, number>();
   readonly #warnings = new Map<string, ObjectWarning>();
-  #version = 0;
-
-  /** Increases with every change, so that results derived from the state can be cached. */
-  get version(): number {
-    return this.#version;
-  }
 
   /** Returns the objects of a kind, in order of creation. */
   list<T extends ApiObject>(ref: GroupKind<T>): readonly T[] {
@@ -99,7 +93,6 @@ export class ClusterState {
       this.#byUid.set(uid, object);
       if (previous === undefined) this.#createRevisions.set(uid, revision);
     }
-    this.#version++;
     return previous;
   }
 
@@ -115,7 +108,6 @@ export class ClusterState {
     else ofPod.set(`${node}/${pid}`, process);
     if (ofPod.size === 0) this.#containers.delete(podUid);
     else this.#containers.set(podUid, ofPod);
-    this.#version++;
   }
 }
 

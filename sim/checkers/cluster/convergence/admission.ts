@@ -6,7 +6,8 @@ import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { PodTemplateSpec } from '../../../../src/api/types/pod.ts';
 import { namespaces, resourceQuotas, serviceAccounts } from '../../../../src/client/resources.ts';
 import { quotaUsage } from '../quota-usage.ts';
-import { isDeleting, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { type Snapshot } from './snapshot.ts';
 
 const dynamicAdmissionKinds = [
   'MutatingWebhookConfiguration',
@@ -83,7 +84,7 @@ function mayRejectAnything(namespace: string | undefined, { state }: Snapshot): 
   const object = state.get(namespaces, undefined, namespace ?? '');
   return (
     object === undefined ||
-    isDeleting(object) ||
+    isTerminating(object) ||
     state.list({ group: '', kind: 'LimitRange' }).some(({ metadata }) => metadata.namespace === namespace) ||
     dynamicAdmissionKinds.some(
       (kind) => state.list({ group: 'admissionregistration.k8s.io', kind }).length > 0,

@@ -8,14 +8,8 @@ import type { PodDisruptionBudget } from '../../../../src/api/types/policy.ts';
 import { podDisruptionBudgets, resourceQuotas } from '../../../../src/client/resources.ts';
 import { quotaUsage } from '../quota-usage.ts';
 import { selects } from '../scheduling-rules.ts';
-import {
-  controllerUidOf,
-  discrepancy,
-  isDeleting,
-  statusDiscrepancies,
-  type Discrepancy,
-  type Snapshot,
-} from './snapshot.ts';
+import { controllerUidOf, isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { resolveIntOrPercent } from './workloads.ts';
 
 const scalableKinds: ReadonlySet<string> = new Set([
@@ -28,16 +22,16 @@ const scalableKinds: ReadonlySet<string> = new Set([
 /** Disruption budgets and resource quotas report the objects that exist. */
 export function* budgetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const budget of snapshot.state.list(podDisruptionBudgets))
-    if (!isDeleting(budget)) yield* disruptionDiscrepancies(budget, snapshot);
+    if (!isTerminating(budget)) yield* disruptionDiscrepancies(budget, snapshot);
   for (const quota of snapshot.state.list(resourceQuotas))
-    if (!isDeleting(quota)) yield* quotaDiscrepancies(quota, snapshot);
+    if (!isTerminating(quota)) yield* quotaDiscrepancies(quota, snapshot);
 }
 
 function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapshot): Iterable<Discrepancy> {
   const { metadata, spec, status } = budget;
   const { selector, minAvailable, maxUnavailable } = spec;
   const pods = snapshot.podsIn(metadata.namespace).filter((pod) => selects(selector, pod.metadata.labels));
-  const remaining = pods.filter((pod) => !isDeleting(pod));
+  const remaining = pods.filter((pod) => !isTerminating(pod));
   // A pod whose eviction failed after it was charged stays listed for two minutes.
   const disrupted = Object.keys(status?.disruptedPods ?? {});
   const gone = disrupted.find((name) => !remaining.some((pod) => pod.metadata.name === name));

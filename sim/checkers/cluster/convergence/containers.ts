@@ -5,7 +5,8 @@ import { configMaps, secrets } from '../../../../src/client/resources.ts';
 import { millisBounds } from '../../../actions/ranges.ts';
 import type { ContainerProcess } from '../../../cluster/cluster-state.ts';
 import { findBehaviour } from '../../../cluster/containers/behaviour.ts';
-import { discrepancy, isDeleting, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** How long a container that runs to completion is awaited. */
 const completionMillis = 5000;
@@ -27,7 +28,7 @@ export function* containerDiscrepancies(snapshot: Snapshot): Iterable<Discrepanc
     };
   }
   for (const pod of snapshot.pods)
-    if (snapshot.isLive(pod.spec.nodeName) && !isPodTerminal(pod) && !isDeleting(pod))
+    if (snapshot.isLive(pod.spec.nodeName) && !isPodTerminal(pod) && !isTerminating(pod))
       yield* podDiscrepancies(pod, snapshot);
 }
 

@@ -5,7 +5,8 @@ import type { Pod } from '../../../../src/api/types/pod.ts';
 import { daemonSets } from '../../../../src/client/resources.ts';
 import { nodeAffinityProblem, taintProblem } from '../scheduling-rules.ts';
 import { mayBeRejected, mayRejectPod } from './admission.ts';
-import { discrepancy, isDeleting, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import {
   afterExpectations,
   availabilityProgress,
@@ -20,7 +21,7 @@ const toleratedTaints =
 /** A DaemonSet has one current pod on each eligible node and none elsewhere, unless an unavailable pod blocks it. */
 export function* daemonSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const set of snapshot.state.list(daemonSets)) {
-    if (isDeleting(set)) continue;
+    if (isTerminating(set)) continue;
     const isCurrent = currentPodTest(set, snapshot);
     if (isCurrent !== undefined) yield* setDiscrepancies(set, isCurrent, snapshot);
     else if (!mayBeRejected(set.metadata.namespace, 'ControllerRevision', snapshot))
@@ -45,7 +46,7 @@ function* setDiscrepancies(
     metadata: { name },
   } of eligible)
     if (!mayBeBlocked && !pods.some((pod) => nodeOf(pod) === name)) problems.push(`has no pod for ${name}`);
-  for (const pod of pods.filter((one) => !isDeleting(one))) {
+  for (const pod of pods.filter((one) => !isTerminating(one))) {
     const node = snapshot.nodes.get(nodeOf(pod) ?? '');
     const isDuplicate = active.some(
       (other) => other !== pod && nodeOf(other) === nodeOf(pod) && isCurrent(other) === isCurrent(pod),

@@ -9,16 +9,17 @@ import { mapOf } from '../../../../src/api/formats/json.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { mayBeRejected } from './admission.ts';
 import { trackingFinalizer } from './jobs.ts';
-import { discrepancy, isDeleting, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** Deletions complete unless something legitimately holds them up, and no object outlives all its owners. */
 export function* deletionDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   for (const object of state.all()) {
     if (isKind(object, namespaces)) yield* namespaceDiscrepancies(object, snapshot);
-    else if (isDeleting(object)) yield* terminatingDiscrepancies(object, snapshot);
+    else if (isTerminating(object)) yield* terminatingDiscrepancies(object, snapshot);
     const { ownerReferences = [] } = object.metadata;
-    if (isDeleting(object) || ownerReferences.length === 0) continue;
+    if (isTerminating(object) || ownerReferences.length === 0) continue;
     if (ownerReferences.every((owner) => isGone(owner, object, snapshot)))
       yield discrepancy(
         object,
@@ -35,7 +36,7 @@ function isGone(
 ): boolean {
   const owner = state.byUid(uid);
   if (owner !== undefined)
-    return isDeleting(owner) && owner.metadata.finalizers?.includes('foregroundDeletion') === true;
+    return isTerminating(owner) && owner.metadata.finalizers?.includes('foregroundDeletion') === true;
   const resource = builtinResources.find(
     (one) =>
       one.kind === kind && apiVersion === (one.group === '' ? one.version : `${one.group}/${one.version}`),
@@ -94,7 +95,7 @@ function isNeeded(finalizer: string, object: ApiObject, snapshot: Snapshot): boo
 function* namespaceDiscrepancies(namespace: ApiObject, snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   const { name, finalizers = [] } = namespace.metadata;
-  if (!isDeleting(namespace)) {
+  if (!isTerminating(namespace)) {
     if (
       state.get(serviceAccounts, name, 'default') === undefined &&
       !mayBeRejected(name, 'ServiceAccount', snapshot)
@@ -109,7 +110,7 @@ function* namespaceDiscrepancies(namespace: ApiObject, snapshot: Snapshot): Iter
   const ownPods = snapshot.podsIn(name);
   const contents =
     ownPods.length > 0 ? ownPods : [...state.all()].filter(({ metadata }) => metadata.namespace === name);
-  const left = contents.find((object) => !isDeleting(object));
+  const left = contents.find((object) => !isTerminating(object));
   if (left !== undefined)
     yield discrepancy(namespace, `is terminating but has not deleted ${left.kind} ${left.metadata.name}`);
   else if (contents.length + finalizers.length === 0)

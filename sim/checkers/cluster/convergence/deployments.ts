@@ -4,14 +4,15 @@ import type { Deployment, ReplicaSet } from '../../../../src/api/types/apps.ts';
 import type { PodTemplateSpec } from '../../../../src/api/types/pod.ts';
 import { deployments } from '../../../../src/client/resources.ts';
 import { mayBeRejected } from './admission.ts';
-import { discrepancy, isDeleting, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { resolveIntOrPercent } from './workloads.ts';
 
 /** A Deployment has finished its rollout, or cannot take another step, and reports its ReplicaSets' pods. */
 export function* deploymentDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const deployment of snapshot.state.list(deployments)) {
     const sets = snapshot.controlledBy<ReplicaSet>(deployment, 'ReplicaSet');
-    if (isDeleting(deployment) || sets.some(isDeleting)) continue;
+    if (isTerminating(deployment) || sets.some(isTerminating)) continue;
     const { metadata, spec } = deployment;
     const matching = sets.filter((set) =>
       equalJson(withoutHash(set.spec.template), withoutHash(spec.template)),

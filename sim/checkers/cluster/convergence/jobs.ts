@@ -4,7 +4,8 @@ import type { Condition } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { cronJobs, jobs } from '../../../../src/client/resources.ts';
 import { mayRejectPod } from './admission.ts';
-import { discrepancy, isDeleting, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { afterExpectations } from './workloads.ts';
 
 export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
@@ -24,7 +25,7 @@ export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   for (const job of state.list(jobs)) {
     const { managedBy = 'kubernetes.io/job-controller' } = job.spec;
-    if (isDeleting(job) || managedBy !== 'kubernetes.io/job-controller') continue;
+    if (isTerminating(job) || managedBy !== 'kubernetes.io/job-controller') continue;
     const pods = snapshot.controlledBy(job);
     const active = pods.filter(isPodActive);
     // With a limit per index, a failed pod is retained until its replacement exists.
@@ -43,7 +44,7 @@ export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
     const actual = { active: active.length, ready: active.filter(isPodReady).length };
     for (const one of statusDiscrepancies(job, actual)) yield { ...one, ...afterExpectations };
   }
-  for (const cronJob of state.list(cronJobs).filter((one) => !isDeleting(one))) {
+  for (const cronJob of state.list(cronJobs).filter((one) => !isTerminating(one))) {
     for (const { uid, name } of cronJob.status?.active ?? []) {
       const job = state.byUid(uid) as Job | undefined;
       if (job === undefined || isFinished(job))
@@ -75,7 +76,7 @@ function unfinishedProblem(job: Job, pods: readonly Pod[], snapshot: Snapshot): 
     failed > backoffLimit ||
     (completions === undefined ? succeeded > 0 && active === 0 : succeeded >= completions) ||
     (suspend !== true && (snapshot.millisSince(startTime) ?? 0) > 1000 * activeDeadlineSeconds);
-  const hasTerminating = pods.some((pod) => isDeleting(pod) && !isPodTerminal(pod));
+  const hasTerminating = pods.some((pod) => isTerminating(pod) && !isPodTerminal(pod));
   if (isOver) return hasTerminating && active === 0 ? undefined : 'is done but not marked Complete or Failed';
   const needed = suspend === true ? 0 : Math.min(parallelism, (completions ?? Infinity) - succeeded);
   const failures = Math.max(failed, pods.filter(({ status }) => status?.phase === 'Failed').length);

@@ -12,7 +12,8 @@ import {
   volumeProblem,
   type Placed,
 } from '../scheduling-rules.ts';
-import { discrepancy, isDeleting, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { isProvisionable } from './volumes.ts';
 
 const gangLabel = 'pod-group.scheduling.sigs.k8s.io/name';
@@ -127,7 +128,10 @@ function isUsable(
   const { metadata, spec, status } = claim;
   const isUser = ({ pod }: Placed): boolean =>
     pod.metadata.namespace === metadata.namespace && claimsOf(pod).includes(metadata.name);
-  if (isDeleting(claim) || (spec.accessModes?.includes('ReadWriteOncePod') === true && placed.some(isUser)))
+  if (
+    isTerminating(claim) ||
+    (spec.accessModes?.includes('ReadWriteOncePod') === true && placed.some(isUser))
+  )
     return false;
   if (spec.volumeName === undefined) {
     const selected = metadata.annotations?.[selectedNodeAnnotation] ?? node.metadata.name;

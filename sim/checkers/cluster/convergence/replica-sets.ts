@@ -1,7 +1,8 @@
 import { isPodActive, isPodReady } from '../../../../src/api/pods/state.ts';
 import { replicaSets, replicationControllers } from '../../../../src/client/resources.ts';
 import { mayRejectPod } from './admission.ts';
-import { discrepancy, isDeleting, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { afterExpectations, availabilityProgress, ownershipDiscrepancies } from './workloads.ts';
 
 /** ReplicaSets and ReplicationControllers have as many active pods as they specify, and report them. */
@@ -14,7 +15,7 @@ export function* replicaSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepan
       .map((owner) => ({ owner, selector: { matchLabels: owner.spec.selector ?? {} } })),
   ];
   for (const { owner, selector } of owners) {
-    if (isDeleting(owner)) continue;
+    if (isTerminating(owner)) continue;
     const { replicas = 1, minReadySeconds, template } = owner.spec;
     const pods = snapshot.controlledBy(owner).filter(isPodActive);
     if (pods.length > replicas || (pods.length < replicas && !mayRejectPod(owner, template, snapshot)))

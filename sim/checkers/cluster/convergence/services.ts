@@ -9,7 +9,8 @@ import {
   type Publication,
 } from '../endpoint-rules.ts';
 import { mayBeRejected } from './admission.ts';
-import { discrepancy, isDeleting, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** An Endpoints object is truncated above this size. */
 const addressesMax = 1000;
@@ -25,7 +26,7 @@ export function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy>
     const { metadata, spec } = service;
     const key = `${metadata.namespace}/${metadata.name}`;
     keys.add(key);
-    if (spec.selector === undefined || spec.type === 'ExternalName' || isDeleting(service)) continue;
+    if (spec.selector === undefined || spec.type === 'ExternalName' || isTerminating(service)) continue;
     // Pods have IPv4 addresses only.
     if (spec.ipFamilies?.[0] === 'IPv6') continue;
     for (const kind of ['EndpointSlice', 'Endpoints']) {
@@ -38,7 +39,7 @@ export function* serviceDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy>
   for (const one of publications) {
     // A Service that is deleted with `cascade: orphan` leaves its EndpointSlices behind.
     const isOrphaned = one.kind === 'EndpointSlice' && (one.metadata.ownerReferences ?? []).length === 0;
-    if (!keys.has(serviceKeyOf(one)) && !isDeleting(one) && !isOrphaned)
+    if (!keys.has(serviceKeyOf(one)) && !isTerminating(one) && !isOrphaned)
       yield discrepancy(one, 'has outlived its Service');
   }
 }
@@ -88,7 +89,7 @@ function* routeDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Dis
   const serving = snapshot.pods.filter(
     (pod) => isPodReady(pod) && expectedEntry('EndpointSlice', service, pod) !== undefined,
   );
-  const ready = serving.filter((pod) => !isDeleting(pod));
+  const ready = serving.filter((pod) => !isTerminating(pod));
   // Without ready endpoints, a proxy falls back to terminating ones.
   if (ready.length === 0 && serving.length > 0) return;
   const wanted = [...new Set(ready.map(({ status }) => status?.podIP ?? ''))].toSorted().join(' ');

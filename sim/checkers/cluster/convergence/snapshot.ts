@@ -8,6 +8,7 @@ import type { ClusterHealth } from '../../../cluster/cluster-health.ts';
 import type { ClusterModel } from '../../../cluster/cluster-model.ts';
 import { objectLabel, type ClusterState, type ContainerProcess } from '../../../cluster/cluster-state.ts';
 import { worldStartMillis } from '../../../core/clock.ts';
+import { controllerUidOf } from '../../workloads/objects.ts';
 
 /** A difference between the cluster and its specification, which the cluster must remove. */
 export interface Discrepancy {
@@ -42,14 +43,6 @@ export function* statusDiscrepancies<S extends object>(
     if (count !== undefined && reported !== count)
       yield discrepancy(object, `has status.${field} ${String(reported)} instead of ${String(count)}`);
   }
-}
-
-export function isDeleting({ metadata }: ApiObject): boolean {
-  return metadata.deletionTimestamp !== undefined;
-}
-
-export function controllerUidOf({ metadata }: ApiObject): string | undefined {
-  return metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid;
 }
 
 interface SnapshotInputs {

@@ -7,13 +7,14 @@ import {
   statefulSets,
 } from '../../../../src/client/resources.ts';
 import { mayBeRejected, mayRejectPod } from './admission.ts';
-import { discrepancy, isDeleting, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { afterExpectations, availabilityProgress, currentPodTest } from './workloads.ts';
 
 /** A StatefulSet has a current pod for each ordinal and no others, unless an unhealthy pod blocks it. */
 export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   for (const set of snapshot.state.list(statefulSets)) {
-    if (isDeleting(set)) continue;
+    if (isTerminating(set)) continue;
     const { metadata, spec } = set;
     const pods = snapshot.controlledBy(set);
     const isCurrent = currentPodTest(set, snapshot);
@@ -32,7 +33,7 @@ export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepa
       replicas: pods.length,
       readyReplicas: pods.filter(isPodReady).length,
       availableReplicas: snapshot.availableCount(pods, spec.minReadySeconds),
-      updatedReplicas: pods.filter((pod) => !isDeleting(pod) && isCurrent(pod)).length,
+      updatedReplicas: pods.filter((pod) => !isTerminating(pod) && isCurrent(pod)).length,
     });
   }
 }
@@ -56,13 +57,13 @@ function nextStep(
   for (const name of names) {
     const pod = byName.get(name);
     if (pod === undefined && canCreate(set, name, snapshot)) return `has not created the pod ${name}`;
-    if (pod !== undefined && isPodTerminal(pod) && !isDeleting(pod))
+    if (pod !== undefined && isPodTerminal(pod) && !isTerminating(pod))
       return `has not replaced the finished pod ${name}`;
     if (isOrdered && !isHealthy(pod)) return undefined;
   }
   const condemned = pods.filter(({ metadata }) => !names.includes(metadata.name));
   const isUnblocked = !isOrdered || condemned.every(isHealthy) || condemned.length === 1;
-  const excess = condemned.find((pod) => !isDeleting(pod));
+  const excess = condemned.find((pod) => !isTerminating(pod));
   if (excess !== undefined && isUnblocked) return `has not deleted the pod ${excess.metadata.name}`;
   if (
     updateStrategy?.type === 'OnDelete' ||
@@ -93,5 +94,5 @@ function canCreate(set: StatefulSet, name: string, snapshot: Snapshot): boolean 
   const claims = (set.spec.volumeClaimTemplates ?? []).flatMap(
     ({ metadata }) => state.get(persistentVolumeClaims, namespace, `${metadata.name}-${name}`) ?? [],
   );
-  return namesake === undefined && !claims.some(isDeleting) && !mayNotCreate(set, snapshot);
+  return namesake === undefined && !claims.some(isTerminating) && !mayNotCreate(set, snapshot);
 }

@@ -12,13 +12,14 @@ import {
   storageClasses,
 } from '../../../../src/client/resources.ts';
 import { mayBeRejected } from './admission.ts';
-import { discrepancy, isDeleting, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { isTerminating } from '../../workloads/objects.ts';
+import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** Claims that can be bound are, in both directions, and the volumes of deleted claims are reclaimed. */
 export function* volumeDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const { state } = snapshot;
   for (const claim of state.list(persistentVolumeClaims))
-    if (!isDeleting(claim)) yield* claimDiscrepancies(claim, snapshot);
+    if (!isTerminating(claim)) yield* claimDiscrepancies(claim, snapshot);
   for (const volume of state.list(persistentVolumes)) yield* reclaimDiscrepancies(volume, snapshot);
   for (const pod of snapshot.pods.filter(isPodActive)) {
     const { name, namespace } = pod.metadata;

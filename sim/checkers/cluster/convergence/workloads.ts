@@ -6,7 +6,8 @@ import type { ControllerRevision, IntOrPercent, RevisionedOwner } from '../../..
 import type { ApiObject, LabelSelector } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { selects } from '../scheduling-rules.ts';
-import { controllerUidOf, discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
+import { controllerUidOf } from '../../workloads/objects.ts';
+import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /**
  * A controller waits five minutes for a pod that it has created or deleted to appear in its cache. A relist can
