@@ -1,6 +1,7 @@
 /** Describes the findings of `drydock sim test`. The terminal and JUnit reports share these texts. */
 
-import { outageText, percentText, secondsText } from '../availability/service-text.ts';
+import { outageText, percentText } from '../availability/service-text.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import { startDefault } from './application-scenario.ts';
 import type { Finding, Origin, Problem, ServiceResult, TestReport } from './test-report.ts';
 
@@ -12,7 +13,7 @@ export function figuresText({
   longestOutageMillis,
 }: ServiceResult): string {
   const longest =
-    longestOutageMillis === 0 ? 'no full outage' : `longest outage ${secondsText(longestOutageMillis)}`;
+    longestOutageMillis === 0 ? 'no full outage' : `longest outage ${secondsText(longestOutageMillis, 1)}`;
   return `${percentText(availability ?? 0)} available (${percentText(lowestAvailability ?? 0)} in the worst run), ${longest}`;
 }
 
@@ -41,14 +42,14 @@ export function problemLines(problem: Problem): readonly string[] {
 export function drydockViolationLines(violation: TestReport['drydockViolations'][number]): readonly string[] {
   const { checker, atMillis, message } = violation;
   return [
-    `drydock violated its own check ${checker} at ${secondsText(atMillis)}; this is a bug in drydock, not in the application`,
+    `drydock violated its own check ${checker} at ${secondsText(atMillis, 1)}; this is a bug in drydock, not in the application`,
     ...indented([message, ...originLines(violation)]),
   ];
 }
 
 /** States the assumptions on which the lengths of outages depend. */
 export function assumptionLines({ cluster }: TestReport): readonly string[] {
-  const returns = `A lost node returns after ${secondsText(cluster.nodeDowntimeMillis)}.`;
+  const returns = `A lost node returns after ${secondsText(cluster.nodeDowntimeMillis, 1)}.`;
   return [
     cluster.failover === 'fast'
       ? `Timing: --failover fast replaces the pods of a lost node after about 7 s. Kubernetes' defaults take about 6 minutes; use --failover default to see those lengths. ${returns}`

@@ -7,7 +7,8 @@ import type {
   Observation,
   Violation,
 } from '../cluster/observations.ts';
-import { secondsText, violationOf, type Monitor } from './monitor.ts';
+import { secondsText } from '../core/seconds-text.ts';
+import { violationOf, type Monitor } from './monitor.ts';
 
 /**
  * Checks that a condition holds after every change. It applies from `fromMillis`, or else from when the

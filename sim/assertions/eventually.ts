@@ -1,6 +1,7 @@
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { secondsText, violationOf, type Monitor } from './monitor.ts';
+import { secondsText } from '../core/seconds-text.ts';
+import { violationOf, type Monitor } from './monitor.ts';
 
 /** What starts the time limit: the last step, a time, or every state in which another condition holds. */
 export type Start =

@@ -1,6 +1,7 @@
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { secondsText, violationOf, type Monitor } from './monitor.ts';
+import { secondsText } from '../core/seconds-text.ts';
+import { violationOf, type Monitor } from './monitor.ts';
 
 /**
  * A final expectation: after the scenario has finished, a condition becomes true and then stays true for

@@ -39,7 +39,3 @@ export function violationOf(monitor: Monitor, atMillis: number, context = ''): V
     ...(objects.length > 0 && { objects }),
   };
 }
-
-export function secondsText(millis: number): string {
-  return `${Number((millis / 1000).toFixed(3))} s`;
-}

@@ -1,7 +1,8 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
 import type { Measurement, Outage } from './service-report.ts';
-import { outageText, percentText, secondsText } from './service-text.ts';
+import { outageText, percentText } from './service-text.ts';
 
 /** Returns how a measurement violates a bound, and the outage that contributes most. */
 type Rule = (measurement: Measurement) => { readonly problem: string; readonly outage: Outage } | undefined;
@@ -57,6 +58,8 @@ export function availabilityBound(shareMin: number): Checker {
 export function longestOutageBound(millisMax: number): Checker {
   return new ServiceBound('longest-outage', ({ outages }) => {
     const outage = outages.find((one) => fullMillisOf(one) > millisMax);
-    return outage && { problem: `was ${outageText(outage)}, longer than ${secondsText(millisMax)}`, outage };
+    return (
+      outage && { problem: `was ${outageText(outage)}, longer than ${secondsText(millisMax, 1)}`, outage }
+    );
   });
 }

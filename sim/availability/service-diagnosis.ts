@@ -5,13 +5,13 @@ import type { Service } from '../../src/api/types/service.ts';
 import { nodes, podDisruptionBudgets, statefulSets } from '../../src/client/resources.ts';
 import { isKind, objectLabel } from '../cluster/cluster-state.ts';
 import { whyNotRunning } from '../cluster/pod-problems.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import type { NodeFault } from './node-faults.ts';
 import type { FailedRequest, OutageExplainer } from './outage-tracker.ts';
 import { podFailureOf, workloadOf, type Evidence, type PodFailure } from './pod-failure.ts';
 import type { PodRecord } from './pod-history.ts';
 import { recoveryObstacle } from './recovery-obstacle.ts';
 import type { Diagnosis } from './service-report.ts';
-import { secondsText } from './service-text.ts';
 
 type Explanation = Omit<Diagnosis, 'objects'>;
 
@@ -294,7 +294,7 @@ export class ServiceDiagnosis implements OutageExplainer {
 /** Explains a request that was sent to a pod `lagMillis` after its deletion was requested. */
 function stoppedEarly({ metadata, spec }: Pod, lagMillis: number): Explanation {
   if (lagMillis > propagationMillisMax) {
-    const cause = `pod ${metadata.name} was still in a node's endpoints ${secondsText(lagMillis)} after its deletion, because updates from the control plane were delayed`;
+    const cause = `pod ${metadata.name} was still in a node's endpoints ${secondsText(lagMillis, 1)} after its deletion, because updates from the control plane were delayed`;
     return { reason: 'stale-endpoints', cause };
   }
   const reason = 'stopped-while-in-endpoints';

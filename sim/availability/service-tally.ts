@@ -1,5 +1,6 @@
+import { secondsText } from '../core/seconds-text.ts';
 import type { ServiceReport } from './service-report.ts';
-import { percentText, secondsText } from './service-text.ts';
+import { percentText } from './service-text.ts';
 
 /** One Service's results in all runs of a sweep. */
 interface ServiceTotals {
@@ -49,7 +50,7 @@ export function tallyLines(tally: Readonly<ServiceTally>): readonly string[] {
       const outage =
         longestOutageMillis === 0
           ? 'no full outage'
-          : `longest outage ${secondsText(longestOutageMillis)} (seed ${seed})`;
+          : `longest outage ${secondsText(longestOutageMillis, 1)} (seed ${seed})`;
       const parts = [
         ...(requests > 0 ? [`${percentText((requests - failures) / requests)} available`, outage] : []),
         ...(unmeasured > 0 ? [`not measured in ${unmeasured} of the runs`] : []),

@@ -1,3 +1,4 @@
+import { secondsText } from '../core/seconds-text.ts';
 import { fullMillisOf } from './outage-tracker.ts';
 import type { Outage, ServiceReport } from './service-report.ts';
 
@@ -11,7 +12,7 @@ export function serviceLines(reports: readonly ServiceReport[] = []): readonly s
       return [`${head}: ${report.status.replace('-', ' ')}: ${report.reason}`];
     const { availability, requests, failures, longestOutageMillis, outages, outagesOmitted } = report;
     const longest =
-      longestOutageMillis === 0 ? 'no full outage' : `longest outage ${secondsText(longestOutageMillis)}`;
+      longestOutageMillis === 0 ? 'no full outage' : `longest outage ${secondsText(longestOutageMillis, 1)}`;
     const shown = outages
       .toSorted((a, b) => fullMillisOf(b) - fullMillisOf(a))
       .slice(0, outagesShownMax)
@@ -32,16 +33,12 @@ export function serviceLines(reports: readonly ServiceReport[] = []): readonly s
 
 /** Describes an outage's extent and time, such as "down for 7.2 s at 5.0 s". */
 export function outageText({ extent, startMillis, endMillis, failures, ongoing }: Outage): string {
-  const [length, start] = [secondsText(endMillis - startMillis), secondsText(startMillis)];
+  const [length, start] = [secondsText(endMillis - startMillis, 1), secondsText(startMillis, 1)];
   if (extent === 'full')
     return `down for ${length} from ${start}${ongoing === true ? ' until the run ended' : ''}`;
   return failures === 1
     ? `1 request failed at ${start}`
     : `${failures} requests failed in ${length} from ${start}`;
-}
-
-export function secondsText(millis: number): string {
-  return `${(millis / 1000).toFixed(1)} s`;
 }
 
 /** Rounds down, so that a Service with failures is never shown as 100% available. */

@@ -1,20 +1,9 @@
-import type { FaultKind } from '../core/fault-hits.ts';
+import { clockFaultKinds, requestFaultKinds } from '../core/fault-hits.ts';
 import type { Host } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterHealth } from './cluster-health.ts';
 
-/** Perturbations are noticed by their effects. */
-const perturbations: readonly FaultKind[] = [
-  'write-delayed',
-  'write-rejected',
-  'response-lost',
-  'event-delayed',
-  'events-skipped',
-  'watch-expired',
-  'list-stale',
-];
-const clockFaults: readonly FaultKind[] = ['clock-jump', 'clock-rate', 'clock-strobe'];
 /** Leases and heartbeats tolerate a clock that is this much faster or slower. */
 const clockRateFactorMax = 1.2;
 
@@ -39,7 +28,7 @@ export class HealthSampler {
     const hosts = [...intact, ...agents];
     const fingerprint = [
       ...hosts.map(({ isUp, epoch }) => (isUp ? epoch : 0)),
-      ...perturbations.map((kind) => hits.counts.get(kind)),
+      ...requestFaultKinds.map((kind) => hits.counts.get(kind)),
     ].join();
     const fault =
       this.#storeFault(intact) ??
@@ -54,7 +43,7 @@ export class HealthSampler {
       informersLagUntilMillis: this.#world.perturbations.lagsUntilMillis,
       upAgents: new Set(agents.filter(({ isUp }) => isUp).map(({ name }) => name)),
       downAgents: agents.filter(({ isUp }) => !isUp).map(({ name }) => name),
-      hasTrueClocks: clockFaults.every((kind) => !hits.counts.has(kind)),
+      hasTrueClocks: clockFaultKinds.every((kind) => !hits.counts.has(kind)),
     };
   }
 

@@ -7,6 +7,7 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
+import { clockFaultKinds } from '../core/fault-hits.ts';
 import type { World } from '../core/world.ts';
 import type { ExchangeEnded, HttpListener } from '../network/http-tap.ts';
 import { claimedUser, controllerUser, parseTarget, type ApiRequest } from './api-request.ts';
@@ -48,7 +49,6 @@ const statusLastUsers: ReadonlySet<string> = new Set(
     controllerUser(`${name}-controller`),
   ),
 );
-const clockFaults = ['clock-jump', 'clock-rate', 'clock-strobe'] as const;
 
 /** Heartbeats and events are not attributed, because checkers do not observe them. */
 const untrackedPath = /\/(?:events|kube-node-lease\/leases)(?:[/?]|$)/;
@@ -195,7 +195,7 @@ export class RequestTracker implements HttpListener {
 
   #wallMillisOf(host: string): number | undefined {
     const world = this.#world;
-    return clockFaults.some((kind) => world.hits.count(kind) > 0)
+    return clockFaultKinds.some((kind) => world.hits.count(kind) > 0)
       ? undefined
       : world.host(host).clock.wallMillis();
   }

@@ -1,5 +1,18 @@
 import type { CrashPoint, RareBranch } from '../../src/platform/fault-points.ts';
 
+export const clockFaultKinds = ['clock-jump', 'clock-rate', 'clock-strobe'] as const;
+
+/** Perturbations of a component's requests and watches. `watch-expired` counts expiries that skipped no event. */
+export const requestFaultKinds = [
+  'write-delayed',
+  'write-rejected',
+  'response-lost',
+  'event-delayed',
+  'events-skipped',
+  'watch-expired',
+  'list-stale',
+] as const;
+
 /** Every kind of fault that the simulator can inject. A run counts those that took effect. */
 export const faultKinds = [
   // Network.
@@ -30,10 +43,7 @@ export const faultKinds = [
   'disk-wiped',
   'disk-swapped',
   'disk-restored',
-  // Clocks.
-  'clock-jump',
-  'clock-rate',
-  'clock-strobe',
+  ...clockFaultKinds,
   // Processes.
   'crash',
   'crash-silent',
@@ -41,16 +51,10 @@ export const faultKinds = [
   'crash-at-point',
   'kill',
   'pause',
-  // Perturbations. `watch-expired` counts expiries that skipped no event.
+  // Perturbations.
   'crash-before-write',
   'crash-after-write',
-  'write-delayed',
-  'write-rejected',
-  'response-lost',
-  'event-delayed',
-  'events-skipped',
-  'watch-expired',
-  'list-stale',
+  ...requestFaultKinds,
   // A host switched to a different release.
   'release-changed',
   // `spared`: the fault atlas skipped a fault to keep a good replica. `died-of-harm`: a process exited

@@ -8,6 +8,7 @@ import { swarmScopes } from '../swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 import type { SweepReport, OccurrenceCounts } from './sweep.ts';
@@ -99,13 +100,13 @@ export function violationLines({ violations }: Pick<TimedReport, 'violations'>):
   return violations.flatMap(({ checker, atMillis, where, message, objects = [], operations = [] }) => {
     const place = where === undefined ? '' : ` on ${where}`;
     return [
-      stdoutColors.red(`  violated   ${checker} at ${timeText(atMillis)}${place}: ${message}`),
+      stdoutColors.red(`  violated   ${checker} at ${secondsText(atMillis, 3)}${place}: ${message}`),
       ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
       ...labelled(
         'operations',
         operations.map(
           (one) =>
-            `${timeText(one.atMillis)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
+            `${secondsText(one.atMillis, 3)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
         ),
       ),
     ];
@@ -129,10 +130,6 @@ function podProblemLines({ podProblems }: TimedReport): readonly string[] {
 /** Indents lines, and puts a label before the first. */
 function labelled(label: string, lines: readonly string[]): readonly string[] {
   return lines.map((line, i) => `  ${(i === 0 ? label : '').padEnd(10)} ${line}`);
-}
-
-function timeText(millis: number): string {
-  return `${(millis / 1000).toFixed(3)} s`;
 }
 
 /** Formats how many of the counted points were reached, and lists those that were not. */

@@ -1,5 +1,6 @@
 import type { Scenario } from '../scenario/scenario.ts';
-import { simulate, simulateTwice, type SimulationOptions } from '../scenario/simulation.ts';
+import { simulate, simulateTwice } from '../scenario/simulation.ts';
+import type { SimulationOptions } from '../scenario/simulation-options.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { nodeEngine } from './node-engine.ts';
 

@@ -1,6 +1,9 @@
+import { AssertionError } from '../../src/base/assert.ts';
+import { ScenarioError } from '../actions/action.ts';
 import type { ServiceReport } from '../availability/service-report.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
+import type { RunFailure } from '../core/event-loop.ts';
 
 /** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
@@ -47,4 +50,13 @@ export function outcomesOf(
     return exercised === false ? 'not-exercised' : 'held';
   };
   return Object.fromEntries(checkers.map((checker) => [checker.name, outcomeOf(checker)]));
+}
+
+/** Converts the error that ended a run. */
+export function violationOfFailure({ host, atMillis, error }: RunFailure): Violation {
+  const at = { where: host, atMillis };
+  if (error instanceof AssertionError) return { checker: 'assertion', ...at, message: error.message };
+  if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };
+  const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  return { checker: 'crash', ...at, message };
 }

@@ -1,7 +1,7 @@
 import { element } from '../../src/page/element.ts';
 import type { Measurement } from '../availability/service-report.ts';
 import type { Recording } from '../recording/recording.ts';
-import { secondsText } from './recording-queries.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import { Tracks } from './tracks.ts';
 
 /** Returns a chart of the share of each Service's requests that succeeded, with its outages and their causes. */
@@ -13,7 +13,7 @@ export function availabilityChart(recording: Recording, moveTo: (at: number) => 
       tracks.add(one.service, [], element('span', { title: one.reason }, one.reason), 'chart');
       continue;
     }
-    const text = `${(one.availability * 100).toFixed(2)} %, longest outage ${secondsText(one.longestOutageMillis)}`;
+    const text = `${(one.availability * 100).toFixed(2)} %, longest outage ${secondsText(one.longestOutageMillis, 3)}`;
     tracks.add(one.service, barsOf(one, tracks, recording.endMillis), element('span', {}, text), 'chart');
     for (const { startMillis, endMillis, extent, cause } of one.outages) {
       const bar = tracks.segment(startMillis, endMillis, extent === 'full' ? 'failed' : 'waiting', cause);
@@ -30,7 +30,7 @@ function barsOf({ series }: Measurement, tracks: Tracks, endMillis: number): rea
     if (sent === 0) return [];
     const from = i * intervalMillis;
     const succeeded = sent - (failures[i] ?? 0);
-    const title = `${secondsText(from)}: ${succeeded} of ${sent} requests succeeded`;
+    const title = `${secondsText(from, 3)}: ${succeeded} of ${sent} requests succeeded`;
     const share = `--share:${((100 * succeeded) / sent).toFixed(1)}%`;
     return tracks.segment(from, Math.min(endMillis, from + intervalMillis), 'requests', title, share);
   });

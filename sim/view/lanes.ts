@@ -1,6 +1,7 @@
 import type { Recording } from '../recording/recording.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import type { Colors } from './colors.ts';
-import { lowerBound, memberAt, secondsText } from './recording-queries.ts';
+import { lowerBound, memberAt } from './recording-queries.ts';
 
 /** The time range that is shown. */
 export interface Span {
@@ -107,7 +108,7 @@ export class Lanes {
     context.lineWidth = 1;
     for (let at = Math.ceil(from / step) * step; at <= to; at += step) {
       line(context, x(at), 14, x(at), height);
-      context.fillText(secondsText(at), x(at) + 3, 7);
+      context.fillText(secondsText(at, 3), x(at) + 3, 7);
     }
   }
 
@@ -129,7 +130,7 @@ export class Lanes {
       context.fillStyle = colors.fault;
       context.fillText(action, x(at) + 3, 22);
       const names = targets.map((host) => hosts[host]!.name).join(', ');
-      this.#tooltips.push({ x: x(at) + 10, y: 22, text: `${action} ${names} at ${secondsText(at)}` });
+      this.#tooltips.push({ x: x(at) + 10, y: 22, text: `${action} ${names} at ${secondsText(at, 3)}` });
     }
   }
 
@@ -171,7 +172,7 @@ export class Lanes {
       context.globalAlpha = 1;
       const state = !member.up ? 'down' : member.paused ? 'paused' : (member.role?.role ?? 'up');
       const term = member.role === undefined ? '' : ` in term ${member.role.term}`;
-      this.#tooltips.push({ x: x(at), y, text: `${name} is ${state}${term} from ${secondsText(at)}` });
+      this.#tooltips.push({ x: x(at), y, text: `${name} is ${state}${term} from ${secondsText(at, 3)}` });
     }
   }
 
@@ -217,7 +218,7 @@ export class Lanes {
         context.fillRect(x2 - 1.5, yEnd - 1.5, 3, 3);
       }
       const outcome = lost ? 'never arrived' : `took ${(arrived - at).toFixed(2)} ms`;
-      const about = `${kinds[kind]} from ${hosts[from]!.name} to ${hosts[to]!.name} at ${secondsText(at)}, ${outcome}`;
+      const about = `${kinds[kind]} from ${hosts[from]!.name} to ${hosts[to]!.name} at ${secondsText(at, 3)}, ${outcome}`;
       const text = detail === undefined ? about : `${about}: ${detail}`;
       for (const share of [0.1, 0.5, 0.9])
         this.#tooltips.push({ x: x1 + (x2 - x1) * share, y: y1 + (yEnd - y1) * share, text });
@@ -251,7 +252,7 @@ export class Lanes {
         context.strokeRect(x(called) - 3, y, Math.max(8, end - x(called) + 6), callHeight);
       }
       const place = revision > 0 ? ` at revision ${revision}` : '';
-      const text = `${client}: ${operation} → ${outcome}${place} (${secondsText(called)} to ${unknown ? 'never' : secondsText(returned)})`;
+      const text = `${client}: ${operation} → ${outcome}${place} (${secondsText(called, 3)} to ${unknown ? 'never' : secondsText(returned, 3)})`;
       this.#tooltips.push({ x: Math.max(x(called), x(span.from)) + 3, y: y + callHeight / 2, text });
     }
   }

@@ -1,6 +1,7 @@
 import { element } from '../../src/page/element.ts';
 import type { RecordedObject, Recording } from '../recording/recording.ts';
-import { lowerBound, secondsText } from './recording-queries.ts';
+import { secondsText } from '../core/seconds-text.ts';
+import { lowerBound } from './recording-queries.ts';
 import { Tracks } from './tracks.ts';
 
 /** The kinds that have rows, in this order. An object of another kind has one only if a violation names it. */
@@ -41,7 +42,7 @@ export class ObjectTimeline {
           change.at,
           until,
           change.health,
-          `${secondsText(change.at)}: ${changeText(change)}`,
+          `${secondsText(change.at, 3)}: ${changeText(change)}`,
         );
       });
       const state = element('span', { className: 'state' });

@@ -7,16 +7,11 @@
  */
 
 import type { PageData, Recording } from '../recording/recording.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import { colorsOf } from './colors.ts';
 import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';
-import {
-  firstDifference,
-  lowerBound,
-  eventTimesOf,
-  firstOutageMillis,
-  secondsText,
-} from './recording-queries.ts';
+import { firstDifference, lowerBound, eventTimesOf, firstOutageMillis } from './recording-queries.ts';
 import { availabilityChart } from './availability-chart.ts';
 import { ObjectTimeline } from './object-timeline.ts';
 import type { Tracks } from './tracks.ts';
@@ -99,7 +94,7 @@ class Page {
           element(
             'span',
             { className: 'note' },
-            `seed ${report.seed}, ${secondsText(endMillis)}, trace ${report.traceHash}`,
+            `seed ${report.seed}, ${secondsText(endMillis, 3)}, trace ${report.traceHash}`,
           ),
         ),
         element(
@@ -222,7 +217,7 @@ class Page {
     this.#dirty = false;
     const colors = colorsOf(document.documentElement);
     const at = this.#cursor;
-    this.#clock.textContent = secondsText(at);
+    this.#clock.textContent = secondsText(at, 3);
     this.#play.textContent = this.#playing ? '❚❚ pause' : '▶ play';
     this.#overview.draw(this.#recording, this.#span, at, colors);
     this.#lanes.draw(this.#recording, this.#span, at, colors);
@@ -300,7 +295,7 @@ class Page {
     const atMillis = this.#cursor;
     this.#startRun(
       { seed, without: [...this.#removed], fork: { atMillis, seed: forkSeed } },
-      `reseeded run ${forkSeed} from ${secondsText(atMillis)}`,
+      `reseeded run ${forkSeed} from ${secondsText(atMillis, 3)}`,
     );
   }
 
@@ -336,7 +331,7 @@ class Page {
     this.#status.textContent =
       divergence === undefined
         ? `${what}: the same history, to the last packet.`
-        : `${what}: ${verdict}. The two histories part at ${secondsText(divergence)}. ${found}`;
+        : `${what}: ${verdict}. The two histories part at ${secondsText(divergence, 3)}. ${found}`;
     if (divergence !== undefined) this.#moveTo(divergence, true);
     this.#dirty = true;
   }

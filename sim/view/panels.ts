@@ -1,7 +1,8 @@
 import type { Recording } from '../recording/recording.ts';
+import { secondsText } from '../core/seconds-text.ts';
 import { termColor, type Colors } from './colors.ts';
 import { element, table, type Child } from '../../src/page/element.ts';
-import { logAt, lowerBound, memberAt, secondsText } from './recording-queries.ts';
+import { logAt, lowerBound, memberAt } from './recording-queries.ts';
 
 /** The number of log entries that fit in a row. */
 const entriesShown = 13;
@@ -76,7 +77,7 @@ export function violationsPanel({ violations }: Recording, moveTo: (at: number) 
   if (violations.length === 0)
     return section('Verdict', element('p', { className: 'note' }, 'All checks passed.'));
   const time = (at: number): HTMLElement =>
-    element('button', { type: 'button', className: 'time', onclick: () => moveTo(at) }, secondsText(at));
+    element('button', { type: 'button', className: 'time', onclick: () => moveTo(at) }, secondsText(at, 3));
   return section(
     'Violations',
     ...violations.map(({ checker, atMillis, where, message, objects = [], operations = [] }) =>

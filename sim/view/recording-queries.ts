@@ -123,8 +123,3 @@ function divergesAt<T extends { readonly at: number }>(
   }
   return undefined;
 }
-
-/** Formats a time as `12.345 s`. */
-export function secondsText(millis: number): string {
-  return `${(millis / 1000).toFixed(3)} s`;
-}

@@ -1,6 +1,6 @@
 import { element, type Child } from '../../src/page/element.ts';
 import type { Recording } from '../recording/recording.ts';
-import { secondsText } from './recording-queries.ts';
+import { secondsText } from '../core/seconds-text.ts';
 
 /** A section of labelled rows, each with a track that spans the whole run. A click on a track moves the cursor. */
 export class Tracks {
@@ -13,7 +13,7 @@ export class Tracks {
     this.#recording = recording;
     this.#moveTo = moveTo;
     const axis = [0, 0.25, 0.5, 0.75, 1].map((share) =>
-      element('span', {}, secondsText(share * recording.endMillis)),
+      element('span', {}, secondsText(share * recording.endMillis, 3)),
     );
     this.section = element(
       'section',

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
-import { simulate, simulateTwice, type SimulationOptions } from '../../sim/scenario/simulation.ts';
+import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
+import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts';
 import type { SimulationReport } from '../../sim/scenario/report.ts';
 import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';

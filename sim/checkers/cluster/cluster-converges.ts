@@ -13,6 +13,7 @@ import type {
   Observation,
   Violation,
 } from '../../cluster/observations.ts';
+import { secondsText } from '../../core/seconds-text.ts';
 import { discrepanciesOf } from './convergence/discrepancies.ts';
 import { restlessNamespaces } from './convergence/restless.ts';
 import { Snapshot, waitMillisMax, type Discrepancy } from './convergence/snapshot.ts';
@@ -155,7 +156,7 @@ export class ClusterConverges implements Checker {
       changesMax.perPod * snapshot.pods.length;
     if (disturbedAtMillis > startMillis || this.#changeCount <= explained) return this.#decide(false);
     return this.#unsteady(
-      `it made ${this.#changeCount} changes in ${seconds(nowMillis - startMillis)} without faults`,
+      `it made ${this.#changeCount} changes in ${secondsText(nowMillis - startMillis, 0)} without faults`,
       nowMillis,
     );
   }
@@ -180,7 +181,7 @@ export class ClusterConverges implements Checker {
     const shown = overdue.slice(0, shownMax);
     const problems = shown.map(({ label, problem }) => `${label} ${problem}`);
     if (overdue.length > shown.length) problems.push(`and ${overdue.length - shown.length} more`);
-    const message = `the cluster has not converged after ${seconds(afterMillis)} without faults: ${problems.join('; ')}`;
+    const message = `the cluster has not converged after ${secondsText(afterMillis, 0)} without faults: ${problems.join('; ')}`;
     return this.#violation(message, shown, atMillis);
   }
 
@@ -211,8 +212,4 @@ function isHeartbeat({ object, previous }: Observation & { type: 'object-changed
   return (
     equalJson(object.spec, (previous as Node).spec) && isNodeReady(object) === isNodeReady(previous as Node)
   );
-}
-
-function seconds(millis: number): string {
-  return `${(millis / 1000).toFixed(0)} s`;
 }

@@ -8,9 +8,8 @@ import type { PodDisruptionBudget } from '../../../../src/api/types/policy.ts';
 import { podDisruptionBudgets, resourceQuotas } from '../../../../src/client/resources.ts';
 import { quotaUsage } from '../quota-usage.ts';
 import { selects } from '../scheduling-rules.ts';
-import { controllerUidOf, isTerminating } from '../../workloads/objects.ts';
+import { controllerUidOf, isTerminating, resolveCount } from '../../workloads/objects.ts';
 import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
-import { resolveIntOrPercent } from './workloads.ts';
 
 const scalableKinds: ReadonlySet<string> = new Set([
   'Deployment',
@@ -44,8 +43,8 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   ).length;
   const desiredHealthy =
     minAvailable === undefined
-      ? Math.max(0, expectedPods - resolveIntOrPercent(maxUnavailable!, expectedPods, Math.ceil))
-      : resolveIntOrPercent(minAvailable, expectedPods, Math.ceil);
+      ? Math.max(0, expectedPods - resolveCount(maxUnavailable!, expectedPods, 'up'))
+      : resolveCount(minAvailable, expectedPods, 'up');
   const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
   yield* statusDiscrepancies(budget, { expectedPods, currentHealthy, desiredHealthy, disruptionsAllowed });
 }

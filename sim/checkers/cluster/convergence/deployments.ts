@@ -4,9 +4,8 @@ import type { Deployment, ReplicaSet } from '../../../../src/api/types/apps.ts';
 import type { PodTemplateSpec } from '../../../../src/api/types/pod.ts';
 import { deployments } from '../../../../src/client/resources.ts';
 import { mayBeRejected } from './admission.ts';
-import { isTerminating } from '../../workloads/objects.ts';
+import { isTerminating, resolveCount } from '../../workloads/objects.ts';
 import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
-import { resolveIntOrPercent } from './workloads.ts';
 
 /** A Deployment has finished its rollout, or cannot take another step, and reports its ReplicaSets' pods. */
 export function* deploymentDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
@@ -54,12 +53,8 @@ function rolloutProblem(
   }
   if (current === undefined) return 'has no ReplicaSet for its template';
   if (oldSize === 0 || size > replicas) return size === replicas ? undefined : stalled;
-  const surge = resolveIntOrPercent(strategy?.rollingUpdate?.maxSurge ?? '25%', replicas, Math.ceil);
-  const unavailable = resolveIntOrPercent(
-    strategy?.rollingUpdate?.maxUnavailable ?? '25%',
-    replicas,
-    Math.floor,
-  );
+  const surge = resolveCount(strategy?.rollingUpdate?.maxSurge ?? '25%', replicas, 'up');
+  const unavailable = resolveCount(strategy?.rollingUpdate?.maxUnavailable ?? '25%', replicas, 'down');
   const availableMin = replicas - (surge + unavailable === 0 ? 1 : unavailable);
   const canGrow = size < replicas && size + oldSize < replicas + surge;
   const canShrink = oldSize + availableOf(current) > availableMin;

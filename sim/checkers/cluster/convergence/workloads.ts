@@ -2,7 +2,7 @@
 
 import { equalJson, mapOf } from '../../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../../src/api/pods/state.ts';
-import type { ControllerRevision, IntOrPercent, RevisionedOwner } from '../../../../src/api/types/apps.ts';
+import type { ControllerRevision, RevisionedOwner } from '../../../../src/api/types/apps.ts';
 import type { ApiObject, LabelSelector } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { selects } from '../scheduling-rules.ts';
@@ -14,14 +14,6 @@ import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './s
  * skip the pod's whole lifetime.
  */
 export const afterExpectations = { extraMillis: 300_000 };
-
-export function resolveIntOrPercent(
-  value: IntOrPercent,
-  total: number,
-  round: (share: number) => number,
-): number {
-  return typeof value === 'number' ? value : round((total * Number(value.slice(0, -1))) / 100);
-}
 
 /** An owner adopts the active orphans that its selector matches, and releases the pods that it does not. */
 export function* ownershipDiscrepancies(

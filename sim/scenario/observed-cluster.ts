@@ -1,0 +1,31 @@
+import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
+import { Cluster } from '../cluster/cluster.ts';
+import { observeMembers } from '../cluster/member-observations.ts';
+import type { ObservationBus } from '../cluster/observations.ts';
+import { RequestTracker } from '../cluster/request-tracker.ts';
+import type { World } from '../core/world.ts';
+import { withRaftTrace } from '../history/raft-trace.ts';
+import { needsGrpc } from '../workloads/registry.ts';
+import type { Scenario } from './scenario.ts';
+import type { SimulationOptions } from './simulation-options.ts';
+
+/** Creates a scenario's cluster. Its members, clients and requests report to `bus`. */
+export function createObservedCluster(
+  world: World,
+  scenario: Scenario,
+  bus: ObservationBus,
+  { raftTrace, onDecision }: SimulationOptions,
+): Cluster {
+  const requests = new RequestTracker(world);
+  world.fabric.httpListener = requests;
+  const observer = observeMembers(bus, requests);
+  return new Cluster(world, {
+    ...scenario.cluster,
+    grpc: needsGrpc(scenario.workload),
+    facts: bus,
+    observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
+    observeClient: (client, user) => observeApiClient(client, bus, user),
+    observeStore: (etcd, server) => observeStoreClient(requests.observeStore(etcd, server), bus, server),
+    ...(onDecision !== undefined && { onDecision }),
+  });
+}

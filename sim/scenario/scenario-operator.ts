@@ -1,0 +1,84 @@
+import type { Platform } from '../../src/platform/platform.ts';
+import type { RunExpectations } from '../assertions/run-expectations.ts';
+import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
+import type { ClusterState } from '../cluster/cluster-state.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { Violation } from '../cluster/observations.ts';
+import { Timeline } from '../core/timeline.ts';
+import type { World } from '../core/world.ts';
+import type { Recorder } from '../recording/recorder.ts';
+import { firstElectionGate } from './first-election.ts';
+import type { Scenario } from './scenario.ts';
+
+interface OperatorOptions {
+  readonly scenario: Scenario;
+  readonly world: World;
+  readonly cluster: Cluster;
+  readonly state: ClusterState;
+  readonly expectations: RunExpectations;
+  readonly recorder: Recorder | undefined;
+}
+
+/** The host that performs a scenario's timeline and its liveness check, as the cluster's administrator. */
+export class ScenarioOperator {
+  readonly notices: string[] = [];
+  /** The number of completed steps, by action. */
+  readonly steps = new Map<string, number>();
+  /** The liveness violation, if the healthy majority made no progress. */
+  livenessViolation: Violation | undefined;
+  /** Set when the timeline, the workload and the liveness check have finished. */
+  finishedAtMillis: number | undefined;
+  readonly #options: OperatorOptions;
+
+  constructor(options: OperatorOptions) {
+    this.#options = options;
+  }
+
+  boot(): void {
+    const identity = { user: 'kubernetes-admin', groups: ['system:masters'] };
+    this.#options.world.addHost('operator', { identity }).boot((platform) => this.#operate(platform));
+  }
+
+  /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
+  async #operate(platform: Platform): Promise<void> {
+    const { scenario, world, cluster, state, expectations, recorder } = this.#options;
+    const { store } = cluster;
+    const api = cluster.apiClient(platform, 'operator');
+    const timeline = new Timeline(platform, {
+      scenario,
+      world,
+      cluster,
+      api,
+      state,
+      notice: (text) => this.notices.push(text),
+      perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, state }),
+      conditions: expectations.conditions,
+      stepsEnded: () => expectations.stepsEnded(world.now),
+      ...(scenario.cluster.hasDefaultRaftTiming && {
+        refreshRoles: firstElectionGate(platform.clock, world, store),
+      }),
+      done: (action, hosts) => {
+        world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
+        this.steps.set(action, (this.steps.get(action) ?? 0) + 1);
+        recorder?.step(action, hosts);
+      },
+    });
+    await timeline.run();
+    const { livenessMillis } = scenario.expect;
+    if (livenessMillis !== undefined) {
+      const core = healCore(world, store);
+      let healthy = core;
+      restartDownHosts(world, () => healthy);
+      platform.logger.info('cleared faults on a majority for the liveness check', {
+        hosts: core.map(({ name }) => name).join(' '),
+      });
+      const message = await awaitProgress(platform, store, core, livenessMillis);
+      if (message !== undefined)
+        this.livenessViolation = { checker: 'liveness', atMillis: world.now, message };
+      healAllMembers(world, store);
+      healthy = store.hosts;
+    }
+    await timeline.finish();
+    this.finishedAtMillis = world.now;
+  }
+}

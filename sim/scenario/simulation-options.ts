@@ -1,0 +1,30 @@
+import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
+import type { Checker } from '../cluster/observations.ts';
+import type { Engine } from '../core/event-loop.ts';
+import type { StoreConnection } from '../workloads/workload.ts';
+
+export interface SimulationOptions {
+  readonly seed: number;
+  readonly engine: Engine;
+  /** Called with each line of the cluster's log, prefixed with its virtual time. */
+  readonly onLog?: (line: string) => void;
+  /** Reseeds all random streams at the given virtual time. */
+  readonly reseed?: { readonly atMillis: number; readonly seed: number };
+  /** Stops the run at this virtual time, without checking the final expectations. */
+  readonly untilMillis?: number;
+  /**
+   * Wraps the workload clients' store connections. Tests use it to inject bugs and verify that they are
+   * detected.
+   */
+  readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
+  /** Observers whose violations are ignored, such as the history recorder (sim/history). */
+  readonly recorders?: readonly Checker[];
+  /** Retains every event, for comparison with another run. */
+  readonly keepEvents?: boolean;
+  /**
+   * Called with one line for each Raft step that the TLA+ specification models (sim/history/raft-trace.ts).
+   */
+  readonly raftTrace?: (line: string) => void;
+  /** Called with each scheduling decision and its reasons. */
+  readonly onDecision?: (record: DecisionRecord) => void;
+}
