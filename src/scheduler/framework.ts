@@ -1,5 +1,6 @@
 import type { JsonMap } from '../api/formats/json.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import type { QueuePolicy } from './jobs/queue-policy.ts';
 import type { ObjectKinds } from './state/cluster-objects.ts';
 import type { NodeView } from './state/node-view.ts';
 import type { PodShape, PodView } from './state/pod-view.ts';
@@ -238,4 +239,12 @@ export interface Profile {
   /** The seed for the `seeded` tie-break. */
   readonly seed: number;
   readonly sampling: Sampling;
+  /** Decides which jobs run. If absent, pods are queued one by one, as in kube-scheduler. */
+  readonly queue?: QueuePolicy;
+}
+
+/** A policy as the user named it. Policies may keep state, so each run and leadership term creates its own. */
+export interface PolicySource {
+  readonly name: string;
+  create(): Profile;
 }

@@ -26,6 +26,10 @@ export interface Job {
   readonly pod: Pod;
   /** The run time after the start. Infinity means that the job runs until `leavesAtMillis`. */
   readonly runMillis: number;
+  /** The run time that the user stated, if the trace records one. */
+  readonly estimateMillis?: number;
+  /** Other facts about the job, such as `model`. Queue policies see them as labels. */
+  readonly labels?: Readonly<Record<string, string>>;
   /** The time at which the job is deleted, whether or not it has started. */
   readonly leavesAtMillis?: number;
 }

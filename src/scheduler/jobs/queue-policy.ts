@@ -1,0 +1,168 @@
+/**
+ * The interface of queue policies, which decide which job runs when. Built-in policies and users' files implement
+ * the same interface. These types are public, so this file has no imports.
+ */
+
+/** Resource quantities as integers. */
+export interface Resources {
+  readonly milliCpu: number;
+  readonly memoryBytes: number;
+  /** All other resources by name, such as `nvidia.com/gpu`. */
+  readonly others: Readonly<Record<string, number>>;
+}
+
+/** A node and the resources that are in use on it. */
+export interface NodeInfo {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly allocatable: Resources;
+  /** The sum of the requests of the pods on the node. */
+  readonly requested: Resources;
+}
+
+/** Resources summed over pods or nodes. CPUs and GPUs may be fractions. */
+export interface Size {
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly gpus: number;
+}
+
+/** The nodes of a job, each with the number of the job's pods on it. */
+export type Placement = readonly { readonly node: string; readonly podCount: number }[];
+
+/** A job: pods that start and stop together. The object stays the same while its fields change. */
+export interface JobInfo {
+  /** Unique among the jobs that have not ended. */
+  readonly name: string;
+  readonly tenant: string;
+  /** Higher is more important. */
+  readonly priority: number;
+  readonly submitMillis: number;
+  /** The position in the order of submission, from 0. */
+  readonly sequence: number;
+  readonly podCount: number;
+  /** The requests of one pod. If the pods differ, the largest request for each resource. */
+  readonly requests: Resources;
+  /** The requests of all pods together. */
+  readonly size: Size;
+  /** The pods' labels, and other facts from the trace, such as `model`. */
+  readonly labels: Readonly<Record<string, string>>;
+  /** The run time that the user stated, or Infinity if there is none. */
+  readonly estimateMillis: number;
+
+  /** `cancelled` means that the job was deleted, or cannot run even on an empty cluster any more. */
+  readonly state: 'pending' | 'running' | 'completed' | 'cancelled';
+  /** The start of the current or last run. Undefined while the job is pending. */
+  readonly startMillis: number | undefined;
+  /** Empty while the job is pending. */
+  readonly placement: Placement;
+  /** The attained service: the time for which the job has run, over all its runs. */
+  readonly attainedMillis: number;
+  /** The number of times that the job was preempted or lost a node. */
+  readonly restarts: number;
+
+  /** The true run time. Reading it throws unless the policy is `clairvoyant`. */
+  readonly runMillis: number;
+  /** The true work that is left, as run time. Reading it throws unless the policy is `clairvoyant`. */
+  readonly remainingMillis: number;
+}
+
+/** What a preempted job loses. */
+export interface PreemptionCost {
+  /** Whether the job continues where it stopped, or starts from zero. */
+  readonly progress: 'keep' | 'restart';
+  /** Run time that is added to the job's remaining work, such as the time to load a checkpoint. */
+  readonly overheadMillis: number;
+}
+
+/** A node that passes the filters for a job, and the number of the job's pods that fit on it now. */
+export interface Candidate {
+  readonly node: NodeInfo;
+  readonly room: number;
+}
+
+/**
+ * One call of `schedule`: the state of the cluster, and the actions on it. An action changes `free`, `nodes` and
+ * the job at once, so that later actions see it. The arrays of jobs do not change during the pass, and must not
+ * be modified.
+ */
+export interface Pass {
+  readonly nowMillis: number;
+
+  /** The waiting jobs, by `order` and then by submission. A job that cannot fit the empty cluster is not listed. */
+  readonly pending: readonly JobInfo[];
+  /** In the order of their starts. */
+  readonly running: readonly JobInfo[];
+  /** The jobs that are new since the last pass. After a scheduler failover, some may be running already. */
+  readonly submitted: readonly JobInfo[];
+  /** The jobs that completed or were cancelled since the last pass, in that order. */
+  readonly ended: readonly JobInfo[];
+  /** The jobs that are pending again since the last pass without a call of `preempt`, as after a node failure. */
+  readonly requeued: readonly JobInfo[];
+
+  /** In name order. */
+  readonly nodes: readonly NodeInfo[];
+  /** The resources of all nodes, less those of pods that the policy does not manage. */
+  readonly capacity: Size;
+  /** The part of `capacity` that no job uses. A job that is no larger may still fit on no set of nodes. */
+  readonly free: Size;
+
+  /** Returns the nodes on which the job would start now, or undefined if it does not fit. Changes nothing. */
+  findPlacement(job: JobInfo): Placement | undefined;
+  /** Returns the nodes with room for at least one of the job's pods, in name order. */
+  candidates(job: JobInfo): readonly Candidate[];
+  /**
+   * Starts all pods of a pending job, or returns false and starts none. The placement policy selects the nodes
+   * unless `placement` is given. A job that is preempted and started on the same nodes in one pass keeps running
+   * at no cost. On other nodes, it migrates at the cost of a preemption.
+   */
+  start(job: JobInfo, placement?: Placement): boolean;
+  /** Stops all pods of a running job, which becomes pending. `cost` overrides the policy's `preemption`. */
+  preempt(job: JobInfo, cost?: Partial<PreemptionCost>): void;
+  /** Adds work to a running job, such as the time to write a checkpoint. A real job is not affected. */
+  charge(job: JobInfo, millis: number): void;
+  /**
+   * Requests a pass at a later time. A policy has one timer: the earliest time requested in a pass replaces the
+   * time from earlier passes. Infinity cancels it.
+   */
+  wakeAt(atMillis: number): void;
+}
+
+/**
+ * Decides which jobs run. Without `schedule`, each pass tries to start the pending jobs in order. A policy may keep
+ * state, but must not use a clock, randomness or I/O of its own, so that runs are reproducible.
+ */
+export interface QueuePolicy {
+  /** Allows reading `runMillis` and `remainingMillis`. Reports mark such a policy. Defaults to false. */
+  readonly clairvoyant?: boolean;
+  /** The cost of this policy's preemptions. Defaults to that of the run, which is a restart without overhead. */
+  readonly preemption?: Partial<PreemptionCost>;
+  /** Sorts `pending`, like a comparator of `Array.sort`. The result must not change while both jobs wait. */
+  order?(a: JobInfo, b: JobInfo): number;
+
+  /** Without `schedule`: whether a job that does not fit blocks the jobs behind it. Defaults to false. */
+  readonly blocking?: boolean;
+  /** Without `schedule`: returns false to hold the job in this pass. A held job blocks no other. */
+  admit?(job: JobInfo, pass: Pass): boolean;
+
+  /** Called once for all changes of one instant: submissions, ends, changes of nodes, and the timer. */
+  schedule?(pass: Pass): void;
+
+  /** Selects the nodes for a whole job, in place of scoring pod by pod. Returns undefined to let the job wait. */
+  place?(job: JobInfo, candidates: readonly Candidate[]): Placement | undefined;
+}
+
+/** The value of a policy parameter. A list is written with colons, as in `thresholds=3250:7200`. */
+export type ParameterValue = number | string | boolean | readonly number[];
+export type PolicyParameters = Readonly<Record<string, ParameterValue>>;
+
+/** A built-in queue policy. */
+export interface QueuePolicyDefinition<P extends PolicyParameters = PolicyParameters> {
+  readonly name: string;
+  /** One line for `drydock policy list`. */
+  readonly about: string;
+  /** The default of every parameter. A value that the user gives must have the same type. */
+  readonly parameters: P;
+  /** Returns a policy with fresh state. @throws Error with a message for the user if a parameter is invalid */
+  create(parameters: P): QueuePolicy;
+}

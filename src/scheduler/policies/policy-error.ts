@@ -1,0 +1,7 @@
+/** A policy threw, or returned an invalid result. The message is one line that names the policy. */
+export class PolicyError extends Error {
+  constructor(policy: string, problem: string, options?: ErrorOptions) {
+    super(`policy ${policy}: ${problem}`, options);
+    this.name = 'PolicyError';
+  }
+}
