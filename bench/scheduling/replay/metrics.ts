@@ -6,13 +6,28 @@ export interface JobRecord {
   readonly name: string;
   readonly tenant: string;
   readonly podCount: number;
+  /** The requests of all pods together. */
+  readonly cpus: number;
+  readonly gpus: number;
   readonly submitMillis: number;
-  /** The start of the last attempt, or null if the job never started. */
+  /** The run time in the trace, or null if the job runs until it leaves. */
+  readonly runMillis: number | null;
+  /** All the time that the job spent pending, including the time after a preemption. */
+  readonly waitMillis: number;
+  /** The start of the last run, or null if the job never started. */
   readonly startMillis: number | null;
   /** Null if the job left before completing or the replay ended first. */
   readonly endMillis: number | null;
   /** The number of times that the job was evicted or lost a node, and restarted. */
   readonly restarts: number;
+  /** Every run of the job. Absent if it has none, or only one from `startMillis` to `endMillis`. */
+  readonly runs?: readonly JobRun[];
+}
+
+/** A period in which a job ran without interruption. */
+export interface JobRun {
+  readonly startMillis: number;
+  readonly endMillis: number;
 }
 
 /** The raw results of a replay, from which metrics are computed. */

@@ -42,6 +42,8 @@ export interface ReplayOptions {
 export interface ReplayReport {
   readonly policy: string;
   readonly seed: number;
+  /** Whether the policy may read the true run times of jobs. */
+  readonly clairvoyant: boolean;
   /** By name (see metrics.ts). Metrics that do not apply are absent. */
   readonly metrics: Readonly<Record<string, number>>;
   readonly jobs: readonly JobRecord[];
@@ -173,9 +175,23 @@ class Replay {
 
   #report(): ReplayReport {
     const { profile, seed, lateAfterMillis = lateAfterMillisDefault } = this.#options;
+    const views = new PodViews();
     const jobs = this.#runs.map(({ job, startMillis, endMillis, restarts }): JobRecord => {
       const { name, tenant, podCount, submitMillis } = job;
-      return { name, tenant, podCount, submitMillis, startMillis, endMillis, restarts };
+      const { requests, gpu } = views.of(job.pod).shape;
+      return {
+        name,
+        tenant,
+        podCount,
+        cpus: (podCount * requests.milliCpu) / 1000,
+        gpus: gpu === undefined ? 0 : (podCount * gpu.count * gpu.milli) / 1000,
+        submitMillis,
+        runMillis: job.runMillis === Infinity ? null : job.runMillis,
+        waitMillis: (startMillis ?? this.#nowMillis) - submitMillis,
+        startMillis,
+        endMillis,
+        restarts,
+      };
     });
     const outcome = {
       jobs,
@@ -191,6 +207,7 @@ class Replay {
     return {
       policy: profile.name,
       seed,
+      clairvoyant: profile.queue?.clairvoyant === true,
       metrics: Object.fromEntries(values),
       jobs,
       samples: this.#samples,
