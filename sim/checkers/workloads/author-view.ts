@@ -109,6 +109,12 @@ export class AuthorView {
     return (this.#request.sentAtWallMillis ?? Infinity) + clockSlackMillis >= wallMillis;
   }
 
+  /** Reports whether the author can have decided before its wall clock reached `wallMillis`. */
+  mayBeBefore(wallMillis: number): boolean {
+    const { sentAtWallMillis = -Infinity, sentAtMillis, decidedAfterMillis } = this.#request;
+    return sentAtWallMillis - (sentAtMillis - decidedAfterMillis) - clockSlackMillis < wallMillis;
+  }
+
   /** Reports whether the pod can have appeared to be ready for at least `minReadySeconds`. */
   mayBeAvailable(pod: Pod, minReadySeconds = 0): boolean {
     const sinceMillis = readySince(pod);
@@ -118,11 +124,9 @@ export class AuthorView {
 
   /** Reports whether the pod can have appeared not to be ready for `minReadySeconds`. */
   mayBeUnavailable(pod: Pod, minReadySeconds = 0): boolean {
-    const { sentAtWallMillis = -Infinity, sentAtMillis, decidedAfterMillis } = this.#request;
-    const earliestMillis = sentAtWallMillis - (sentAtMillis - decidedAfterMillis) - clockSlackMillis;
     const sinceMillis = readySince(pod);
     if (sinceMillis === undefined) return true;
-    return minReadySeconds > 0 && earliestMillis < sinceMillis + minReadySeconds * 1000;
+    return minReadySeconds > 0 && this.mayBeBefore(sinceMillis + minReadySeconds * 1000);
   }
 
   /** Returns when the informer of a resource had last listed before the request, which it does in every term. */

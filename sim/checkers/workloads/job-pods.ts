@@ -2,10 +2,13 @@ import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Job } from '../../../src/api/types/batch.ts';
 import type { Condition } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { hasFinalizer, isTerminating } from './objects.ts';
+import { containersOf, failureActionOf, type FailureAction } from './job-policies.ts';
+import { hasFinalizer, isTerminating, sumOf } from './objects.ts';
 
 /** Keeps a Job's pod until the controller has counted it. */
 export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
+
+export const outcomeConditions = ['SuccessCriteriaMet', 'FailureTarget', 'Complete', 'Failed'];
 
 /** What became of one pod of a Job. */
 export interface PodOutcome {
@@ -16,6 +19,10 @@ export interface PodOutcome {
   wasDeleted: boolean;
   /** The revision at which it finished, if the controller must count it. */
   mustCountFrom: number;
+  /** What `podFailurePolicy` prescribes for each version of the failed pod. Its status can still change. */
+  readonly actions: Set<FailureAction>;
+  /** The highest total of its containers' restart counts. */
+  restarts: number;
 }
 
 /** The outcomes of the pods of all existing Jobs, including pods that no longer exist. */
@@ -30,16 +37,23 @@ export class JobPods {
     this.#byJob.delete(metadata.uid);
   }
 
-  update(jobUid: string, pod: Pod, revision: number): void {
-    const outcomes = this.#byJob.get(jobUid) ?? new Map<string, PodOutcome>();
-    this.#byJob.set(jobUid, outcomes);
-    const outcome = outcomes.get(pod.metadata.uid) ?? {
+  update(job: Job, pod: Pod, revision: number): void {
+    const outcomes = this.#byJob.get(job.metadata.uid) ?? new Map<string, PodOutcome>();
+    this.#byJob.set(job.metadata.uid, outcomes);
+    const outcome: PodOutcome = outcomes.get(pod.metadata.uid) ?? {
       index: indexOf(pod),
       phase: undefined,
       wasDeleted: false,
       mustCountFrom: Infinity,
+      actions: new Set(),
+      restarts: 0,
     };
     outcomes.set(pod.metadata.uid, outcome);
+    outcome.restarts = Math.max(
+      outcome.restarts,
+      sumOf(containersOf(pod), (one) => one.restartCount),
+    );
+    if (pod.status?.phase === 'Failed') outcome.actions.add(failureActionOf(job, pod));
     if (outcome.phase !== undefined) return;
     outcome.wasDeleted ||= isTerminating(pod);
     if (!isPodTerminal(pod)) return;
@@ -50,14 +64,6 @@ export class JobPods {
 
 export function indexOf({ metadata }: Pod): number {
   return Number(metadata.annotations?.['batch.kubernetes.io/job-completion-index']);
-}
-
-/** Reports whether a list such as `0,3-5` contains an index. */
-export function listsIndex(list: string | undefined, index: number): boolean {
-  return (list ?? '').split(',').some((range) => {
-    const [first = 0, last = first] = range.split('-').map(Number);
-    return range !== '' && first <= index && index <= last;
-  });
 }
 
 /** Returns the first of these conditions that is true. */

@@ -4,15 +4,28 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { jobs, pods } from '../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Observation, Violation } from '../../cluster/observations.ts';
-import { conditionOf, indexOf, JobPods, listsIndex, trackingFinalizer, type PodOutcome } from './job-pods.ts';
+import {
+  conditionOf,
+  indexOf,
+  JobPods,
+  outcomeConditions,
+  trackingFinalizer,
+  type PodOutcome,
+} from './job-pods.ts';
+import {
+  deadlineOf,
+  failureActionOf,
+  indexFailureOf,
+  listsIndex,
+  meetsSuccessPolicy,
+} from './job-policies.ts';
+import { checkStatus } from './job-status.ts';
 import { controllerUidOf, hasFinalizer, isTerminating } from './objects.ts';
 import { checkPodWrite, type PodDecision } from './pod-decision.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
-const outcomeConditions = ['SuccessCriteriaMet', 'FailureTarget', 'Complete', 'Failed'];
-
 /**
- * Checks that a Job keeps its parallelism, completions, indexes, backoffLimit and suspension, and that its
+ * Checks that a Job keeps its parallelism, completions, indexes, limits, policies and suspension, and that its
  * counts and its outcome match the pods that really finished.
  */
 export class JobRules extends WorkloadChecker {
@@ -24,7 +37,7 @@ export class JobRules extends WorkloadChecker {
       const { object, change, revision } = observation;
       if (isKind(object, jobs) && change === 'DELETED') this.#pods.forget(object);
       const job = isKind(object, pods) ? jobOf(object, state) : undefined;
-      if (job !== undefined) this.#pods.update(job.metadata.uid, object as Pod, revision);
+      if (job !== undefined) this.#pods.update(job, object as Pod, revision);
     }
     return super.observe(observation, state);
   }
@@ -47,7 +60,7 @@ export class JobRules extends WorkloadChecker {
 
 function checkCreation(decision: PodDecision<Job>, outcomes: readonly PodOutcome[]): Problem {
   const { owner: job, pod, siblings, revision } = decision;
-  const { suspend, parallelism = 1, completions, backoffLimit = 6, podFailurePolicy } = job.spec;
+  const { suspend, parallelism = 1, completions } = job.spec;
   if (suspend === true) return 'is suspended';
   const outcome = conditionOf(job, ...outcomeConditions);
   if (outcome !== undefined) return `has the condition ${outcome.type}`;
@@ -56,9 +69,8 @@ function checkCreation(decision: PodDecision<Job>, outcomes: readonly PodOutcome
   if (running.length >= parallelism)
     return `already has ${running.length} pods running, and parallelism ${parallelism}`;
   const finished = outcomes.filter(({ mustCountFrom }) => mustCountFrom <= revision);
-  const failed = finished.filter(({ phase }) => phase === 'Failed').length;
-  if (failed > backoffLimit && podFailurePolicy === undefined)
-    return `has ${failed} failed pods, and backoffLimit ${backoffLimit}`;
+  const failure = dueFailureOf(decision, finished);
+  if (failure !== undefined) return failure;
   const succeeded = finished.filter(({ phase }) => phase === 'Succeeded');
   if (job.spec.completionMode === 'Indexed') {
     const index = indexOf(pod);
@@ -68,13 +80,52 @@ function checkCreation(decision: PodDecision<Job>, outcomes: readonly PodOutcome
     const wasResized = decision.state.history
       .track<Job>(job.metadata.uid)
       ?.some(({ object }) => object.spec.completions !== completions);
-    const hasSucceeded = wasResized === false && succeeded.some((one) => one.index === index);
-    return hasSucceeded || !isIndexOpen(job, index) ? `does not need to run index ${index}` : undefined;
+    const indexes = wasResized === false ? succeeded.map((one) => one.index) : [];
+    if (meetsSuccessPolicy(job, indexes)) return 'has met its successPolicy';
+    if (indexes.includes(index) || !isIndexOpen(job, index)) return `does not need to run index ${index}`;
+    return checkRetry(decision);
   }
   if (completions === undefined)
     return succeeded.length === 0 ? undefined : 'has no completions, and a pod has already succeeded';
   if (succeeded.length + running.length < completions) return undefined;
   return `already has ${succeeded.length} succeeded and ${running.length} running pods for ${completions} completions`;
+}
+
+/** Returns why the Job must fail instead of creating a pod, if it must. */
+function dueFailureOf({ owner: job, view }: PodDecision<Job>, finished: readonly PodOutcome[]): Problem {
+  const { backoffLimit = 6, activeDeadlineSeconds } = job.spec;
+  const failed = finished.filter(({ phase, actions }) => phase === 'Failed' && !actions.has('Ignore'));
+  if (failed.length > backoffLimit)
+    return `has ${failed.length} failed pods, and backoffLimit ${backoffLimit}`;
+  if (failed.some(({ actions }) => actions.has('FailJob') && actions.size === 1))
+    return 'has a failed pod that matches a FailJob rule';
+  if (!view.mayBeBefore(deadlineOf(job)))
+    return `has exceeded activeDeadlineSeconds ${activeDeadlineSeconds}`;
+  return indexFailureOf(job) && `must fail because of its failed indexes ${job.status?.failedIndexes}`;
+}
+
+/**
+ * With `backoffLimitPerIndex`, each pod carries the failure count of its index on to its replacement. The count
+ * can be lower than the number of failed pods, because it is lost with a pod that the controller deletes.
+ */
+function checkRetry({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
+  const { backoffLimitPerIndex: limit } = job.spec;
+  if (limit === undefined) return undefined;
+  const index = indexOf(pod);
+  const failed = siblings.filter(
+    (one) => indexOf(one) === index && one.status?.phase === 'Failed' && hasFinalizer(one, trackingFinalizer),
+  );
+  const counts = failed.map((one) => failureCountOf(one) + (failureActionOf(job, one) === 'Ignore' ? 0 : 1));
+  if (failed.some((one) => failureActionOf(job, one) === 'FailIndex'))
+    return `has a failed pod of index ${index} that matches a FailIndex rule`;
+  const most = Math.max(failureCountOf(pod), ...counts);
+  if (most > limit) return `has ${most} failures of index ${index}, and backoffLimitPerIndex ${limit}`;
+  if (counts.length === 0 || counts.some((count) => count <= failureCountOf(pod))) return undefined;
+  return `has ${most} failures of index ${index}, and the new pod records ${failureCountOf(pod)}`;
+}
+
+function failureCountOf({ metadata }: Pod): number {
+  return Number(metadata.annotations?.['batch.kubernetes.io/job-index-failure-count']) || 0;
 }
 
 function checkDeletion({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
@@ -97,55 +148,9 @@ function checkRelease({ object: pod, previous, isRemoval, state }: Write<Pod>): 
   if (job === undefined || isTerminating(job) || conditionOf(job, 'Complete', 'Failed')) return undefined;
   const { succeeded = [], failed = [] } = job.status?.uncountedTerminatedPods ?? {};
   if ([...succeeded, ...failed].includes(pod.metadata.uid)) return undefined;
-  // A pod failure policy may ignore a failure.
-  if (job.spec.podFailurePolicy !== undefined && pod.status?.phase === 'Failed') return undefined;
+  if (pod.status?.phase === 'Failed' && failureActionOf(job, pod) === 'Ignore') return undefined;
   if (job.spec.completionMode === 'Indexed' && !isIndexOpen(job, indexOf(pod))) return undefined;
   return `removed the tracking finalizer of ${objectLabel(pod)}, which has ${pod.status?.phase?.toLowerCase()}, but ${objectLabel(job)} has not recorded it`;
-}
-
-function checkStatus({ object: job, previous }: Write<Job>, outcomes: readonly PodOutcome[]): Problem {
-  const { succeeded = 0, failed = 0 } = job.status ?? {};
-  const isIndexed = job.spec.completionMode === 'Indexed';
-  const successes = outcomes.filter(({ phase }) => phase === 'Succeeded');
-  const successCount = isIndexed ? new Set(successes.map(({ index }) => index)).size : successes.length;
-  // Once a Job fails, its remaining pods count as failed.
-  const hasFailed = conditionOf(job, 'FailureTarget', 'Failed') !== undefined;
-  const failureCount = outcomes.filter(({ phase, wasDeleted }) => phase === 'Failed' || wasDeleted).length;
-  if (succeeded > successCount)
-    return `has ${succeeded} succeeded pods, but only ${successCount} have succeeded`;
-  if (failed > (hasFailed ? outcomes.length - succeeded : failureCount))
-    return `has ${failed} failed pods, but only ${failureCount} have failed or were deleted`;
-  const before = previous?.status ?? {};
-  if (failed < (before.failed ?? 0)) return `has ${failed} failed pods, after ${before.failed} before`;
-  if (succeeded < (before.succeeded ?? 0) && !isIndexed)
-    return `has ${succeeded} succeeded pods, after ${before.succeeded} before`;
-  const outcome = conditionOf(job, ...outcomeConditions);
-  const earlier = conditionOf(previous!, ...outcomeConditions);
-  if (earlier !== undefined) {
-    const hasSucceeded = conditionOf(job, 'SuccessCriteriaMet', 'Complete') !== undefined;
-    const isKept = conditionOf(job, earlier.type) !== undefined && hasSucceeded !== hasFailed;
-    return isKept ? undefined : `has another outcome, after the condition ${earlier.type}`;
-  }
-  return outcome && checkOutcome(job, hasFailed ? outcome.reason : 'Complete', successCount, failureCount);
-}
-
-function checkOutcome(
-  { spec }: Job,
-  reason: string | undefined,
-  successes: number,
-  failures: number,
-): Problem {
-  const { completions = 1, backoffLimit = 6, successPolicy, template } = spec;
-  if (reason === 'Complete' && successPolicy === undefined && successes < completions)
-    return `is complete, but only ${successes} of its ${completions} completions have succeeded`;
-  // With OnFailure, container restarts also count.
-  if (
-    reason === 'BackoffLimitExceeded' &&
-    template.spec.restartPolicy === 'Never' &&
-    failures <= backoffLimit
-  )
-    return `has exceeded its backoffLimit of ${backoffLimit}, but only ${failures} pods have failed`;
-  return undefined;
 }
 
 function isIndexOpen({ spec, status }: Job, index: number): boolean {

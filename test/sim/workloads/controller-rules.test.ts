@@ -256,6 +256,89 @@ describe('job-rules', () => {
     expect(release({ uncountedTerminatedPods: { succeeded: ['a'] } })).toBeUndefined();
     expect(release({})).toContain('has not recorded it');
   });
+
+  const indexed = { completionMode: 'Indexed' };
+  const onExit42 = (action: string): object => ({
+    podFailurePolicy: { rules: [{ action, onExitCodes: { operator: 'In', values: [42] } }] },
+  });
+  /** A pod of an index that has exited with a code. */
+  const exited = (exitCode: number, index = 0, failures = 0): ApiObject => {
+    const annotations = {
+      'batch.kubernetes.io/job-completion-index': `${index}`,
+      'batch.kubernetes.io/job-index-failure-count': `${failures}`,
+    };
+    const containerStatuses = [{ name: 'main', restartCount: 0, state: { terminated: { exitCode } } }];
+    return object('Pod', `p${index}-${failures}`, {
+      owner: job(),
+      metadata: { finalizers: ['batch.kubernetes.io/job-tracking'], annotations },
+      status: { phase: exitCode === 0 ? 'Succeeded' : 'Failed', containerStatuses },
+    });
+  };
+  const started = { startTime: formatTime(0) };
+  const perIndex = (backoffLimitPerIndex: number): object => ({ ...indexed, backoffLimitPerIndex });
+  const needs = (succeededIndexes: string): object => ({
+    ...indexed,
+    successPolicy: { rules: [{ succeededIndexes }] },
+  });
+
+  it.each([
+    [{ activeDeadlineSeconds: 6 }, [], undefined],
+    [{ activeDeadlineSeconds: 4 }, [], 'has exceeded activeDeadlineSeconds 4'],
+    [onExit42('FailJob'), [exited(1)], undefined],
+    [onExit42('FailJob'), [exited(42)], 'matches a FailJob rule'],
+    [{ ...onExit42('Ignore'), backoffLimit: 0 }, [exited(42)], undefined],
+    [{ ...onExit42('Ignore'), backoffLimit: 0 }, [exited(1)], 'and backoffLimit 0'],
+    [needs('1-2'), [exited(0, 1)], undefined],
+    [needs('1'), [exited(0, 1)], 'has met its successPolicy'],
+    [perIndex(0), [exited(1, 1)], undefined],
+    [perIndex(0), [exited(1)], 'and backoffLimitPerIndex 0'],
+    [perIndex(2), [exited(1)], 'and the new pod records 0'],
+    [{ ...perIndex(2), ...onExit42('Ignore') }, [exited(42)], undefined],
+    [{ ...perIndex(2), ...onExit42('FailIndex') }, [exited(42)], 'matches a FailIndex rule'],
+  ])('checks a creation after 5 s under the policy %j (%#)', (spec, finished, problem) => {
+    const message = cluster(job(spec, started), ...finished)
+      .at(5000)
+      .write(author, pod('new'));
+    expect(message).toEqual(problem && expect.stringContaining(problem));
+  });
+
+  const failing = (reason: string): object => ({
+    conditions: [{ type: 'FailureTarget', status: 'True', reason }],
+  });
+  const succeeding = { conditions: [{ type: 'SuccessCriteriaMet', status: 'True' }] };
+  const tooManyIndexes = { ...failing('MaxFailedIndexesExceeded'), failedIndexes: '0' };
+
+  it.each([
+    [{ activeDeadlineSeconds: 4 }, [], failing('DeadlineExceeded'), undefined],
+    [{ activeDeadlineSeconds: 6 }, [], failing('DeadlineExceeded'), 'has not been active for that long'],
+    [{ activeDeadlineSeconds: 4, suspend: true }, [], failing('DeadlineExceeded'), 'has not been active'],
+    [{}, [], { startTime: formatTime(5000) }, 'started at'],
+    [onExit42('FailJob'), [exited(42)], failing('PodFailurePolicy'), undefined],
+    [onExit42('FailJob'), [exited(1)], failing('PodFailurePolicy'), 'no failed pod matches'],
+    [onExit42('Ignore'), [exited(42)], { failed: 1 }, 'only 0 count as failed'],
+    [needs('1'), [exited(0, 1)], succeeding, undefined],
+    [needs('1'), [exited(0, 2)], succeeding, 'its successPolicy is not met'],
+    [indexed, [exited(0, 2)], { completedIndexes: '1' }, 'no pod of that index has succeeded'],
+    [perIndex(1), [exited(1), exited(1, 0, 1)], { failedIndexes: '0' }, undefined],
+    [perIndex(1), [exited(1)], { failedIndexes: '0' }, 'has failed index 0 after 1 failures'],
+    [{ ...perIndex(0), maxFailedIndexes: 0 }, [exited(1)], tooManyIndexes, undefined],
+    [{ ...perIndex(0), maxFailedIndexes: 1 }, [exited(1)], tooManyIndexes, 'do not justify'],
+  ])('checks a status after 5 s under the policy %j (%#)', (spec, finished, status, problem) => {
+    const message = cluster(job(spec, started), ...finished)
+      .at(5000)
+      .write(author, job(spec, { ...started, ...status }));
+    expect(message).toEqual(problem && expect.stringContaining(problem));
+  });
+
+  it('reports a resumed Job whose deadline still counts from before its suspension', () => {
+    const conditions = [{ type: 'Suspended', status: 'True', lastTransitionTime: formatTime(2000) }];
+    const resume = (status: object): string | undefined =>
+      cluster(job({}, { ...started, conditions }))
+        .at(5000)
+        .write(author, job({}, status));
+    expect(resume({ startTime: formatTime(5000) })).toBeUndefined();
+    expect(resume(started)).toContain('kept its startTime');
+  });
 });
 
 describe('cronjob-rules', () => {

@@ -8,7 +8,7 @@ import { namespaces, pods, serviceAccounts } from '../../../../src/client/resour
 import { mapOf } from '../../../../src/api/formats/json.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { mayBeRejected } from './admission.ts';
-import { trackingFinalizer } from './jobs.ts';
+import { trackingFinalizer } from '../../workloads/job-pods.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 

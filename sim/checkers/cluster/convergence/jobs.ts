@@ -1,23 +1,19 @@
 import { isPodActive, isPodReady, isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Job } from '../../../../src/api/types/batch.ts';
-import type { Condition } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { cronJobs, jobs } from '../../../../src/client/resources.ts';
 import { mayRejectPod } from './admission.ts';
+import { conditionOf, trackingFinalizer } from '../../workloads/job-pods.ts';
+import { expandIndexes, indexFailureOf, meetsSuccessPolicy } from '../../workloads/job-policies.ts';
 import { isTerminating } from '../../workloads/objects.ts';
 import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { afterExpectations } from './workloads.ts';
 
-export const trackingFinalizer = 'batch.kubernetes.io/job-tracking';
 /** After more failures, the backoff of 10 s, doubling each time, is too long to await the next pod. */
 const awaitedFailuresMax = 2;
 
 export function isFinished(job: Job): boolean {
   return conditionOf(job, 'Complete', 'Failed') !== undefined;
-}
-
-function conditionOf({ status }: Job, ...types: readonly string[]): Condition | undefined {
-  return status?.conditions?.find((one) => types.includes(one.type) && one.status === 'True');
 }
 
 /** A Job runs the pods that it still needs, counts the finished ones, and is marked when it is done. */
@@ -74,6 +70,8 @@ function unfinishedProblem(job: Job, pods: readonly Pod[], snapshot: Snapshot): 
   const isOver =
     conditionOf(job, 'FailureTarget', 'SuccessCriteriaMet') !== undefined ||
     failed > backoffLimit ||
+    indexFailureOf(job) !== undefined ||
+    meetsSuccessPolicy(job, expandIndexes(job.status?.completedIndexes)) ||
     (completions === undefined ? succeeded > 0 && active === 0 : succeeded >= completions) ||
     (suspend !== true && (snapshot.millisSince(startTime) ?? 0) > 1000 * activeDeadlineSeconds);
   const hasTerminating = pods.some((pod) => isTerminating(pod) && !isPodTerminal(pod));
