@@ -13,6 +13,32 @@ export interface Trace {
   readonly jobs: readonly Job[];
   /** The SHA-256 hash of the trace's files. Absent for a generated trace. */
   readonly sha256?: string;
+  /** What became of each row of the source. Present for every trace from `readTraceSource`. */
+  readonly accounting?: TraceAccounting;
+}
+
+/** Every row is in exactly one of `accepted`, `merged` and `dropped`. The counts cover the whole file. */
+export interface TraceAccounting {
+  /** The rows that were read, without the header and blank lines. */
+  readonly rows: number;
+  /** The rows that became jobs, before `skip`, `first`, `window` and `resample` selected among them. */
+  readonly accepted: number;
+  /** The rows that belong to the job of another row, such as the further pods of a gang. */
+  readonly merged: number;
+  readonly dropped: readonly RowCount[];
+  /** The accepted jobs that differ from their rows. A job may be counted for several reasons. */
+  readonly changed: readonly RowCount[];
+  /** The number of jobs in the trace, after the selection. */
+  readonly selected: number;
+  /** The factor by which `--load` multiplied the times between submissions. */
+  readonly arrivalScale?: number;
+}
+
+export interface RowCount {
+  readonly reason: string;
+  readonly count: number;
+  /** The first few rows, such as `line 17`. */
+  readonly examples: readonly string[];
 }
 
 /** A gang of identical pods: either all of them are scheduled or none is. */
@@ -22,7 +48,7 @@ export interface Job {
   readonly tenant: string;
   readonly submitMillis: number;
   readonly podCount: number;
-  /** The template of the job's pods. */
+  /** The template of the job's pods. Jobs with equal pods share the object, so its name means nothing. */
   readonly pod: Pod;
   /** The run time after the start. Infinity means that the job runs until `leavesAtMillis`. */
   readonly runMillis: number;

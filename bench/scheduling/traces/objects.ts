@@ -49,6 +49,11 @@ export function tracePod(name: string, { milliCpu, memoryMib, gpu }: PodSize): P
   };
 }
 
+/** Returns a pod of a job's template that has its own name and UID. */
+export function namedPod(template: Pod, name: string): Pod {
+  return { ...template, metadata: { ...template.metadata, name, uid: name } };
+}
+
 function metadata(name: string): Node['metadata'] {
   return { name, uid: name, resourceVersion: '1', creationTimestamp: '1970-01-01T00:00:00Z' };
 }

@@ -82,6 +82,8 @@ export interface TraceSource {
   readonly text: string;
   /** The nodes, such as `300x32c256g8gpu`. Defaults to those of the trace. */
   readonly cluster?: string | undefined;
+  /** The offered load of the bottleneck resource to which submission times are scaled, such as 0.9. */
+  readonly load?: number | undefined;
 }
 
 /** The options that select jobs, which apply to every format. */
