@@ -2,6 +2,7 @@ import type { Profile } from '../framework.ts';
 import { bestFit } from './best-fit.ts';
 import { dotProduct } from './dot-product.ts';
 import { fgd } from './fgd.ts';
+import { firstFit } from './first-fit.ts';
 import { gpuClustering } from './gpu-clustering.ts';
 import { gpuPacking } from './gpu-packing.ts';
 import { kubeDefault } from './kube-default.ts';
@@ -20,6 +21,7 @@ export const policies: readonly Profile[] = [
   gpuPacking,
   bestFit,
   fgd,
+  firstFit,
 ];
 
 export const defaultPolicy = kubeDefault;
