@@ -4,6 +4,8 @@ export const jobAnnotations = {
   name: 'drydock.dev/job',
   /** Defaults to the namespace. */
   tenant: 'drydock.dev/tenant',
+  /** The time of submission in RFC 3339, for a job whose pods were recreated. Defaults to when they were first seen. */
+  submitted: 'drydock.dev/submit-time',
   estimate: 'drydock.dev/estimate-seconds',
   /** The true run time, for clairvoyant policies. Defaults to the estimate. */
   run: 'drydock.dev/run-seconds',

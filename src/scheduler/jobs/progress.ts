@@ -54,11 +54,11 @@ export class JobProgress {
     this.#addOverhead(cost.overheadMillis);
   }
 
-  /** Adds work to the current run. */
+  /** Adds work to the job. */
   charge(nowMillis: number, millis: number): void {
     this.#settle(nowMillis);
     this.#addOverhead(millis);
-    this.start(nowMillis, this.#speed);
+    if (this.#sinceMillis !== undefined) this.start(nowMillis, this.#speed);
   }
 
   #addOverhead(millis: number): void {

@@ -18,6 +18,8 @@ export interface NodeInfo {
   readonly allocatable: Resources;
   /** The sum of the requests of the pods on the node. */
   readonly requested: Resources;
+  /** The GPU model, or '', and the free share of each GPU in thousandths. */
+  readonly gpus: { readonly model: string; readonly milliLeft: readonly number[] };
 }
 
 /** Resources summed over pods or nodes. CPUs and GPUs may be fractions. */
@@ -43,6 +45,8 @@ export interface JobInfo {
   readonly podCount: number;
   /** The requests of one pod. If the pods differ, the largest request for each resource. */
   readonly requests: Resources;
+  /** Equal for jobs whose pods have the same requests and constraints. */
+  readonly podKind: number;
   /** The requests of all pods together. */
   readonly size: Size;
   /** The pods' labels, and other facts from the trace, such as `model`. */
@@ -107,10 +111,15 @@ export interface Pass {
   /** The part of `capacity` that no job uses. A job that is no larger may still fit on no set of nodes. */
   readonly free: Size;
 
-  /** Returns the nodes on which the job would start now, or undefined if it does not fit. Changes nothing. */
-  findPlacement(job: JobInfo): Placement | undefined;
+  /**
+   * Returns the nodes on which the job would start now, or undefined if it does not fit. Changes nothing. `limit`
+   * returns the most pods that a node may receive.
+   */
+  findPlacement(job: JobInfo, limit?: (node: NodeInfo) => number): Placement | undefined;
   /** Returns the nodes with room for at least one of the job's pods, in name order. */
   candidates(job: JobInfo): readonly Candidate[];
+  /** Returns the nodes and their room for the job's pods if no job ran, in name order. */
+  eligible(job: JobInfo): readonly Candidate[];
   /**
    * Starts all pods of a pending job, or returns false and starts none. The placement policy selects the nodes
    * unless `placement` is given. A job that is preempted and started on the same nodes in one pass keeps running

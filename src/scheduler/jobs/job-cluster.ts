@@ -1,0 +1,146 @@
+import { must } from '../../base/assert.ts';
+import type { Node } from '../../api/types/node.ts';
+import { SchedulerCache } from '../state/cache.ts';
+import type { ObjectKinds } from '../state/cluster-objects.ts';
+import { totalMilliLeft, wholeGpuMilli } from '../state/gpus.ts';
+import type { NodeSnapshot } from '../state/node-snapshot.ts';
+import { NodeInfo, type NodeView } from '../state/node-view.ts';
+import type { PodView } from '../state/pod-view.ts';
+import type { Allocation } from './job.ts';
+import type { Size } from './queue-policy.ts';
+
+/** A sum of resources. It uses integers, so that adding and subtracting leaves no rounding error. */
+class Total {
+  milliCpu = 0;
+  memoryBytes = 0;
+  gpuMilli = 0;
+
+  /** Adds the free resources of a node that accepts pods. */
+  addFree({ allocatable, requested, gpus, unschedulable }: NodeView, sign: 1 | -1): void {
+    if (unschedulable) return;
+    this.milliCpu += sign * Math.max(0, allocatable.milliCpu - requested.milliCpu);
+    this.memoryBytes += sign * Math.max(0, allocatable.memoryBytes - requested.memoryBytes);
+    this.gpuMilli += sign * Math.max(0, totalMilliLeft(gpus));
+  }
+
+  addPod({ shape: { requests, gpu } }: PodView, sign: 1 | -1): void {
+    this.milliCpu += sign * requests.milliCpu;
+    this.memoryBytes += sign * requests.memoryBytes;
+    if (gpu !== undefined) this.gpuMilli += sign * gpu.count * gpu.milli;
+  }
+
+  toSize(more?: Total): Size {
+    return {
+      cpus: (this.milliCpu + (more?.milliCpu ?? 0)) / 1000,
+      memoryBytes: this.memoryBytes + (more?.memoryBytes ?? 0),
+      gpus: (this.gpuMilli + (more?.gpuMilli ?? 0)) / wholeGpuMilli,
+    };
+  }
+}
+
+/** The nodes as a queue policy sees them: the jobs' allocations, and foreign pods, which it does not manage. */
+export class JobCluster {
+  /** Increases when anything other than an allocation changes. */
+  version = 0;
+  /** Increases whenever resources may have become free. */
+  releases = 0;
+  readonly #cache = new SchedulerCache();
+  readonly #foreign = new Set<string>();
+  readonly #allocated = new Total();
+  /** Undefined if it must be recomputed. */
+  #free: Total | undefined;
+  #freeSize: Size | undefined;
+  readonly #emptyNodes = new Map<NodeView, NodeView>();
+
+  snapshot(): NodeSnapshot {
+    return this.#cache.snapshot();
+  }
+
+  setNode(node: Node): void {
+    this.#cache.setNode(node);
+    this.#changed();
+  }
+
+  removeNode(name: string): void {
+    this.#cache.removeNode(name);
+    this.#changed();
+  }
+
+  setObject<K extends keyof ObjectKinds>(kind: K, name: string, value: ObjectKinds[K] | undefined): void {
+    if (this.#cache.setObject(kind, name, value)) this.#changed();
+  }
+
+  /** Adds or updates a bound pod. */
+  setForeignPod(pod: PodView): void {
+    this.#foreign.add(pod.uid);
+    if (this.#cache.confirm(pod)) this.#changed();
+  }
+
+  removeForeignPod(uid: string): void {
+    if (!this.#foreign.delete(uid)) return;
+    this.#cache.remove(uid);
+    this.#changed();
+  }
+
+  get free(): Size {
+    return (this.#freeSize ??= this.#freeTotal().toSize());
+  }
+
+  get capacity(): Size {
+    return this.#freeTotal().toSize(this.#allocated);
+  }
+
+  /** `entry` stands for `podCount` pods, and needs a uid that no other entry has. */
+  allocate(entry: PodView, node: NodeView, podCount: number, devices: readonly number[]): Allocation {
+    this.#free?.addFree(node, -1);
+    this.#cache.assume(entry, node.name, devices);
+    this.#free?.addFree(node, 1);
+    this.#allocated.addPod(entry, 1);
+    this.#freeSize = undefined;
+    return { node, podCount, devices, entry };
+  }
+
+  release(allocations: readonly Allocation[]): void {
+    this.undo(allocations);
+    this.releases++;
+  }
+
+  /** Removes allocations that were only just made, which frees nothing that was in use before. */
+  undo(allocations: readonly Allocation[]): void {
+    for (const { entry, node } of allocations) {
+      const free = this.#cache.node(node.name) === undefined ? undefined : this.#free;
+      free?.addFree(node, -1);
+      this.#cache.remove(entry.uid);
+      free?.addFree(node, 1);
+      this.#allocated.addPod(entry, -1);
+    }
+    this.#freeSize = undefined;
+  }
+
+  /** Returns the node as it would be with only its foreign pods. */
+  withoutJobs(node: NodeView): NodeView {
+    if (!this.#emptyNodes.has(node)) {
+      const empty = NodeInfo.copyOf(node);
+      for (const pod of node.pods.values())
+        if (!this.#foreign.has(pod.uid)) empty.removePod(pod, pod.devices);
+      this.#emptyNodes.set(node, empty);
+    }
+    return must(this.#emptyNodes.get(node));
+  }
+
+  #freeTotal(): Total {
+    if (this.#free === undefined) {
+      this.#free = new Total();
+      for (const node of this.snapshot().nodes) this.#free.addFree(node, 1);
+    }
+    return this.#free;
+  }
+
+  #changed(): void {
+    this.version++;
+    this.releases++;
+    this.#free = undefined;
+    this.#freeSize = undefined;
+    this.#emptyNodes.clear();
+  }
+}

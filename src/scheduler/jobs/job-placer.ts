@@ -1,0 +1,283 @@
+import { must } from '../../base/assert.ts';
+import { SchedulingCycle } from '../cycle/cycle.ts';
+import { seededIntegers } from '../cycle/tie-break.ts';
+import { unresolvable, type NodeFilter, type Plugin, type Profile } from '../framework.ts';
+import { gpuShare } from '../plugins/gpu-share.ts';
+import { plugins as builtInPlugins } from '../plugins/registry.ts';
+import { tightestDevices, wholeGpuMilli } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
+import type { JobCluster } from './job-cluster.ts';
+import type { Allocation, JobSpec } from './job.ts';
+import type { Candidate, Placement } from './queue-policy.ts';
+import { multipliedShape, roomOn } from './room.ts';
+
+export interface JobPlacerOptions {
+  readonly profile: Profile;
+  /** Seeds random tie-breaks. */
+  readonly seed: number;
+  /**
+   * Keeps a job's identical pods on one node as one cache entry, so that a job's cost does not grow with its
+   * processors. The entry counts once towards the node's pod limit, so a real cluster must not use this.
+   */
+  readonly batches?: boolean | undefined;
+}
+
+/** Returns the most pods that the node may receive. */
+export type NodeLimit = (node: NodeView) => number;
+
+interface Batch {
+  readonly node: NodeView;
+  readonly podCount: number;
+}
+
+/** The room for one shape if no job ran. `room` covers only the first `nodes` nodes, which is often enough. */
+interface EmptyRoom {
+  room: number;
+  nodes: number;
+  eligible?: readonly Candidate[];
+}
+
+const limitReached = unresolvable('node(s) reached the limit of the queue policy');
+
+/** Reports whether the plugin comes from a user's file or a placement policy, and not from kube-scheduler. */
+export function isCustomPlugin({ name }: Plugin): boolean {
+  return !Object.hasOwn(builtInPlugins, name) && name !== gpuShare.name;
+}
+
+/** Places all pods of a job or none, with the plugins of a profile. */
+export class JobPlacer {
+  readonly #cluster: JobCluster;
+  readonly #cycle: SchedulingCycle;
+  readonly #batches: boolean;
+  readonly #filters: readonly Plugin[];
+  readonly #preFilters: readonly Plugin[];
+  /** The built-in plugins reserve volumes, which is left to the scheduler that binds the pods. */
+  readonly #reservers: readonly Plugin[];
+  /** Whether a plugin may reject a pod or select devices in ways that `roomOn` cannot predict. */
+  readonly #hasCustomRules: boolean;
+  readonly #isFirstFit: boolean;
+  readonly #batchShapes = new WeakMap<PodShape, PodShape[]>();
+  /** By shape: the room in the whole cluster, found too small since resources were last released. */
+  readonly #roomLeft = new Map<PodShape, number>();
+  #roomLeftAtRelease = 0;
+  /** Valid while the cluster's version is `#emptyRoomVersion`. */
+  #emptyRoom = new WeakMap<PodShape, EmptyRoom>();
+  #emptyRoomVersion = 0;
+
+  constructor(cluster: JobCluster, { profile, seed, batches = false }: JobPlacerOptions) {
+    const plugins = profile.plugins.map(({ plugin }) => plugin);
+    const custom = plugins.filter(isCustomPlugin);
+    this.#cluster = cluster;
+    this.#cycle = new SchedulingCycle(profile, seededIntegers(seed));
+    this.#batches = batches;
+    this.#filters = plugins.filter((plugin) => plugin.filter !== undefined);
+    this.#preFilters = plugins.filter((plugin) => plugin.preFilter !== undefined);
+    this.#reservers = custom.filter((plugin) => (plugin.reserve ?? plugin.unreserve) !== undefined);
+    this.#hasCustomRules = custom.some(
+      (plugin) => (plugin.filter ?? plugin.preFilter ?? plugin.reserve ?? plugin.devices) !== undefined,
+    );
+    this.#isFirstFit =
+      (profile.tieBreak === 'name' || profile.tieBreak === 'first') &&
+      profile.plugins.every(
+        ({ plugin, weight }) => weight === 0 || (plugin.score ?? plugin.preScore) === undefined,
+      );
+  }
+
+  /** Allocates the job's pods on the given nodes. Returns undefined if they do not all fit. */
+  allocateOn(job: JobSpec, id: number, placement: Placement): readonly Allocation[] | undefined {
+    if (this.#batches && this.#isPlain(job)) return this.#allocateBatches(job, id, placement);
+    const names = placement.flatMap(({ node, podCount }) => Array.from({ length: podCount }, () => node));
+    return this.#allocatePods(job, id, (index) => ({ nodeNames: new Set([names[index]!]) }));
+  }
+
+  /** Selects nodes for the job's pods and allocates them. Returns undefined if they do not all fit. */
+  allocate(job: JobSpec, id: number, limit?: NodeLimit): readonly Allocation[] | undefined {
+    if (this.#isKnownNotToFit(job)) return undefined;
+    if (this.#isPlain(job)) {
+      // Counting the room first spares scoring for a job that does not fit.
+      const firstFit = this.#firstFit(job, limit);
+      if (firstFit === undefined) return undefined;
+      if (this.#batches && this.#isFirstFit)
+        return firstFit.map(({ node, podCount }, i) => this.#allocateBatch(job, `${id}/${i}`, node, podCount));
+    }
+    if (limit === undefined) return this.#allocatePods(job, id);
+    // The limits are read before any pod is allocated, so that the policy sees the nodes unchanged.
+    const left = new Map(this.#cluster.snapshot().nodes.map((node) => [node, limit(node)]));
+    return this.#allocatePods(job, id, (_, previous) => {
+      if (previous !== undefined) left.set(previous, must(left.get(previous)) - 1);
+      return { filter: (node) => (must(left.get(node)) >= 1 ? undefined : limitReached) };
+    });
+  }
+
+  /** Removes allocations that the job will not use. */
+  undo(allocations: readonly Allocation[]): void {
+    for (const { entry, node } of this.#reservers.length === 0 ? [] : allocations.toReversed())
+      for (const plugin of this.#reservers.toReversed()) plugin.unreserve?.(entry, node.name);
+    this.#cluster.undo(allocations);
+  }
+
+  /** Returns the nodes with room for each kind of pod that the job has. */
+  candidates(job: JobSpec, limit?: NodeLimit): readonly Candidate[] {
+    const shapes = [...podCountsOf(job).keys()];
+    const snapshot = this.#cluster.snapshot();
+    const nodes = this.#isPlain(job) ? snapshot.nodes : this.#cycle.feasible(job.pod, snapshot);
+    const candidates: Candidate[] = [];
+    for (const node of nodes) {
+      let room = Infinity;
+      for (const shape of shapes) room = Math.min(room, this.#room(node, shape));
+      if (room > 0 && limit !== undefined) room = Math.min(room, Math.floor(limit(node)));
+      if (room > 0) candidates.push({ node, room });
+    }
+    return candidates;
+  }
+
+  /** Returns the candidates if no job ran, without the constraints between pods. */
+  eligible(job: JobSpec): readonly Candidate[] {
+    const [first, ...others] = [...podCountsOf(job).keys()];
+    const record = this.#emptyRoomOf(must(first));
+    if (others.length === 0 && record.eligible !== undefined) return record.eligible;
+    const eligible = this.#cluster.snapshot().nodes.flatMap((node) => {
+      const empty = this.#cluster.withoutJobs(node);
+      const room = Math.min(...[must(first), ...others].map((shape) => this.#room(empty, shape)));
+      return room > 0 ? [{ node, room }] : [];
+    });
+    if (others.length === 0) record.eligible = eligible;
+    return eligible;
+  }
+
+  /**
+   * Reports whether the job could run if no other job did. Constraints between pods, such as affinity, are not
+   * considered, because they depend on the other jobs.
+   */
+  fitsEmptyCluster(job: JobSpec): boolean {
+    const snapshot = this.#cluster.snapshot();
+    const lacksVolume = (pod: PodView): boolean =>
+      pod.claims.length > 0 &&
+      this.#preFilters.some((plugin) => plugin.preFilter!(pod, snapshot)?.everywhere?.unresolvable === true);
+    if (job.pods === undefined) return this.#hasEmptyRoom(job.pod.shape, job.podCount);
+    return (
+      !job.pods.some(lacksVolume) &&
+      [...podCountsOf(job)].every(([shape, podCount]) => this.#hasEmptyRoom(shape, podCount))
+    );
+  }
+
+  #emptyRoomOf(shape: PodShape): EmptyRoom {
+    if (this.#emptyRoomVersion !== this.#cluster.version) {
+      this.#emptyRoomVersion = this.#cluster.version;
+      this.#emptyRoom = new WeakMap();
+    }
+    let counted = this.#emptyRoom.get(shape);
+    if (counted === undefined) this.#emptyRoom.set(shape, (counted = { room: 0, nodes: 0 }));
+    return counted;
+  }
+
+  #hasEmptyRoom(shape: PodShape, podCount: number): boolean {
+    const counted = this.#emptyRoomOf(shape);
+    const { nodes } = this.#cluster.snapshot();
+    while (counted.room < podCount && counted.nodes < nodes.length)
+      counted.room += this.#room(this.#cluster.withoutJobs(nodes[counted.nodes++]!), shape);
+    return counted.room >= podCount;
+  }
+
+  #isKnownNotToFit({ pod, podCount, pods }: JobSpec): boolean {
+    if (this.#roomLeftAtRelease !== this.#cluster.releases) {
+      this.#roomLeftAtRelease = this.#cluster.releases;
+      if (this.#roomLeft.size > 0) this.#roomLeft.clear();
+    }
+    return pods === undefined && podCount > (this.#roomLeft.get(pod.shape) ?? Infinity);
+  }
+
+  /** Reports whether the job's pods are identical and need only resources, so that `#room` is exact. */
+  #isPlain({ pod, pods }: JobSpec): boolean {
+    const { hostPorts, disks, gpu } = pod.shape;
+    if (this.#hasCustomRules || hostPorts.length > 0 || disks.length > 0) return false;
+    if (gpu !== undefined && gpu.milli !== wholeGpuMilli) return false;
+    if (pods?.some(({ shape, claims }) => shape !== pod.shape || claims.length > 0) === true) return false;
+    const snapshot = this.#cluster.snapshot();
+    for (const plugin of this.#preFilters) if (plugin.preFilter!(pod, snapshot) !== undefined) return false;
+    return true;
+  }
+
+  #room(node: NodeView, shape: PodShape): number {
+    const room = roomOn(node, shape);
+    if (room === 0) return 0;
+    for (const plugin of this.#filters) if (plugin.filter!(shape, node) !== undefined) return 0;
+    return room;
+  }
+
+  /** Fills the nodes in name order. */
+  #firstFit({ pod: { shape }, podCount }: JobSpec, limit: NodeLimit | undefined): readonly Batch[] | undefined {
+    const filled: Batch[] = [];
+    let left = podCount;
+    for (const node of this.#cluster.snapshot().nodes) {
+      let count = Math.min(left, this.#room(node, shape));
+      if (count > 0 && limit !== undefined) count = Math.min(count, Math.floor(limit(node)));
+      if (!(count > 0)) continue;
+      filled.push({ node, podCount: count });
+      left -= count;
+      if (left === 0) return filled;
+    }
+    if (limit === undefined) this.#roomLeft.set(shape, podCount - left);
+    return undefined;
+  }
+
+  #allocateBatches(job: JobSpec, id: number, placement: Placement): readonly Allocation[] | undefined {
+    const allocations: Allocation[] = [];
+    for (const { node: name, podCount } of placement) {
+      const node = this.#cluster.snapshot().node(name);
+      if (node === undefined || this.#room(node, job.pod.shape) < podCount) {
+        this.undo(allocations);
+        return undefined;
+      }
+      allocations.push(this.#allocateBatch(job, `${id}/${allocations.length}`, node, podCount));
+    }
+    return allocations;
+  }
+
+  #allocateBatch({ pod }: JobSpec, uid: string, node: NodeView, podCount: number): Allocation {
+    let shapes = this.#batchShapes.get(pod.shape);
+    if (shapes === undefined) this.#batchShapes.set(pod.shape, (shapes = []));
+    const shape = (shapes[podCount] ??= multipliedShape(pod.shape, podCount));
+    const devices = shape.gpu === undefined ? [] : tightestDevices(shape.gpu, node.gpus);
+    return this.#cluster.allocate({ ...pod, uid, shape }, node, podCount, devices);
+  }
+
+  /** Runs a scheduling cycle for each pod, which sees the pods before it. */
+  #allocatePods(
+    job: JobSpec,
+    id: number,
+    filterFor?: (index: number, previous: NodeView | undefined) => NodeFilter,
+  ): readonly Allocation[] | undefined {
+    const allocations: Allocation[] = [];
+    for (let i = 0; i < job.podCount; i++) {
+      const pod = podOf(job, i, `${id}/${i}`);
+      const snapshot = this.#cluster.snapshot();
+      const filter = filterFor?.(i, allocations.at(-1)?.node);
+      const extraPlugins = filter && [{ plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 }];
+      const decision = this.#cycle.decide(pod, snapshot, extraPlugins && { extraPlugins });
+      if (decision.type === 'scheduled') {
+        const node = must(snapshot.node(decision.node));
+        allocations.push(this.#cluster.allocate(pod, node, 1, decision.devices));
+        if (this.#reservers.every((plugin) => plugin.reserve?.(pod, node) === undefined)) continue;
+      }
+      this.undo(allocations);
+      return undefined;
+    }
+    return allocations;
+  }
+}
+
+/** Returns the job's pod with this index, as an unbound pod with the given uid. */
+export function podOf({ name: job, pod, pods, podCount }: JobSpec, index: number, uid: string): PodView {
+  if (pods !== undefined) return { ...pods[index]!, uid, nodeName: undefined, nominatedNode: undefined };
+  const name = podCount === 1 ? job : `${job}-${index}`;
+  return { ...pod, uid, name, key: `${pod.shape.namespace}/${name}` };
+}
+
+function podCountsOf({ pod, pods, podCount }: JobSpec): ReadonlyMap<PodShape, number> {
+  if (pods === undefined) return new Map([[pod.shape, podCount]]);
+  const counts = new Map<PodShape, number>();
+  for (const { shape } of pods) counts.set(shape, (counts.get(shape) ?? 0) + 1);
+  return counts;
+}

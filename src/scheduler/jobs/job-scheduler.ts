@@ -1,0 +1,269 @@
+import { must } from '../../base/assert.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Profile } from '../framework.ts';
+import type { NodeSnapshot } from '../state/node-snapshot.ts';
+import type { PodShape, PodView } from '../state/pod-view.ts';
+import { CheckedPolicy } from './checked-policy.ts';
+import { JobCluster } from './job-cluster.ts';
+import { JobPlacer, podOf, type JobPlacerOptions } from './job-placer.ts';
+import { Job, type Allocation, type JobSpec } from './job.ts';
+import { PendingJobs } from './pending-jobs.ts';
+import { restartFromZero } from './progress.ts';
+import type { PreemptionCost } from './queue-policy.ts';
+import { isSamePlacement, SchedulingPass, type JobChange, type PassOutput } from './scheduling-pass.ts';
+
+export interface JobSchedulerOptions extends JobPlacerOptions {
+  /** The cost of a preemption for which the policy states none. Defaults to a restart without overhead. */
+  readonly preemption?: PreemptionCost | undefined;
+  /** Returns the speed of a job on these nodes. Defaults to 1. */
+  readonly speedOf?: ((job: JobSpec, allocations: readonly Allocation[]) => number) | undefined;
+  readonly warn?: ((line: string) => void) | undefined;
+}
+
+/** An effect of a pass. The scheduler has already applied it to `job.progress`. */
+export type JobDecision =
+  | { readonly type: 'start'; readonly job: JobSpec; readonly allocations: readonly Allocation[] }
+  | { readonly type: 'preempt'; readonly job: JobSpec; readonly cost: PreemptionCost }
+  /** The job continues, but ends later. */
+  | { readonly type: 'charge'; readonly job: JobSpec };
+
+/**
+ * Runs a queue policy as a pure state machine over jobs and nodes. A replay drives it directly, and a cluster
+ * through job-admission.ts. Every method that calls the policy throws PolicyError if the policy fails, after which
+ * the scheduler must be discarded.
+ */
+export class JobScheduler {
+  /** The nodes. A change to them causes a pass. */
+  readonly cluster = new JobCluster();
+  readonly #options: JobSchedulerOptions;
+  readonly #context = {
+    nowMillis: 0,
+    policyName: '',
+    clairvoyant: false,
+    podKindOf: (spec: JobSpec): number => this.#podKindOf(spec),
+    onMissingEstimate: (): void => this.#warnOfMissingEstimate(),
+  };
+  #policy!: CheckedPolicy;
+  #placer!: JobPlacer;
+  #pending!: PendingJobs;
+  readonly #jobs = new Map<JobSpec, Job>();
+  readonly #running = new Set<Job>();
+  /** The jobs that cannot fit the empty cluster. They are hidden from the policy, so that they block no queue. */
+  readonly #parked = new Set<Job>();
+  /** The changes since the last pass. */
+  #submitted: Job[] = [];
+  #ended: Job[] = [];
+  #requeued: Job[] = [];
+  #clusterVersion = 0;
+  #wakeMillis = Infinity;
+  #sequence = 0;
+  readonly #podKinds = new WeakMap<PodShape, number>();
+  #hasWarned = false;
+
+  constructor(options: JobSchedulerOptions) {
+    this.#options = options;
+    this.useProfile(options.profile);
+  }
+
+  /** Switches to another policy, which receives all current jobs as submitted. */
+  useProfile(profile: Profile): void {
+    const queue = must(profile.queue, 'a job scheduler needs a queue policy');
+    const policy = new CheckedPolicy(profile.name, queue, this.#options.preemption ?? restartFromZero);
+    this.#policy = policy;
+    this.#context.policyName = policy.name;
+    this.#context.clairvoyant = policy.clairvoyant;
+    this.#placer = new JobPlacer(this.cluster, { ...this.#options, profile });
+    this.#pending = new PendingJobs(policy.order, (method) =>
+      policy.fail(`called ${method} on pass.pending, which must not be modified: copy it first`),
+    );
+    this.#submitted = [...this.#jobs.values()].filter((job) => !this.#parked.has(job));
+    this.#ended = [];
+    this.#requeued = [];
+    this.#wakeMillis = Infinity;
+    for (const job of this.#submitted) if (job.state === 'pending') this.#pending.add(job);
+  }
+
+  snapshot(): NodeSnapshot {
+    return this.cluster.snapshot();
+  }
+
+  setNode(node: Node): void {
+    this.cluster.setNode(node);
+  }
+
+  /** Does not stop the node's jobs: the caller requeues or ends them. */
+  removeNode(name: string): void {
+    this.cluster.removeNode(name);
+  }
+
+  submit(spec: JobSpec, nowMillis: number): void {
+    this.#context.nowMillis = nowMillis;
+    const job = new Job(spec, this.#sequence++, this.#context);
+    this.#jobs.set(spec, job);
+    if (this.#placer.fitsEmptyCluster(spec)) this.#enqueue(job);
+    else this.#parked.add(job);
+  }
+
+  /** Submits a job that already runs. `pods` are bound to nodes that exist, in the order of `spec.pods`. */
+  adopt(spec: JobSpec, pods: readonly PodView[], startMillis: number): void {
+    const job = new Job(spec, this.#sequence++, this.#context);
+    const allocations = pods.map(({ nodeName, devices }, i) => {
+      const node = must(this.snapshot().node(must(nodeName)));
+      return this.cluster.allocate(podOf(spec, i, `${job.sequence}/${i}`), node, 1, devices);
+    });
+    Job.setAllocations(job, allocations);
+    job.state = 'running';
+    job.startMillis = startMillis;
+    spec.progress.start(startMillis);
+    this.#jobs.set(spec, job);
+    this.#running.add(job);
+    this.#submitted.push(job);
+  }
+
+  /** Removes a pending or running job. */
+  end(spec: JobSpec, state: 'completed' | 'cancelled', nowMillis: number): void {
+    const job = must(this.#jobs.get(spec));
+    this.#jobs.delete(spec);
+    if (this.#parked.delete(job)) return;
+    if (this.#running.delete(job)) {
+      this.cluster.release(Job.allocationsOf(job));
+      spec.progress.stop(nowMillis);
+    } else {
+      this.#pending.remove(job);
+    }
+    job.state = state;
+    this.#ended.push(job);
+  }
+
+  /** Returns a running job to the queue, as after a node failure. By default it restarts from zero. */
+  requeue(spec: JobSpec, nowMillis: number, cost = restartFromZero): void {
+    this.#context.nowMillis = nowMillis;
+    const job = must(this.#jobs.get(spec));
+    this.cluster.release(Job.allocationsOf(job));
+    Job.setAllocations(job, []);
+    job.state = 'pending';
+    job.startMillis = undefined;
+    this.#stop(job, cost);
+    this.#pending.add(job);
+    this.#requeued.push(job);
+  }
+
+  /** Reports whether the job is hidden from the policy because it cannot fit the empty cluster. */
+  isParked(spec: JobSpec): boolean {
+    return this.#parked.has(must(this.#jobs.get(spec)));
+  }
+
+  /** Returns the time of the policy's timer. */
+  nextWakeMillis(): number | undefined {
+    return this.#wakeMillis === Infinity ? undefined : this.#wakeMillis;
+  }
+
+  /** Runs a pass if anything has changed or the timer is due. Preemptions come first in the result. */
+  decide(nowMillis: number): readonly JobDecision[] {
+    this.#context.nowMillis = nowMillis;
+    const hasClusterChanged = this.#clusterVersion !== this.cluster.version;
+    if (hasClusterChanged) this.#updateParked();
+    const hasEvents = this.#submitted.length + this.#ended.length + this.#requeued.length > 0;
+    if (this.#wakeMillis <= nowMillis) this.#wakeMillis = Infinity;
+    else if (!hasEvents && !hasClusterChanged) return [];
+
+    const output: PassOutput = { changes: new Map(), wakeMillis: undefined, isOver: false };
+    const input = {
+      context: this.#context,
+      policy: this.#policy,
+      cluster: this.cluster,
+      placer: this.#placer,
+      pending: this.#pending.jobs,
+      running: this.#running,
+      ...this.#takeEvents(),
+    };
+    this.#policy.schedule(new SchedulingPass(input, output));
+    output.isOver = true;
+    this.#wakeMillis = output.wakeMillis ?? this.#wakeMillis;
+    return this.#commit(output.changes);
+  }
+
+  /** Returns the events since the last pass. A job that came and went between two passes is left out. */
+  #takeEvents(): { submitted: readonly Job[]; ended: readonly Job[]; requeued: readonly Job[] } {
+    let [submitted, ended, requeued] = [this.#submitted, this.#ended, this.#requeued];
+    this.#submitted = [];
+    this.#ended = [];
+    this.#requeued = [];
+    if (requeued.length > 0 || (ended.length > 0 && submitted.length > 0)) {
+      const added = new Set(submitted);
+      submitted = submitted.filter(({ state }) => state === 'pending' || state === 'running');
+      ended = ended.filter((job) => !added.has(job));
+      requeued = requeued.filter((job) => job.state === 'pending' && !added.has(job));
+    }
+    return { submitted, ended, requeued };
+  }
+
+  #commit(changes: ReadonlyMap<Job, JobChange>): readonly JobDecision[] {
+    const { nowMillis } = this.#context;
+    const decisions: JobDecision[] = [];
+    const started: Job[] = [];
+    for (const [job, { before, cost, isCharged }] of changes) {
+      const isRunning = job.state === 'running';
+      if (before === undefined) {
+        if (!isRunning) continue;
+        this.#pending.remove(job);
+        started.push(job);
+      } else if (isRunning && isSamePlacement(before.placement, job.placement)) {
+        if (isCharged) decisions.push({ type: 'charge', job: Job.specOf(job) });
+      } else {
+        this.#stop(job, must(cost));
+        decisions.push({ type: 'preempt', job: Job.specOf(job), cost: must(cost) });
+        if (isRunning) started.push(job);
+        else this.#pending.add(job);
+      }
+    }
+    for (const job of started) {
+      const [spec, allocations] = [Job.specOf(job), Job.allocationsOf(job)];
+      spec.progress.start(nowMillis, this.#options.speedOf?.(spec, allocations));
+      this.#running.add(job);
+      decisions.push({ type: 'start', job: spec, allocations });
+    }
+    return decisions;
+  }
+
+  #stop(job: Job, cost: PreemptionCost): void {
+    Job.specOf(job).progress.stop(this.#context.nowMillis, cost);
+    job.restarts++;
+    this.#running.delete(job);
+  }
+
+  #enqueue(job: Job): void {
+    job.state = 'pending';
+    this.#pending.add(job);
+    this.#submitted.push(job);
+  }
+
+  /** Hides the jobs that no longer fit the empty cluster, and submits those that now do. */
+  #updateParked(): void {
+    this.#clusterVersion = this.cluster.version;
+    const fits = (job: Job): boolean => this.#placer.fitsEmptyCluster(Job.specOf(job));
+    const unfit = this.#pending.jobs.filter((job) => !fits(job));
+    for (const job of this.#parked) if (fits(job) && this.#parked.delete(job)) this.#enqueue(job);
+    for (const job of unfit) {
+      this.#pending.remove(job);
+      this.#parked.add(job);
+      job.state = 'cancelled';
+      this.#ended.push(job);
+    }
+  }
+
+  /** A kind is numbered after its first job. */
+  #podKindOf({ pod, pods }: JobSpec): number {
+    if (pods?.some(({ shape, claims }) => shape !== pod.shape || claims.length > 0) === true) return this.#sequence;
+    if (!this.#podKinds.has(pod.shape)) this.#podKinds.set(pod.shape, this.#sequence);
+    return must(this.#podKinds.get(pod.shape));
+  }
+
+  #warnOfMissingEstimate(): void {
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#options.warn?.(
+      `policy ${this.#policy.name} uses run-time estimates, but some jobs have none and count as endless: add the trace option estimates=exact, or make the policy clairvoyant`,
+    );
+  }
+}

@@ -1,0 +1,172 @@
+import { PolicyError } from '../policies/policy-error.ts';
+import { amountNamed } from '../state/amounts.ts';
+import { wholeGpuMilli } from '../state/gpus.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodView } from '../state/pod-view.ts';
+import type { JobProgress } from './progress.ts';
+import type { JobInfo, Placement, Resources, Size } from './queue-policy.ts';
+
+/** A job as a driver submits it. Its identity is the job's identity. */
+export interface JobSpec {
+  readonly name: string;
+  readonly tenant: string;
+  readonly submitMillis: number;
+  readonly podCount: number;
+  /** The template of the job's pods. Jobs may share one. */
+  readonly pod: PodView;
+  /** The individual pods, if they exist. They may differ from each other. */
+  readonly pods?: readonly PodView[] | undefined;
+  readonly estimateMillis?: number | undefined;
+  /** Labels in addition to the pods' own. */
+  readonly labels?: Readonly<Record<string, string>> | undefined;
+  readonly progress: JobProgress;
+}
+
+/** Consecutive pods of a job on one node. */
+export interface Allocation {
+  readonly node: NodeView;
+  readonly podCount: number;
+  /** Indexes of the node's GPUs that these pods use. */
+  readonly devices: readonly number[];
+  /** The entry for these pods in the scheduler's cache. */
+  readonly entry: PodView;
+}
+
+/** What the jobs of one scheduler share. */
+export interface JobContext {
+  readonly nowMillis: number;
+  readonly policyName: string;
+  readonly clairvoyant: boolean;
+  podKindOf(spec: JobSpec): number;
+  onMissingEstimate(): void;
+}
+
+/** A job as policies see it. The specification is private, because it holds the true run time. */
+export class Job implements JobInfo {
+  readonly name: string;
+  readonly tenant: string;
+  readonly priority: number;
+  readonly submitMillis: number;
+  readonly sequence: number;
+  readonly podCount: number;
+  readonly requests: Resources;
+  readonly podKind: number;
+  readonly size: Size;
+  state: JobInfo['state'] = 'pending';
+  startMillis: number | undefined = undefined;
+  restarts = 0;
+  readonly #spec: JobSpec;
+  readonly #context: JobContext;
+  #allocations: readonly Allocation[] = [];
+  #placement: Placement | undefined;
+  #labels: JobInfo['labels'] | undefined;
+
+  constructor(spec: JobSpec, sequence: number, context: JobContext) {
+    this.#spec = spec;
+    this.#context = context;
+    this.name = spec.name;
+    this.tenant = spec.tenant;
+    this.priority = spec.pod.shape.priority;
+    this.submitMillis = spec.submitMillis;
+    this.sequence = sequence;
+    this.podCount = spec.podCount;
+    this.requests = spec.pods === undefined ? spec.pod.shape.requests : largestRequests(spec.pods);
+    this.podKind = context.podKindOf(spec);
+    this.size = spec.pods === undefined ? sizeOf([spec.pod], spec.podCount) : sizeOf(spec.pods, 1);
+  }
+
+  static specOf(job: Job): JobSpec {
+    return job.#spec;
+  }
+
+  static allocationsOf(job: Job): readonly Allocation[] {
+    return job.#allocations;
+  }
+
+  static setAllocations(job: Job, allocations: readonly Allocation[]): void {
+    job.#allocations = allocations;
+    job.#placement = undefined;
+  }
+
+  /** Reports whether a value from a policy is a job of the scheduler with this context. */
+  static belongsTo(value: unknown, context: JobContext): value is Job {
+    return typeof value === 'object' && value !== null && #context in value && value.#context === context;
+  }
+
+  get labels(): JobInfo['labels'] {
+    return (this.#labels ??= { ...this.#spec.pod.shape.labels, ...this.#spec.labels });
+  }
+
+  get placement(): Placement {
+    return (this.#placement ??= placementOf(this.#allocations));
+  }
+
+  get estimateMillis(): number {
+    const { estimateMillis } = this.#spec;
+    if (estimateMillis === undefined) this.#context.onMissingEstimate();
+    return estimateMillis ?? Infinity;
+  }
+
+  get attainedMillis(): number {
+    return this.#spec.progress.attainedMillis(this.#context.nowMillis);
+  }
+
+  get runMillis(): number {
+    this.#requireClairvoyance('runMillis');
+    return this.#spec.progress.runMillis;
+  }
+
+  get remainingMillis(): number {
+    this.#requireClairvoyance('remainingMillis');
+    return this.#spec.progress.remainingMillis(this.#context.nowMillis);
+  }
+
+  /** Includes the computed fields, so that a policy's author can print a job. */
+  toJSON(): object {
+    const { labels, placement, attainedMillis } = this;
+    const truth = this.#context.clairvoyant && {
+      runMillis: this.runMillis,
+      remainingMillis: this.remainingMillis,
+    };
+    const estimateMillis = this.#spec.estimateMillis ?? Infinity;
+    return Object.assign({}, this, { labels, placement, estimateMillis, attainedMillis, ...truth });
+  }
+
+  #requireClairvoyance(field: string): void {
+    if (this.#context.clairvoyant) return;
+    throw new PolicyError(
+      this.#context.policyName,
+      `read the true run time (${field}) of job ${this.name}: set \`clairvoyant: true\`, or use estimateMillis`,
+    );
+  }
+}
+
+/** Sums allocations by node, in the order in which the nodes first appear. */
+export function placementOf(allocations: readonly Allocation[]): Placement {
+  const counts = new Map<string, number>();
+  for (const { node, podCount } of allocations)
+    counts.set(node.name, (counts.get(node.name) ?? 0) + podCount);
+  return Array.from(counts, ([node, podCount]) => ({ node, podCount }));
+}
+
+function sizeOf(pods: readonly PodView[], copies: number): Size {
+  let [milliCpu, memoryBytes, gpuMilli] = [0, 0, 0];
+  for (const { shape } of pods) {
+    milliCpu += copies * shape.requests.milliCpu;
+    memoryBytes += copies * shape.requests.memoryBytes;
+    if (shape.gpu !== undefined) gpuMilli += copies * shape.gpu.count * shape.gpu.milli;
+  }
+  return { cpus: milliCpu / 1000, memoryBytes, gpus: gpuMilli / wholeGpuMilli };
+}
+
+function largestRequests(pods: readonly PodView[]): Resources {
+  let [milliCpu, memoryBytes] = [0, 0];
+  const others: Record<string, number> = {};
+  for (const { requests } of pods.map(({ shape }) => shape)) {
+    milliCpu = Math.max(milliCpu, requests.milliCpu);
+    memoryBytes = Math.max(memoryBytes, requests.memoryBytes);
+    for (const [name, amount] of Object.entries(requests.others))
+      others[name] = Math.max(amountNamed(others, name), amount);
+  }
+  return { milliCpu, memoryBytes, others };
+}

@@ -1,0 +1,45 @@
+import { amountNamed } from '../state/amounts.ts';
+import type { NodeView } from '../state/node-view.ts';
+import type { PodShape } from '../state/pod-view.ts';
+
+/**
+ * Returns how many pods of the shape fit into the node's free resources. A resource that the node lacks is left to
+ * the filters, because a configuration may ignore it. For pods that share GPUs, the result is an upper bound.
+ */
+export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
+  const { allocatable, requested } = node;
+  let room = node.podCountMax - node.pods.size;
+  if (requests.milliCpu > 0)
+    room = Math.min(room, (allocatable.milliCpu - requested.milliCpu) / requests.milliCpu);
+  if (requests.memoryBytes > 0)
+    room = Math.min(room, (allocatable.memoryBytes - requested.memoryBytes) / requests.memoryBytes);
+  if (room < 1) return 0;
+  if (gpu !== undefined) {
+    let shares = 0;
+    for (const left of node.gpus.milliLeft) if (left >= gpu.milli) shares += Math.floor(left / gpu.milli);
+    room = Math.min(room, shares / gpu.count);
+    if (room < 1) return 0;
+  }
+  for (const name in requests.others) {
+    const [amount, total] = [amountNamed(requests.others, name), amountNamed(allocatable.others, name)];
+    if (amount > 0 && total > 0)
+      room = Math.min(room, (total - amountNamed(requested.others, name)) / amount);
+  }
+  return Math.max(0, Math.floor(room));
+}
+
+/** Returns the shape of one pod that requests as much as `count` pods of this shape. */
+export function multipliedShape(shape: PodShape, count: number): PodShape {
+  const { requests, scoredOnNode, gpu } = shape;
+  const others = Object.entries(requests.others).map(([name, amount]) => [name, count * amount] as const);
+  return {
+    ...shape,
+    requests: {
+      milliCpu: count * requests.milliCpu,
+      memoryBytes: count * requests.memoryBytes,
+      others: Object.fromEntries(others),
+    },
+    scoredOnNode: { milliCpu: count * scoredOnNode.milliCpu, memoryBytes: count * scoredOnNode.memoryBytes },
+    ...(gpu !== undefined && { gpu: { ...gpu, count: count * gpu.count } }),
+  };
+}

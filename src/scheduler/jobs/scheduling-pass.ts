@@ -1,0 +1,184 @@
+import { describe, type CheckedPolicy } from './checked-policy.ts';
+import type { JobCluster } from './job-cluster.ts';
+import type { JobPlacer, NodeLimit } from './job-placer.ts';
+import { Job, placementOf, type Allocation, type JobContext } from './job.ts';
+import type { Candidate, JobInfo, NodeInfo, Pass, Placement, PreemptionCost, Size } from './queue-policy.ts';
+
+/** The scheduler's state, and its changes since the last pass. */
+export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' | 'requeued'> {
+  readonly context: JobContext;
+  readonly policy: CheckedPolicy;
+  readonly cluster: JobCluster;
+  readonly placer: JobPlacer;
+  readonly running: ReadonlySet<Job>;
+}
+
+/** What a pass did to one job. The job's own fields hold the outcome. */
+export interface JobChange {
+  /** The job's run before the pass, or undefined if it was pending. */
+  readonly before: { readonly placement: Placement; readonly startMillis: number } | undefined;
+  /** The cost of the last `preempt` call. */
+  cost: PreemptionCost | undefined;
+  isCharged: boolean;
+}
+
+/** What a pass leaves for the scheduler to commit. */
+export interface PassOutput {
+  readonly changes: Map<Job, JobChange>;
+  /** The earliest time that the policy requested. */
+  wakeMillis: number | undefined;
+  /** Set by the scheduler, after which the pass rejects further actions. */
+  isOver: boolean;
+}
+
+/** The Pass of one instant. Actions change the allocations at once; the scheduler commits their net effect. */
+export class SchedulingPass implements Pass {
+  readonly nowMillis: number;
+  readonly pending: readonly JobInfo[];
+  readonly submitted: readonly JobInfo[];
+  readonly ended: readonly JobInfo[];
+  readonly requeued: readonly JobInfo[];
+  readonly #input: PassInput;
+  readonly #output: PassOutput;
+  #running: readonly JobInfo[] | undefined;
+
+  constructor(input: PassInput, output: PassOutput) {
+    this.#input = input;
+    this.#output = output;
+    this.nowMillis = input.context.nowMillis;
+    this.pending = input.pending;
+    this.submitted = input.submitted;
+    this.ended = input.ended;
+    this.requeued = input.requeued;
+  }
+
+  get running(): readonly JobInfo[] {
+    return (this.#running ??= [...this.#input.running]);
+  }
+
+  get nodes(): readonly NodeInfo[] {
+    return this.#input.cluster.snapshot().nodes;
+  }
+
+  get capacity(): Size {
+    return this.#input.cluster.capacity;
+  }
+
+  get free(): Size {
+    return this.#input.cluster.free;
+  }
+
+  findPlacement(info: JobInfo, limit?: NodeLimit): Placement | undefined {
+    const allocations = this.#allocate(this.#jobIn('pending', info, 'findPlacement'), undefined, limit);
+    if (allocations === undefined) return undefined;
+    this.#input.placer.undo(allocations);
+    return placementOf(allocations);
+  }
+
+  candidates(info: JobInfo): readonly Candidate[] {
+    return this.#input.placer.candidates(Job.specOf(this.#jobIn(undefined, info, 'candidates')));
+  }
+
+  eligible(info: JobInfo): readonly Candidate[] {
+    return this.#input.placer.eligible(Job.specOf(this.#jobIn(undefined, info, 'eligible')));
+  }
+
+  start(info: JobInfo, placement?: Placement): boolean {
+    const { policy, cluster } = this.#input;
+    const job = this.#jobIn('pending', info, 'start');
+    if (placement !== undefined) policy.checkPlacement(job, placement, cluster.snapshot());
+    const allocations = this.#allocate(job, placement);
+    if (allocations === undefined) return false;
+    const { before } = this.#changeOf(job);
+    Job.setAllocations(job, allocations);
+    job.state = 'running';
+    job.startMillis =
+      before !== undefined && isSamePlacement(before.placement, job.placement)
+        ? before.startMillis
+        : this.nowMillis;
+    return true;
+  }
+
+  preempt(info: JobInfo, cost?: Partial<PreemptionCost>): void {
+    const { policy, cluster } = this.#input;
+    const job = this.#jobIn('running', info, 'preempt');
+    this.#changeOf(job).cost = policy.checkCost(cost, policy.preemption);
+    cluster.release(Job.allocationsOf(job));
+    Job.setAllocations(job, []);
+    job.state = 'pending';
+    job.startMillis = undefined;
+  }
+
+  charge(info: JobInfo, millis: number): void {
+    const job = this.#jobIn('running', info, 'charge');
+    this.#input.policy.checkDuration('charge', millis);
+    if (millis === 0) return;
+    this.#changeOf(job).isCharged = true;
+    Job.specOf(job).progress.charge(this.nowMillis, millis);
+  }
+
+  wakeAt(atMillis: number): void {
+    this.#checkIsCurrent('wakeAt');
+    if (typeof atMillis !== 'number' || !(atMillis > this.nowMillis))
+      this.#input.policy.fail(
+        `invalid wakeAt(${describe(atMillis)}): expected a time after ${this.nowMillis}`,
+      );
+    this.#output.wakeMillis = Math.min(atMillis, this.#output.wakeMillis ?? Infinity);
+  }
+
+  #allocate(job: Job, placement: Placement | undefined, limit?: NodeLimit): readonly Allocation[] | undefined {
+    const { policy, cluster, placer } = this.#input;
+    const { size, sequence } = job;
+    const { free } = cluster;
+    if (size.gpus > free.gpus || size.cpus > free.cpus || size.memoryBytes > free.memoryBytes)
+      return undefined;
+    const spec = Job.specOf(job);
+    if (placement !== undefined) return placer.allocateOn(spec, sequence, placement);
+    const previous = this.#output.changes.get(job)?.before?.placement;
+    const isAllowed = ({ node, podCount }: Placement[number]): boolean => {
+      const view = cluster.snapshot().node(node);
+      return view !== undefined && (limit === undefined || podCount <= limit(view));
+    };
+    const kept = previous?.every(isAllowed) === true ? placer.allocateOn(spec, sequence, previous) : undefined;
+    if (kept !== undefined) return kept;
+    if (!policy.placesJobs) return placer.allocate(spec, sequence, limit);
+    const candidates = placer.candidates(spec, limit);
+    if (candidates.reduce((sum, { room }) => sum + room, 0) < job.podCount) return undefined;
+    const chosen = policy.place(job, candidates, cluster.snapshot());
+    return chosen && placer.allocateOn(spec, sequence, chosen);
+  }
+
+  /** Must be called before the job is first changed. */
+  #changeOf(job: Job): JobChange {
+    let change = this.#output.changes.get(job);
+    if (change === undefined) {
+      const { state, startMillis = 0 } = job;
+      const before = state === 'running' ? { placement: job.placement, startMillis } : undefined;
+      this.#output.changes.set(job, (change = { before, cost: undefined, isCharged: false }));
+    }
+    return change;
+  }
+
+  #jobIn(state: JobInfo['state'] | undefined, job: JobInfo, action: string): Job {
+    const { policy, context } = this.#input;
+    this.#checkIsCurrent(action);
+    if (!Job.belongsTo(job, context))
+      return policy.fail(
+        `${action} received ${describe(job)}: expected a job from the pass, not a copy or a name`,
+      );
+    if (state !== undefined && job.state !== state)
+      policy.fail(`${action} needs a ${state} job, but job ${job.name} is ${job.state}`);
+    return job;
+  }
+
+  #checkIsCurrent(action: string): void {
+    if (this.#output.isOver) this.#input.policy.fail(`called ${action} on a pass that is over`);
+  }
+}
+
+export function isSamePlacement(a: Placement, b: Placement): boolean {
+  if (a.length !== b.length) return false;
+  if (a.length === 1) return a[0]!.node === b[0]!.node;
+  const counts = new Map(a.map(({ node, podCount }) => [node, podCount]));
+  return b.every(({ node, podCount }) => counts.get(node) === podCount);
+}
