@@ -99,7 +99,9 @@ export class JobPlacer {
       const firstFit = this.#firstFit(job, limit);
       if (firstFit === undefined) return undefined;
       if (this.#batches && this.#isFirstFit)
-        return firstFit.map(({ node, podCount }, i) => this.#allocateBatch(job, `${id}/${i}`, node, podCount));
+        return firstFit.map(({ node, podCount }, i) =>
+          this.#allocateBatch(job, `${id}/${i}`, node, podCount),
+        );
     }
     if (limit === undefined) return this.#allocatePods(job, id);
     // The limits are read before any pod is allocated, so that the policy sees the nodes unchanged.
@@ -207,7 +209,10 @@ export class JobPlacer {
   }
 
   /** Fills the nodes in name order. */
-  #firstFit({ pod: { shape }, podCount }: JobSpec, limit: NodeLimit | undefined): readonly Batch[] | undefined {
+  #firstFit(
+    { pod: { shape }, podCount }: JobSpec,
+    limit: NodeLimit | undefined,
+  ): readonly Batch[] | undefined {
     const filled: Batch[] = [];
     let left = podCount;
     for (const node of this.#cluster.snapshot().nodes) {
@@ -254,7 +259,9 @@ export class JobPlacer {
       const pod = podOf(job, i, `${id}/${i}`);
       const snapshot = this.#cluster.snapshot();
       const filter = filterFor?.(i, allocations.at(-1)?.node);
-      const extraPlugins = filter && [{ plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 }];
+      const extraPlugins = filter && [
+        { plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 },
+      ];
       const decision = this.#cycle.decide(pod, snapshot, extraPlugins && { extraPlugins });
       if (decision.type === 'scheduled') {
         const node = must(snapshot.node(decision.node));

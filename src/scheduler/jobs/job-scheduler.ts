@@ -254,7 +254,8 @@ export class JobScheduler {
 
   /** A kind is numbered after its first job. */
   #podKindOf({ pod, pods }: JobSpec): number {
-    if (pods?.some(({ shape, claims }) => shape !== pod.shape || claims.length > 0) === true) return this.#sequence;
+    if (pods?.some(({ shape, claims }) => shape !== pod.shape || claims.length > 0) === true)
+      return this.#sequence;
     if (!this.#podKinds.has(pod.shape)) this.#podKinds.set(pod.shape, this.#sequence);
     return must(this.#podKinds.get(pod.shape));
   }

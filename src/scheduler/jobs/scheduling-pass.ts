@@ -126,7 +126,11 @@ export class SchedulingPass implements Pass {
     this.#output.wakeMillis = Math.min(atMillis, this.#output.wakeMillis ?? Infinity);
   }
 
-  #allocate(job: Job, placement: Placement | undefined, limit?: NodeLimit): readonly Allocation[] | undefined {
+  #allocate(
+    job: Job,
+    placement: Placement | undefined,
+    limit?: NodeLimit,
+  ): readonly Allocation[] | undefined {
     const { policy, cluster, placer } = this.#input;
     const { size, sequence } = job;
     const { free } = cluster;
@@ -139,7 +143,8 @@ export class SchedulingPass implements Pass {
       const view = cluster.snapshot().node(node);
       return view !== undefined && (limit === undefined || podCount <= limit(view));
     };
-    const kept = previous?.every(isAllowed) === true ? placer.allocateOn(spec, sequence, previous) : undefined;
+    const kept =
+      previous?.every(isAllowed) === true ? placer.allocateOn(spec, sequence, previous) : undefined;
     if (kept !== undefined) return kept;
     if (!policy.placesJobs) return placer.allocate(spec, sequence, limit);
     const candidates = placer.candidates(spec, limit);
