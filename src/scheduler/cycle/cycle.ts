@@ -421,7 +421,7 @@ export class SchedulingCycle implements QueueRules {
   }
 
   #devicesFor(shape: PodShape, node: NodeView): readonly number[] {
-    if (shape.gpu === undefined) return [];
+    if (shape.gpu === undefined || shape.gpu.byDevicePlugin) return [];
     const [chooser] = withPoint(this.#profile.plugins, 'devices');
     return chooser === undefined
       ? tightestDevices(shape.gpu, node.gpus)

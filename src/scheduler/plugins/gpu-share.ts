@@ -1,4 +1,6 @@
 import { unresolvable, unschedulable, type Plugin } from '../framework.ts';
+import { amountNamed } from '../state/amounts.ts';
+import { nvidiaGpu } from '../state/gpus.ts';
 
 const modelMismatch = unresolvable("node(s) didn't match Pod's GPU model");
 const tooFewDevices = unresolvable('Insufficient GPUs');
@@ -10,8 +12,13 @@ const devicesInUse = unschedulable('Insufficient GPUs');
  */
 export const gpuShare: Plugin = {
   name: 'GpuShare',
-  filter({ gpu }, { gpus: { model, milliLeft } }) {
+  filter({ gpu }, { gpus: { model, milliLeft }, allocatable, requested }) {
     if (gpu === undefined) return undefined;
+    if (gpu.byDevicePlugin) {
+      // NodeResourcesFit checks the resource, or is configured to ignore it. Only shared devices count here.
+      const left = amountNamed(allocatable.others, nvidiaGpu) - amountNamed(requested.others, nvidiaGpu);
+      if (left < gpu.count || milliLeft.length === 0) return undefined;
+    }
     if (gpu.models.length > 0 && !gpu.models.includes(model)) return modelMismatch;
     if (milliLeft.length < gpu.count) return tooFewDevices;
     let fitting = 0;

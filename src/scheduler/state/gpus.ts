@@ -12,6 +12,10 @@ const milliKey = 'alibabacloud.com/gpu-milli';
 const modelKey = 'alibabacloud.com/gpu-card-model';
 const indexKey = 'alibabacloud.com/gpu-index';
 
+/** Whole GPUs follow NVIDIA's device plugin, which selects the devices itself on the node. */
+export const nvidiaGpu = 'nvidia.com/gpu';
+const nvidiaModelKey = 'nvidia.com/gpu.product';
+
 type Labels = Readonly<Record<string, string>>;
 
 /** One whole device, in thousandths. */
@@ -36,10 +40,19 @@ export interface GpuRequest {
   readonly milli: number;
   /** Accepted models. Empty accepts any. */
   readonly models: readonly string[];
+  /** Set if the pod requests only `nvidia.com/gpu`. The scheduler then assigns no devices. */
+  readonly byDevicePlugin?: true;
 }
 
-/** Parses a pod's GPU request. Returns undefined if it has none or the annotations are invalid. */
-export function gpuRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | undefined {
+/** Returns a pod's GPU request, from its annotations if they are valid, or else from `nvidia.com/gpu`. */
+export function gpuRequestOf(metadata: ObjectMeta, { others }: Amounts): GpuRequest | undefined {
+  const annotated = annotatedRequestOf(metadata);
+  const count = amountNamed(others, nvidiaGpu);
+  if (annotated !== undefined || count === 0) return annotated;
+  return { count, milli: wholeGpuMilli, models: [], byDevicePlugin: true };
+}
+
+function annotatedRequestOf({ annotations = {} }: ObjectMeta): GpuRequest | undefined {
   if (annotations[countKey] === undefined && annotations[milliKey] === undefined) return undefined;
   const count = parseWholeNumber(annotations[countKey] ?? '1');
   const milli = parseWholeNumber(annotations[milliKey] ?? `${wholeGpuMilli}`);
@@ -60,11 +73,11 @@ export function deviceAnnotations(devices: readonly number[]): Labels {
 }
 
 export function gpuModelOf({ labels = {} }: ObjectMeta): string {
-  return labels[modelKey] ?? '';
+  return labels[modelKey] ?? labels[nvidiaModelKey] ?? '';
 }
 
 export function gpuCountOf({ others }: Amounts): number {
-  const count = amountNamed(others, countKey);
+  const count = amountNamed(others, countKey) || amountNamed(others, nvidiaGpu);
   return count <= devicesMax ? count : 0;
 }
 
@@ -76,7 +89,10 @@ function parseWholeNumber(text: string): number {
 /** Returns the allocatable resources and labels of a node with these GPUs, for traces and tests. */
 export function nodeWithGpus(count: number, model: string): { allocatable: ResourceList; labels: Labels } {
   if (count === 0) return { allocatable: {}, labels: {} };
-  return { allocatable: { [countKey]: `${count}` }, labels: model === '' ? {} : { [modelKey]: model } };
+  return {
+    allocatable: { [countKey]: `${count}`, [nvidiaGpu]: `${count}` },
+    labels: model === '' ? {} : { [modelKey]: model, [nvidiaModelKey]: model },
+  };
 }
 
 /** Returns the annotations of a pod with this GPU request. */

@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import type { Node, Taint } from '../../api/types/node.ts';
 import { amountNamed, listedAmounts, RunningTotal, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { gpuCountOf, gpuModelOf, wholeGpuMilli, type Gpus } from './gpus.ts';
@@ -49,6 +50,8 @@ export class NodeInfo implements NodeView {
   readonly pods = new Map<string, PodView>();
   /** Usage by device. A pod may be observed before the node reports that device. */
   readonly #gpuMilliUsed: number[] = [];
+  /** The number of whole GPUs that pods use without an assignment of devices. */
+  #unassignedGpus = 0;
   readonly requested = new RunningTotal();
   readonly scoredRequested = { milliCpu: 0, memoryBytes: 0 };
 
@@ -59,6 +62,7 @@ export class NodeInfo implements NodeView {
 
   /** Returns a copy of `view` for simulating changes. */
   static copyOf(view: NodeView): NodeInfo {
+    assert(view instanceof NodeInfo, 'only a node of the cache can be copied');
     const copy = new NodeInfo(view.name, view.slot);
     copy.labels = view.labels;
     copy.taints = view.taints;
@@ -67,7 +71,8 @@ export class NodeInfo implements NodeView {
     copy.allocatable = view.allocatable;
     copy.podCountMax = view.podCountMax;
     copy.gpus = { model: view.gpus.model, milliLeft: [...view.gpus.milliLeft] };
-    copy.#gpuMilliUsed.push(...view.gpus.milliLeft.map((left) => wholeGpuMilli - left));
+    copy.#gpuMilliUsed.push(...view.#gpuMilliUsed);
+    copy.#unassignedGpus = view.#unassignedGpus;
     copy.known = true;
     for (const [uid, pod] of view.pods) copy.pods.set(uid, pod);
     copy.requested.add(view.requested);
@@ -90,10 +95,9 @@ export class NodeInfo implements NodeView {
     this.podCountMax = amountNamed(this.allocatable.others, 'pods');
     this.gpus = {
       model: gpuModelOf(metadata),
-      milliLeft: Array.from({ length: gpuCountOf(this.allocatable) }, (_, device) =>
-        this.#gpuMilliLeft(device),
-      ),
+      milliLeft: Array.from({ length: gpuCountOf(this.allocatable) }, () => wholeGpuMilli),
     };
+    this.#updateGpus();
   }
 
   addPod(pod: PodView, devices: readonly number[]): void {
@@ -108,16 +112,26 @@ export class NodeInfo implements NodeView {
   }
 
   #count({ shape }: PodView, devices: readonly number[], sign: 1 | -1): void {
-    for (const device of devices) {
-      this.#gpuMilliUsed[device] = (this.#gpuMilliUsed[device] ?? 0) + sign * (shape.gpu?.milli ?? 0);
-      if (device < this.gpus.milliLeft.length) this.gpus.milliLeft[device] = this.#gpuMilliLeft(device);
+    const { gpu } = shape;
+    if (gpu !== undefined) {
+      for (const device of devices) {
+        this.#gpuMilliUsed[device] = (this.#gpuMilliUsed[device] ?? 0) + sign * gpu.milli;
+      }
+      if (devices.length === 0 && gpu.milli === wholeGpuMilli) this.#unassignedGpus += sign * gpu.count;
+      this.#updateGpus();
     }
     this.requested.add(shape.requests, sign);
     this.scoredRequested.milliCpu += sign * shape.scoredOnNode.milliCpu;
     this.scoredRequested.memoryBytes += sign * shape.scoredOnNode.memoryBytes;
   }
 
-  #gpuMilliLeft(device: number): number {
-    return wholeGpuMilli - (this.#gpuMilliUsed[device] ?? 0);
+  /** Unassigned GPUs count against the last unused devices, so that no other pod is assigned to them. */
+  #updateGpus(): void {
+    const { milliLeft } = this.gpus;
+    let unassigned = this.#unassignedGpus;
+    for (let device = milliLeft.length - 1; device >= 0; device--) {
+      const used = this.#gpuMilliUsed[device] ?? 0;
+      milliLeft[device] = used === 0 && unassigned-- > 0 ? 0 : wholeGpuMilli - used;
+    }
   }
 }

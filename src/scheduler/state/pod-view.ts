@@ -122,8 +122,9 @@ export class PodViews {
 
 function shapeOf({ metadata, spec }: Pod): PodShape {
   const { containers, initContainers = [] } = spec;
-  const gpu = gpuRequestOf(metadata);
   const requests = podTotals(spec as unknown as JsonMap, 'requests');
+  const amounts = amountsOf(requests);
+  const gpu = gpuRequestOf(metadata, amounts);
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   const scoredWith = (defaults: Totals, resources?: PodSpec['resources']): CpuAndMemory => {
     const { milliCpu, memoryBytes } = amountsOf(
@@ -147,7 +148,7 @@ function shapeOf({ metadata, spec }: Pod): PodShape {
     disks: disksOf(spec),
     schedulingGates: (spec.schedulingGates ?? []).map(({ name }) => name),
     ...(owner === undefined ? {} : { owner: { kind: owner.kind, name: owner.name } }),
-    requests: amountsOf(requests),
+    requests: amounts,
     scoredRequests,
     // Follows getNonMissingContainerRequests in kube-scheduler's framework/types.go.
     scoredOnNode:
