@@ -80,9 +80,12 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const total = seedCount(options.seeds);
   const progress = options.quiet === true ? undefined : new Progress(total, options.millisMax);
   const remaining = seedsIn(options.seeds);
+  const { source } = options;
+  const scopeOfSeed = (seed: number): SwarmScope =>
+    (source.type === 'swarm' && source.scope) || scopeOf(seed);
   const steering =
     options.source.type === 'swarm' && !Number.isFinite(total)
-      ? new Steering(remaining, (seed) => loadRawScenario(options.source, seed))
+      ? new Steering(remaining, (seed) => loadRawScenario(source, seed), scopeOfSeed)
       : undefined;
   const isOver = (): boolean =>
     performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
@@ -97,7 +100,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
         const report = await thread.run(seed);
         totals.add(report);
         if (options.source.type === 'file') totals.addDetails(report);
-        if (options.source.type === 'swarm') totals.scopes[options.source.scope ?? scopeOf(seed)]++;
+        if (options.source.type === 'swarm') totals.scopes[scopeOfSeed(seed)]++;
         steering?.record(seed, report);
         options.onReport?.(report);
         if (report.verdict === 'failed') progress?.failed(report);

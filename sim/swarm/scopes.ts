@@ -7,12 +7,19 @@ import { generateSwarmScenario } from './generate-scenario.ts';
 export const swarmScopes = ['store', 'cluster'] as const;
 export type SwarmScope = (typeof swarmScopes)[number];
 
-/** A cluster seed costs about eight times as much as a store seed, so this gives both a similar share of CPU time. */
-const clusterShare = 1 / 9;
+/**
+ * One of this many seeds is a cluster. It costs about ten times as much as a store seed, so clusters get about
+ * two thirds of the CPU time.
+ */
+const seedsPerCluster = 6;
 
-/** Returns the scope of a seed in a swarm that covers both. It is random, so that every shard gets both. */
+/**
+ * Returns the scope of a seed in a swarm that covers both. Each block of seeds has one cluster, so that a short
+ * sweep gets both scopes. Its position is random, so that every shard does too.
+ */
 export function scopeOf(seed: number): SwarmScope {
-  return new RandomStreams(seed).stream('swarm/scope').chance(clusterShare) ? 'cluster' : 'store';
+  const block = new RandomStreams(Math.floor(seed / seedsPerCluster)).stream('swarm/scope');
+  return seed % seedsPerCluster === block.integer(seedsPerCluster) ? 'cluster' : 'store';
 }
 
 /** Generates the scenario of a seed. Selecting the seed's own scope gives the same scenario as selecting none. */

@@ -6,10 +6,11 @@
 
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { SimulationReport } from '../scenario/report.ts';
+import type { SwarmScope } from './scopes.ts';
 
 /** A steered choice is the best of this many scenarios. */
 const candidatesPerChoice = 6;
-/** Limits the seeds that one choice generates while it looks for candidates of the same scope. */
+/** Limits the seeds that one choice skips while it looks for candidates of the same scope. */
 const seedsPerChoiceMax = 200;
 /** Choices are unsteered until this many runs of the scope have finished. */
 const warmUpRuns = 20;
@@ -22,6 +23,7 @@ type Coverage = Pick<SimulationReport, 'probes' | 'points' | 'branches'>;
 export class Steering {
   readonly #seeds: Iterator<number>;
   readonly #generate: (seed: number) => RawScenario;
+  readonly #scopeOf: (seed: number) => SwarmScope;
   /** Store and cluster scenarios are compared separately, so that steering does not change their shares. */
   readonly #models = { store: new CoverageModel(), cluster: new CoverageModel() };
   /** The scenarios that are running, by seed. */
@@ -29,20 +31,26 @@ export class Steering {
   #choices = 0;
 
   /** `seeds` must not end. */
-  constructor(seeds: Iterator<number>, generate: (seed: number) => RawScenario) {
+  constructor(
+    seeds: Iterator<number>,
+    generate: (seed: number) => RawScenario,
+    scopeOf: (seed: number) => SwarmScope,
+  ) {
+    this.#scopeOf = scopeOf;
     this.#seeds = seeds;
     this.#generate = generate;
   }
 
   /** Returns the next seed to run. Every other choice is unsteered, because bugs also lie far from any probe. */
   next(): number {
-    let best = this.#draw();
+    let best = this.#candidateOf(this.#nextSeed());
     const { model } = best;
     if (this.#choices++ % 2 === 1 && model.runs >= warmUpRuns) {
       let bestScore = model.score(best.features);
       for (let found = 1, drawn = 1; found < candidatesPerChoice && drawn < seedsPerChoiceMax; drawn++) {
-        const candidate = this.#draw();
-        if (candidate.model !== model) continue;
+        const seed = this.#nextSeed();
+        if (this.#scopeOf(seed) !== this.#scopeOf(best.seed)) continue;
+        const candidate = this.#candidateOf(seed);
         found++;
         const score = model.score(candidate.features);
         if (score > bestScore) [best, bestScore] = [candidate, score];
@@ -62,11 +70,12 @@ export class Steering {
     candidate?.model.learn(candidate.features, new Set(reached));
   }
 
-  #draw(): Candidate {
-    const seed = this.#seeds.next().value as number;
-    const scenario = this.#generate(seed);
-    const model = this.#models[scenario.cluster.store === undefined ? 'cluster' : 'store'];
-    return { seed, model, features: featuresOf(scenario) };
+  #nextSeed(): number {
+    return this.#seeds.next().value as number;
+  }
+
+  #candidateOf(seed: number): Candidate {
+    return { seed, model: this.#models[this.#scopeOf(seed)], features: featuresOf(this.#generate(seed)) };
   }
 }
 

@@ -21,7 +21,9 @@ function generate(seed: number) {
 
 /** Returns the scenarios of a sweep in which each action reaches a probe of its own. */
 function steeredScenarios(runs: number) {
-  const steering = new Steering(seedsIn({ from: 1, to: Infinity, index: 0, of: 1 }), generate);
+  const steering = new Steering(seedsIn({ from: 1, to: Infinity, index: 0, of: 1 }), generate, (seed) =>
+    'store' in generate(seed).cluster ? 'store' : 'cluster',
+  );
   return Array.from({ length: runs }, () => {
     const seed = steering.next();
     const scenario = generate(seed);

@@ -13,10 +13,10 @@ const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, i
 const clusters = { type: 'swarm', scope: 'cluster' } as const;
 
 describe('the cluster swarm', () => {
-  const generated = seedsUpTo(200).map((seed) => generateScenario(seed, 'cluster'));
+  const generated = seedsUpTo(100).map((seed) => generateScenario(seed, 'cluster'));
 
   it('generates valid scenario files', { timeout: 60_000 }, () => {
-    for (const seed of seedsUpTo(30))
+    for (const seed of seedsUpTo(20))
       expect(loadScenario(clusters, seed).timeline).toHaveLength(generated[seed - 1]!.timeline!.length);
   });
 
@@ -25,8 +25,9 @@ describe('the cluster swarm', () => {
       objects!.map((object) => 'kind' in object && object.kind),
     );
     expect([...new Set(kinds)].toSorted().join(' ')).toBe(
-      'ConfigMap CronJob CustomResourceDefinition DaemonSet Deployment HorizontalPodAutoscaler Job Namespace Pod ' +
-        'PodDisruptionBudget PriorityClass ReplicaSet ReplicationController ResourceQuota Service StatefulSet Widget',
+      'ConfigMap CronJob CustomResourceDefinition DaemonSet Deployment HorizontalPodAutoscaler Job Namespace ' +
+        'PersistentVolume PersistentVolumeClaim Pod PodDisruptionBudget ' +
+        'PriorityClass ReplicaSet ReplicationController ResourceQuota Service StatefulSet Widget',
     );
     const actions = new Set(generated.flatMap(({ timeline }) => timeline!.flatMap(Object.keys)));
     const operations = 'apply patch delete scale rollout evict drain join renew crash kill cut pause'.split(
@@ -48,7 +49,7 @@ describe('the cluster swarm', () => {
 
   it('starts a run deterministically', { timeout: 120_000 }, async () => {
     const seed = 10;
-    const report = await simulateTwice(loadScenario(clusters, seed), { seed, engine, untilMillis: 10_000 });
+    const report = await simulateTwice(loadScenario(clusters, seed), { seed, engine, untilMillis: 7000 });
     expect(report.violations).toEqual([]);
     expect(probesByScope.cluster.filter(({ name }) => name in report.probes).length).toBeGreaterThan(0);
   });

@@ -1,5 +1,6 @@
 import type { RandomStream } from '../../core/random-streams.ts';
-import { sometimes, type Features } from './features.ts';
+import type { Weighted } from '../weights.ts';
+import type { Features } from './features.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -12,15 +13,27 @@ export interface Manifest extends Fields {
 /** Timeline actions, each with its time in milliseconds after the start of the operation or fault. */
 export type Actions = readonly (readonly [afterMillis: number, action: Fields])[];
 
-/** A component and the resource that it writes, as perturbation steps name them. */
-export type Writer = readonly [component: string, resource: string];
+/** A component and the resource that it writes, as perturbation steps name them. The default is any resource. */
+export type Writer = readonly [component: string, resource?: string];
+
+/** Something that an operator does. Its weight is higher if it exercises a feature that the application has. */
+export interface Operation extends Weighted {
+  readonly generate: () => Actions;
+  /** The writes that it causes, if they are not the application's usual ones. */
+  readonly writers?: readonly Writer[];
+}
+
+export function operation(weight: number, generate: () => Actions, writers?: readonly Writer[]): Operation {
+  return { weight, generate, ...(writers && { writers }) };
+}
 
 /** The generated nodes and settings that applications can refer to. */
 export interface ClusterShape {
   readonly servers: readonly string[];
   readonly agents: readonly string[];
-  /** An additional agent that joins during the run, in some seeds. */
+  /** An additional agent and an additional server that join during the run, in some seeds. */
   readonly joiningAgent: string | undefined;
+  readonly joiningServer: string | undefined;
   readonly zones: readonly string[];
   /** The resource that pods request. Nodes may have barely enough of it. */
   readonly scarceResource: 'cpu' | 'memory' | 'pods';
@@ -45,8 +58,16 @@ export interface Application {
   readonly behaviours?: readonly Fields[];
   /** How much of the scarce resource its pods request initially, in units. */
   readonly demand?: number;
-  /** Generators of operations, by name. Each seed enables a subset of the names. */
-  readonly operations: Readonly<Record<string, () => Actions>>;
+  /** The selector of its pods, if it has any. */
+  readonly pods?: Fields;
+  /** Its operations by name. A few of them are performed, one after another. */
+  readonly operations: Readonly<Record<string, Operation>>;
+  /** The operation that must come first, if any. */
+  readonly firstOperation?: Operation;
+  /** The time that its controllers usually need after an operation. Defaults to that of a small rollout. */
+  readonly settleMillis?: number;
+  /** What happens before the cluster starts. */
+  readonly initialActions?: readonly Fields[];
   /** What the operator does when the faults end, so that the application can settle. */
   readonly finalActions?: readonly Fields[];
   /** The writes that its operations cause. Perturbations are aimed at them, and at those resources' informers. */
@@ -96,9 +117,22 @@ export function inTurn(random: RandomStream, first: Fields, second: Fields): Act
   ];
 }
 
+/** Performs an action, and usually reverts it after at most `millisMax`. The cluster must converge either way. */
+export function reverted(random: RandomStream, first: Fields, second: Fields, millisMax = 4000): Actions {
+  return [[0, first], ...(random.chance(0.85) ? [[random.between(300, millisMax), second] as const] : [])];
+}
+
+export function deletionOf(random: RandomStream, object: Manifest): Fields {
+  return { delete: { ...referenceTo(object), cascade: random.pick(['background', 'foreground', 'orphan']) } };
+}
+
+/** The writes that follow the deletion of an owner. */
+export const collectorWriters: readonly Writer[] = [['garbage-collector']];
+
 /** Deletes an object with a random cascade mode, and usually creates `again` under the same name. */
 export function deleteAndRecreate(random: RandomStream, object: Manifest, again = object): Actions {
-  const cascade = sometimes(random, 0.8, { cascade: random.pick(['background', 'foreground', 'orphan']) });
-  const deletion = { delete: { ...referenceTo(object), ...cascade } };
-  return random.chance(0.85) ? inTurn(random, deletion, { apply: again }) : [[0, deletion]];
+  const deletion = deletionOf(random, object);
+  if (random.chance(0.15)) return [[0, deletion]];
+  // The first attempt creates nothing if the object is still terminating.
+  return [...inTurn(random, deletion, { apply: again }), [3000, { apply: again }]];
 }

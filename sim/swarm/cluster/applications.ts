@@ -1,33 +1,28 @@
 import type { RandomStreams } from '../../core/random-streams.ts';
+import { variedPicker } from '../weights.ts';
 import { manifest, type Application, type ApplicationContext, type ClusterShape } from './application.ts';
 import { cronJob, job } from './batch.ts';
 import { autoscaler, disruptionBudget, isScalable, service } from './companions.ts';
 import { count, type Features } from './features.ts';
 import { deletedNamespace, ownerGraph, quota } from './housekeeping.ts';
-import { priorities } from './pod-template.ts';
-import {
-  barePod,
-  daemonSet,
-  deployment,
-  replicaSet,
-  replicationController,
-  statefulSet,
-} from './replicated.ts';
+import { hasPriorities, priorities } from './pod-template.ts';
+import { barePod, daemonSet, deployment, replicaSet, replicationController } from './replicated.ts';
+import { statefulSet } from './stateful-set.ts';
+import { staticVolumes } from './volumes.ts';
 
 type Generator = (context: ApplicationContext) => Application;
 
-/** The applications with pods: the prefix of their names, their generator, and their weight. */
-const kinds: readonly (readonly [string, Generator, number])[] = [
-  ['web', deployment, 5],
-  ['db', statefulSet, 4],
-  ['job', job, 3],
-  ['daemon', daemonSet, 2],
-  ['set', replicaSet, 1],
-  ['rc', replicationController, 1],
-  ['cron', cronJob, 1],
-  ['pod', barePod, 1],
+/** The applications with pods. Those with more features have a higher weight. */
+const kinds: readonly { readonly prefix: string; readonly generate: Generator; readonly weight: number }[] = [
+  { prefix: 'web', generate: deployment, weight: 9 },
+  { prefix: 'db', generate: statefulSet, weight: 8 },
+  { prefix: 'job', generate: job, weight: 7 },
+  { prefix: 'daemon', generate: daemonSet, weight: 3 },
+  { prefix: 'set', generate: replicaSet, weight: 1.5 },
+  { prefix: 'rc', generate: replicationController, weight: 1 },
+  { prefix: 'cron', generate: cronJob, weight: 2.5 },
+  { prefix: 'pod', generate: barePod, weight: 3 },
 ];
-const weightedKinds = kinds.flatMap((kind) => Array.from({ length: kind[2] }, () => kind));
 
 /** Generates a seed's applications, in the order in which their objects must be created. */
 export function generateApplications(
@@ -46,10 +41,11 @@ export function generateApplications(
     neighbours: namespace === undefined ? [...neighbours] : [],
   });
   const applications: Application[] = [];
-  if (features.has('priorities', 0.3)) applications.push(priorityClasses);
-  if (features.has('quota', 0.15)) applications.push(quota(contextOf('limits')));
-  for (let i = count(random, 3, 5); i > 0; i--) {
-    const [prefix, generate] = random.pick(weightedKinds);
+  if (hasPriorities(features)) applications.push(priorityClasses);
+  if (features.has('quota', 0.2)) applications.push(quota(contextOf('limits')));
+  const pickKind = variedPicker(random, kinds);
+  for (let i = count(random, 4, 7); i > 0; i--) {
+    const { prefix, generate } = pickKind();
     const name = `${prefix}${i}`;
     const namespace = i === 1 && features.has('namespace', 0.2) ? 'team' : undefined;
     const application = withCompanions(contextOf(name, namespace), generate);
@@ -57,13 +53,20 @@ export function generateApplications(
     else applications.push(deletedNamespace(contextOf(namespace), application.objects));
     applications.push(application);
   }
-  if (features.has('owner graph', 0.3)) applications.push(ownerGraph(contextOf('owner')));
+  // Applications without pods cost little CPU time.
+  if (features.has('owner graph', 0.6)) applications.push(ownerGraph(contextOf('owner')));
+  if (features.has('static volumes', 0.35)) applications.push(staticVolumes(contextOf('static')));
+  if (features.has('namespace without pods', 0.4)) {
+    const contents = [manifest('v1 ConfigMap', { name: 'settings', namespace: 'scratch' })];
+    const namespace = deletedNamespace(contextOf('scratch'), contents);
+    applications.push({ ...namespace, objects: [...namespace.objects, ...contents], settleMillis: 1500 });
+  }
   return applications;
 }
 
 const priorityClasses: Application = {
-  objects: Object.entries(priorities).map(([name, value]) =>
-    manifest('scheduling.k8s.io/v1 PriorityClass', { name }, { value }),
+  objects: Object.entries(priorities).map(([name, fields]) =>
+    manifest('scheduling.k8s.io/v1 PriorityClass', { name }, fields),
   ),
   operations: {},
   writers: [],
@@ -78,8 +81,8 @@ function withCompanions(context: ApplicationContext, generate: Generator): Appli
   const isAutoscaled = isScalable(owner) && features.has('autoscalers', 0.15) && random.chance(0.5);
   const parts = [
     application,
-    ...(!isBatch && features.has('services', 0.7) && random.chance(0.6) ? [service(context)] : []),
-    ...(!isBatch && features.has('budgets', 0.5) && random.chance(0.7)
+    ...(!isBatch && features.has('services', 0.85) && random.chance(0.4) ? [service(context)] : []),
+    ...(!isBatch && features.has('budgets', 0.85) && random.chance(isScalable(owner) ? 0.5 : 0.15)
       ? [disruptionBudget(context, owner)]
       : []),
     ...(isAutoscaled ? [autoscaler(context, owner)] : []),

@@ -6,10 +6,13 @@ import {
   inTurn,
   manifest,
   mergePatch,
+  operation,
+  reverted,
   type Application,
   type ApplicationContext,
   type Fields,
   type Manifest,
+  type Writer,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
 import { containerPort } from './pod-template.ts';
@@ -25,15 +28,27 @@ export function service(context: ApplicationContext): Application {
     },
   });
   const select = (app: string): Fields => mergePatch(object, { spec: { selector: { app } } });
+  const target = (targetPort: number): Fields =>
+    mergePatch(object, { spec: { ports: [{ port: 80, targetPort }] } });
+  const writers: readonly Writer[] = [
+    ['endpointslice', 'endpointslices'],
+    ['endpoints', 'endpoints'],
+  ];
   return {
     objects: [object],
-    writers: [
-      ['endpointslice', 'endpointslices'],
-      ['endpoints', 'endpoints'],
-    ],
+    writers,
     operations: {
-      'change a selector': () => inTurn(random, select(random.pick(['other', ...neighbours])), select(name)),
-      'recreate a service': () => deleteAndRecreate(random, object),
+      'change a selector': operation(
+        1,
+        () => reverted(random, select(random.pick(['other', ...neighbours])), select(name), 2000),
+        writers,
+      ),
+      'change a port': operation(
+        0.7,
+        () => reverted(random, target(9090), target(containerPort), 2000),
+        writers,
+      ),
+      'recreate a service': operation(1, () => deleteAndRecreate(random, object), writers),
     },
   };
 }
@@ -46,6 +61,7 @@ export function disruptionBudget(context: ApplicationContext, owner: Manifest): 
     { maxUnavailable: 1 },
     { maxUnavailable: 1 },
     { minAvailable: '50%' },
+    { maxUnavailable: '34%' },
     { maxUnavailable: 0 },
   ];
   const object = manifest('policy/v1 PodDisruptionBudget', context, {
@@ -56,12 +72,18 @@ export function disruptionBudget(context: ApplicationContext, owner: Manifest): 
     },
   });
   const evict = (): Fields => ({
-    evict: { pods: { app: name }, ...inNamespace(namespace), count: count(random, 2, 4) },
+    evict: { pods: { app: name }, ...inNamespace(namespace), count: count(random, 1, 3) },
   });
+  const writers: readonly Writer[] = [['disruption', 'poddisruptionbudgets']];
+  const tighten = mergePatch(object, { spec: { minAvailable: '100%', maxUnavailable: null } });
+  const loosen = mergePatch(object, { spec: { minAvailable: 1, maxUnavailable: null } });
   return {
     objects: [object],
-    writers: [['disruption', 'poddisruptionbudgets']],
-    operations: { 'evict beyond a budget': () => inTurn(random, evict(), evict()) },
+    writers,
+    operations: {
+      'evict beyond a budget': operation(8, () => inTurn(random, evict(), evict()), writers),
+      'change a budget': operation(1.5, () => [...inTurn(random, tighten, evict()), [3000, loosen]], writers),
+    },
   };
 }
 
@@ -81,9 +103,9 @@ export function autoscaler(context: ApplicationContext, { apiVersion, kind }: Ma
     objects: [object],
     writers: [['horizontal-pod-autoscaler', 'horizontalpodautoscalers']],
     operations: {
-      'change autoscaling limits': () => [
+      'change autoscaling limits': operation(3, () => [
         [0, mergePatch(object, { spec: { maxReplicas: count(random, 2, 6) } })],
-      ],
+      ]),
     },
   };
 }

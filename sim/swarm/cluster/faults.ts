@@ -1,64 +1,34 @@
-/** The faults that the cluster swarm aims at an operation. Each ends by itself, except for the loss of an agent. */
+/** The faults of hosts that the cluster swarm aims at an operation. All but the loss of an agent end by themselves. */
 
 import { crashPoints } from '../../../src/platform/fault-points.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
 import { formatMillis } from '../fault.ts';
-import type { Actions, ClusterShape, Fields, Writer } from './application.ts';
-import { count, sometimes } from './features.ts';
+import { pickWeighted } from '../weights.ts';
+import type { Actions, Fields, Writer } from './application.ts';
+import { count, type Features } from './features.ts';
+import {
+  duration,
+  fault,
+  perturbations,
+  someWrite,
+  type ClusterFault,
+  type FaultContext,
+} from './perturbations.ts';
 
-interface FaultContext {
-  readonly random: RandomStream;
-  readonly shape: ClusterShape;
-  /** The writes that the operation causes. */
-  readonly writers: readonly Writer[];
-  /** A name that is unique in the scenario, for `as`. */
-  readonly name: string;
+/** The writes that follow the loss of a node, or a taint that evicts its pods. */
+export const evictionWriters: readonly Writer[] = [
+  ['taint-eviction', 'pods'],
+  ['node-lifecycle', 'pods'],
+  ['node-lifecycle', 'nodes'],
+];
+
+export function hasServerFaults(features: Features): boolean {
+  return features.has('server faults', 0.45);
 }
 
-/** Generates a fault. Its times are relative to the operation, so a negative one precedes it. */
-export type ClusterFault = (context: FaultContext) => Actions;
-
-function duration(random: RandomStream, leastMillis: number, mostMillis: number): string {
-  return formatMillis(random.between(leastMillis, mostMillis));
-}
-
-function someWrite({ random, writers }: FaultContext): Fields {
-  const [component, resource] = random.pick(writers);
-  return { component, ...sometimes(random, 0.7, { resource }), nth: random.pick([1, 1, 1, 2, 2, 3, 5]) };
-}
-
-function someInformer({ random, writers }: FaultContext): Fields {
-  const [component, written] = random.pick(writers);
-  if (component === 'kubelet') return random.pick([{ component, resource: 'pods' }, { component: 'proxy' }]);
-  if (component === 'scheduler') return { component, resource: random.pick(['pods', 'pods', 'nodes']) };
-  return { component: 'controller-manager', resource: written };
-}
-
-/** Faults of single requests, which cost almost no CPU time and leave the rest of the cluster working. */
-export const perturbations: Readonly<Record<string, ClusterFault>> = {
-  'late write': (context) => {
-    const { random } = context;
-    const late = { by: duration(random, 300, 4000), ...sometimes(random, 0.5, { timeout: '200ms' }) };
-    return [[0, { 'delay-write': { ...someWrite(context), count: count(random, 1, 3), ...late } }]];
-  },
-  'lost response': (context) => [
-    [0, { 'lose-response': { ...someWrite(context), count: count(context.random, 1, 2) } }],
-  ],
-  'rejected write': (context) => [
-    [0, { 'reject-write': { ...someWrite(context), count: count(context.random, 1, 4) } }],
-  ],
-  'lagging informer': (context) => {
-    const { random } = context;
-    const by = sometimes(random, 0.5, { by: duration(random, 50, 1000) });
-    return [[0, { 'lag-informer': { ...someInformer(context), for: duration(random, 1000, 4000), ...by } }]];
-  },
-  'skipped events': (context) => [
-    [0, { 'skip-events': { ...someInformer(context), for: duration(context.random, 500, 4000) } }],
-  ],
-};
-
-/** Returns the time from an operation to a fault that is to interrupt its processing. */
+/** Returns the time from an operation to a fault that interrupts its processing, or that just precedes it. */
 function soonMillis(random: RandomStream): number {
+  if (random.chance(0.25)) return -random.between(1, 300);
   return random.chance(0.6) ? random.between(1, 100) : random.between(100, 1500);
 }
 
@@ -69,50 +39,79 @@ function outageMillis(random: RandomStream): number {
 
 /** Returns the faults of whole hosts, for the hosts that `pick` selects. */
 function hostFaults(pick: (context: FaultContext) => unknown): Record<string, ClusterFault> {
-  const lasting =
-    (start: (host: unknown, random: RandomStream) => Fields, recovery: string): ClusterFault =>
-    (context) => {
+  const lasting = (
+    weight: number,
+    start: (host: unknown, random: RandomStream) => Fields,
+    recovery: string,
+  ) =>
+    fault(weight, (context) => {
       const { random, name } = context;
       const atMillis = soonMillis(random);
       return [
         [atMillis, { ...start(pick(context), random), as: name }],
         [atMillis + outageMillis(random), { [recovery]: name }],
       ];
-    };
-  const passing =
-    (start: (host: unknown, random: RandomStream) => Fields): ClusterFault =>
-    (context) => [[soonMillis(context.random), start(pick(context), context.random)]];
+    });
+  const passing = (weight: number, start: (host: unknown, random: RandomStream) => Fields) =>
+    fault(weight, (context) => [[soonMillis(context.random), start(pick(context), context.random)]]);
   return {
-    crash: lasting((host, random) => ({ crash: { host, silently: random.chance(0.3) } }), 'restart'),
-    kill: lasting((host) => ({ kill: host }), 'restart'),
-    cut: lasting((host) => ({ cut: host }), 'heal'),
+    crash: lasting(1, (host, random) => ({ crash: { host, silently: random.chance(0.3) } }), 'restart'),
+    kill: lasting(1, (host) => ({ kill: host }), 'restart'),
+    cut: lasting(1.5, (host) => ({ cut: host }), 'heal'),
     'bad network': lasting(
+      0.3,
       (host, random) => ({ network: { host, ...random.pick([{ loss: '10%' }, { latency: '1ms..300ms' }]) } }),
       'heal',
     ),
     'slow disk': lasting(
+      0.3,
       (host, random) => ({ disk: { host, 'slow-sync': duration(random, 20, 300) } }),
       'mend',
     ),
-    pause: passing((host, random) => ({ pause: { host, for: formatMillis(outageMillis(random)) } })),
-    clog: passing((host, random) => ({ clog: { host, for: formatMillis(outageMillis(random)) } })),
-    reset: passing((host) => ({ reset: { host } })),
+    pause: passing(0.6, (host, random) => ({ pause: { host, for: formatMillis(outageMillis(random)) } })),
+    clog: passing(0.4, (host, random) => ({ clog: { host, for: formatMillis(outageMillis(random)) } })),
+    reset: passing(0.3, (host) => ({ reset: { host } })),
   };
 }
 
+/** Picks a zone, any agent, or one that runs a pod of the application. */
+function pickAgents({ random, shape, pods }: FaultContext): unknown {
+  if (shape.zones.length > 1 && random.chance(0.15)) return { zone: random.pick(shape.zones) };
+  return pods !== undefined && random.chance(0.6) ? { ...pods, count: 1 } : random.pick(shape.agents);
+}
+
 export const agentFaults: Readonly<Record<string, ClusterFault>> = {
-  ...hostFaults(({ random, shape }) =>
-    shape.zones.length > 1 && random.chance(0.25)
-      ? { zone: random.pick(shape.zones) }
-      : random.pick(shape.agents),
-  ),
-  'permanent loss': ({ random, shape }) => [[soonMillis(random), { crash: shape.agents.at(-1) }]],
-  'crash at a write': ({ random }) => {
+  ...hostFaults(pickAgents),
+  'permanent loss': fault(2, (context) => {
+    const { random, shape } = context;
+    // The node controller reacts only after its grace period, which is 4 s.
+    const perturbation = pickWeighted(random, Object.values(perturbations)).generate({
+      ...context,
+      writers: evictionWriters,
+    });
+    return [
+      [0, { crash: shape.agents.at(-1) }],
+      ...perturbation.map(([, action]) => [3000, action] as const),
+    ];
+  }),
+  'crash at a write': fault(1.5, ({ random }) => {
     const point = { component: 'kubelet', nth: count(random, 1, 4), when: random.pick(['before', 'after']) };
     return [[0, { 'crash-at-write': { ...point, 'restart-after': duration(random, 20, 2000) } }]];
-  },
+  }),
+  'pods removed while their kubelet is away': fault(2, ({ random, shape, pods, name }) => {
+    const [start, recovery] = random.pick([
+      ['kill', 'restart'],
+      ['kill', 'restart'],
+      ['cut', 'heal'],
+    ] as const);
+    return [
+      [0, { [start]: pods ?? random.pick(shape.agents), as: name }],
+      [10, { delete: { ...(pods ?? { pods: {} }), count: 2, 'grace-period': '0s' } }],
+      [random.between(200, 2000), { [recovery]: name }],
+    ];
+  }),
   // A new process has no cache that would reveal that a list is older than what it had seen.
-  'restart with a stale server': ({ random, shape }) => {
+  'restart with a stale server': fault(1, ({ random, shape }) => {
     const host = random.pick(shape.agents);
     const atMillis = random.between(2000, 5000);
     return [
@@ -120,7 +119,7 @@ export const agentFaults: Readonly<Record<string, ClusterFault>> = {
       [atMillis, { [random.pick(['kill', 'crash'])]: host }],
       [atMillis + 50, { restart: host }],
     ];
-  },
+  }),
 };
 
 function pickServer({ random, shape }: FaultContext): string {
@@ -136,31 +135,43 @@ function pickServer({ random, shape }: FaultContext): string {
 /** Faults that interrupt the control plane, usually until a lease has expired. */
 export const serverFaults: Readonly<Record<string, ClusterFault>> = {
   ...hostFaults(pickServer),
-  'crash before a write': (context) => crashAtWrite(context, 'before'),
-  'crash after a write': (context) => crashAtWrite(context, 'after'),
-  'crash at a point': (context) => {
+  'crash before a write': fault(1, (context) => crashAtWrite(context, 'before')),
+  'crash after a write': fault(3, (context) => crashAtWrite(context, 'after')),
+  'crash at a point': fault(0.5, (context) => {
     const { random } = context;
     const point = { point: random.pick(crashPoints), nth: count(random, 1, 5) };
     return [[0, { 'crash-point': { host: pickServer(context), ...point, 'restart-after': '500ms' } }]];
-  },
-  'restart with a stale server': ({ random }) => [
+  }),
+  'restart with a stale server': fault(1, ({ random }) => [
     [0, { 'stale-list': { component: random.pick(['controller-manager', 'scheduler']), for: '12s' } }],
     [random.between(500, 3000), { restart: 'servers' }],
-  ],
-  'write of a former leader': (context) => {
-    const write = someWrite({ ...context, writers: context.writers.filter(([name]) => name !== 'kubelet') });
-    const host = write['component'] === 'scheduler' ? 'scheduler-leader' : 'controller-leader';
+  ]),
+  'write of a former leader': fault(3, (context) => {
+    const { random, name } = context;
+    const component = random.pick(['controller-manager', 'controller-manager', 'scheduler']);
+    const host = component === 'scheduler' ? 'scheduler-leader' : 'controller-leader';
+    const atMillis = random.between(100, 500);
+    const late: Actions = [[0, { 'delay-write': { component, count: 4, by: duration(random, 7000, 9000) } }]];
+    return context.shape.servers.length > 1 && random.chance(0.5)
+      ? [...late, [atMillis, { pause: { host, for: '6500ms' } }]]
+      : [...late, [atMillis, { kill: host, as: name }], [atMillis + 100, { restart: name }]];
+  }),
+  // The agent resumes its watches at servers that have no history of the events that it missed.
+  'restart while an agent is away': fault(2.5, (context) => {
+    const { random, name } = context;
+    const atMillis = random.between(500, 2000);
     return [
-      [0, { 'delay-write': { ...write, nth: 1, count: 3, by: duration(context.random, 7000, 9000) } }],
-      [context.random.between(100, 500), { pause: { host, for: '6500ms' } }],
+      [-10, { cut: pickAgents(context), as: name }],
+      [atMillis, { restart: 'servers' }],
+      [atMillis + random.between(500, 2000), { heal: name }],
     ];
-  },
+  }),
   // The server keeps its clients, but its caches go stale.
-  'server without quorum': ({ random, shape, name }) => [
+  'server without quorum': fault(1.5, ({ random, shape, name }) => [
     [-random.between(0, 1000), { partition: { kind: 'isolate' }, as: name }],
     [random.between(1000, 4000), { restart: random.pick(shape.agents) }],
     [random.between(4000, 8000), { heal: name }],
-  ],
+  ]),
 };
 
 function crashAtWrite(context: FaultContext, when: string): Actions {

@@ -15,12 +15,6 @@ export class Features {
     this.#decided.set(name, enabled);
     return enabled;
   }
-
-  /** Returns the entries of `choices` that this seed enables, or all of them if it enables none. */
-  subset<T>(group: string, share: number, choices: Readonly<Record<string, T>>): readonly T[] {
-    const enabled = Object.entries(choices).filter(([name]) => this.has(`${group}/${name}`, share));
-    return enabled.length === 0 ? Object.values(choices) : enabled.map(([, choice]) => choice);
-  }
 }
 
 /** Returns an integer from `low` to `high`, including both. */

@@ -7,7 +7,7 @@ import { generateApplications } from './applications.ts';
 import { count, Features } from './features.ts';
 import { generateNodeGroups, generateShape, nodeOperations } from './nodes.ts';
 import { hasProbes } from './pod-template.ts';
-import { brokenTag } from './replicated.ts';
+import { brokenTag } from './running.ts';
 import { faultsEndMillis, generateTimeline } from './timeline.ts';
 
 /** Checked in addition to the checkers that every cluster run has. */
@@ -15,7 +15,7 @@ const always: readonly CheckerName[] = ['election-safety', 'api-consistent', 'no
 
 /**
  * Generates a seed's cluster scenario: nodes, applications, operations on them, and faults that are aimed at the
- * operations. Starting a cluster is a fixed cost, so one run has several applications and many operations.
+ * operations. Pods cost most of the CPU time, so one run has many applications with few pods each.
  */
 export function generateClusterScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
@@ -24,7 +24,7 @@ export function generateClusterScenario(seed: number): RawScenario {
   const shape = generateShape(random, features);
   const applications = [
     ...generateApplications(streams, features, shape),
-    nodeOperations(streams.stream('swarm/nodes'), features, shape),
+    nodeOperations(streams.stream('swarm/nodes'), shape),
   ];
   // The kinds that a quota limits come before it, because their rejection would fail the scenario.
   const rankOf = ({ kind }: Manifest): number => Number(kind !== 'Pod' && kind !== 'ConfigMap');
@@ -37,6 +37,7 @@ export function generateClusterScenario(seed: number): RawScenario {
     name: `swarm-${seed}`,
     cluster: {
       servers: shape.servers.length,
+      ...(shape.joiningServer !== undefined && { spares: 1 }),
       agents: generateNodeGroups(random, features, shape, demand),
       ...(timeline.some((each) => 'upgrade' in each) && { release: 'older' }),
       ...(features.has('snapshots', 0.15) && { 'snapshot-entries': 200, 'catch-up-entries': 20 }),

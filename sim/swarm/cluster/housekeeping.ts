@@ -1,11 +1,14 @@
 /** Applications without pods, for the garbage collector and the namespace, quota and CRD machinery. */
 
 import {
+  collectorWriters,
   deleteAndRecreate,
+  deletionOf,
   gapMillis,
   inTurn,
   manifest,
   mergePatch,
+  operation,
   referenceTo,
   type Actions,
   type Application,
@@ -20,7 +23,7 @@ const finalizer = 'example.com/hold';
 /** A random graph of owner references among ConfigMaps and, in some seeds, custom resources. */
 export function ownerGraph(context: ApplicationContext): Application {
   const { random, features, name, namespace } = context;
-  const definition = features.has('custom resources', 0.4) ? widgetDefinition : undefined;
+  const definition = features.has('custom resources', 0.3) ? widgetDefinition : undefined;
   const members: Manifest[] = [];
   for (let i = 0, size = count(random, 3, 6); i < size; i++) {
     const owners = members.filter(() => random.chance(1.5 / members.length)).slice(0, 2);
@@ -48,26 +51,39 @@ export function ownerGraph(context: ApplicationContext): Application {
     },
   });
   const later = (millis: number, actions: readonly Fields[]): Actions => actions.map((one) => [millis, one]);
-  const applyAll = members.map((apply) => ({ apply }));
+  const restored = (actions: Actions): Actions => [
+    ...actions,
+    ...later(gapMillis(random), held.map(release)),
+    ...later(
+      3500,
+      members.map((apply) => ({ apply })),
+    ),
+  ];
   return {
     objects: [...(definition === undefined ? [] : [definition]), ...members],
-    writers: [['garbage-collector', 'configmaps']],
+    writers: [...collectorWriters, ['garbage-collector', 'configmaps']],
+    settleMillis: 500,
     operations: {
-      'delete an owner': () => [
-        ...deleteAndRecreate(random, random.pick(members.slice(0, 2))),
-        ...later(gapMillis(random), held.map(release)),
-        ...later(4000, applyAll),
-      ],
-      'disown a dependent': () =>
-        inTurn(random, mergePatch(random.pick(members.slice(1)), { metadata: { ownerReferences: null } }), {
-          delete: referenceTo(members[0]!),
-        }),
+      'delete an owner': operation(9, () =>
+        restored(deleteAndRecreate(random, random.pick(members.slice(0, 2)))),
+      ),
+      'delete two owners': operation(2, () =>
+        restored(inTurn(random, deletionOf(random, members[1]!), deletionOf(random, members[0]!))),
+      ),
+      'disown a dependent': operation(2, () =>
+        restored(
+          inTurn(random, mergePatch(random.pick(members.slice(1)), { metadata: { ownerReferences: null } }), {
+            delete: referenceTo(members[0]!),
+          }),
+        ),
+      ),
       ...(definition !== undefined && {
-        'delete a definition': () => [
-          [0, { delete: referenceTo(definition) }],
-          ...later(gapMillis(random), held.map(release)),
-          ...later(4000, [{ apply: definition }]),
-        ],
+        'delete a definition': operation(2, () =>
+          restored([
+            [0, { delete: referenceTo(definition) }],
+            [3000, { apply: definition }],
+          ]),
+        ),
       }),
     },
     finalActions: held.map(release),
@@ -94,18 +110,17 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
   const object = manifest('v1 Namespace', { name: context.name });
   return {
     objects: [object],
-    writers: [
-      ['namespace', 'namespaces'],
-      ['namespace', 'pods'],
-    ],
+    writers: [['namespace', 'namespaces'], ['namespace']],
+    settleMillis: 10_000,
     operations: {
-      'delete a namespace': () => {
-        const afterMillis = context.random.between(1000, 9000);
+      'delete a namespace': operation(1, () => {
+        // An attempt creates nothing while the namespace is still terminating.
+        const attempts = [gapMillis(context.random), context.random.between(500, 2500), 4000];
         return [
           [0, { delete: referenceTo(object) }],
-          ...[object, ...contents].map((apply) => [afterMillis, { apply }] as const),
+          ...attempts.flatMap((millis) => [object, ...contents].map((apply) => [millis, { apply }] as const)),
         ];
-      },
+      }),
     },
   };
 }
@@ -113,11 +128,13 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
 /** A quota that the pods of the namespace, and the ConfigMaps of the `api` workload, can reach. */
 export function quota(context: ApplicationContext): Application {
   const { random } = context;
-  const hard = (): Fields => ({ pods: String(count(random, 3, 12)), configmaps: '12' });
+  const hard = (): Fields => ({ pods: String(count(random, 8, 22)), configmaps: '12' });
   const object = manifest('v1 ResourceQuota', context, { spec: { hard: hard() } });
   return {
     objects: [object],
     writers: [['resourcequota', 'resourcequotas']],
-    operations: { 'raise a quota': () => [[0, mergePatch(object, { spec: { hard: { pods: '16' } } })]] },
+    operations: {
+      'change a quota': operation(1, () => [[0, mergePatch(object, { spec: { hard: hard() } })]]),
+    },
   };
 }

@@ -1,30 +1,33 @@
-/** Applications whose pods keep running: Deployments, ReplicaSets, StatefulSets and their relatives. */
+/** Applications whose pods keep running and have no identity: Deployments, ReplicaSets and their relatives. */
 
 import {
-  deleteAndRecreate,
+  deletionOf,
   inTurn,
   manifest,
   mergePatch,
-  podWriters,
+  operation,
   referenceTo,
-  type Actions,
+  reverted,
   type Application,
   type ApplicationContext,
   type Fields,
   type Manifest,
-  type Writer,
+  type Operation,
 } from './application.ts';
 import { count, sometimes } from './features.ts';
-import { generateBehaviour, generatePodTemplate, podOperations } from './pod-template.ts';
-
-const replicasMax = 6;
-/** Containers with this image tag never become ready, so a rollout to it stalls. */
-export const brokenTag = 'broken';
+import { diskLabel, generatePodTemplate, podsOf } from './pod-template.ts';
+import { imageSetter, rolloutOperations, running, scaleAction, scaleOperations } from './running.ts';
+import { claimSpec, dataMount, provisioningWriters } from './volumes.ts';
 
 export function deployment(context: ApplicationContext): Application {
-  const { random, name } = context;
-  const { template, units } = generatePodTemplate(context);
-  const replicas = count(random, 2, 5);
+  const { random, name, namespace } = context;
+  const claim = sometimes(random, 0.2, manifest('v1 PersistentVolumeClaim', context, { spec: claimSpec() }));
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: name } }];
+  const { template, units } = generatePodTemplate(
+    context,
+    claim && { spec: { volumes }, container: dataMount },
+  );
+  const replicas = count(random, 2, 4);
   const [maxUnavailable, maxSurge] = random.pick<readonly (number | string)[]>([
     [0, 1],
     [1, 0],
@@ -38,15 +41,29 @@ export function deployment(context: ApplicationContext): Application {
     spec: {
       replicas,
       selector: { matchLabels: { app: name } },
-      strategy: random.chance(0.25) ? { type: 'Recreate' } : { rollingUpdate: { maxUnavailable, maxSurge } },
-      ...sometimes(random, 0.25, { minReadySeconds: count(random, 1, 2) }),
+      strategy: random.chance(0.3) ? { type: 'Recreate' } : { rollingUpdate: { maxUnavailable, maxSurge } },
+      ...sometimes(random, 0.35, { minReadySeconds: count(random, 1, 3) }),
+      ...sometimes(random, 0.2, { progressDeadlineSeconds: count(random, 4, 6) }),
       ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
       template,
     },
   });
   const setImage = imageSetter(object);
   const pause = (paused: boolean): Fields => mergePatch(object, { spec: { paused } });
+  const stray = manifest(
+    'apps/v1 ReplicaSet',
+    { name: `${name}-stray`, namespace },
+    {
+      spec: {
+        replicas: 0,
+        selector: { matchLabels: strayLabels(name) },
+        template: { ...template, metadata: { labels: strayLabels(name) } },
+      },
+    },
+    { labels: strayLabels(name) },
+  );
   return running(context, object, replicas * units, {
+    objects: claim === undefined ? [] : [claim],
     writers: [
       ['deployment', 'replicasets'],
       ['deployment', 'deployments'],
@@ -56,10 +73,46 @@ export function deployment(context: ApplicationContext): Application {
     operations: {
       ...scaleOperations(context, object),
       ...rolloutOperations(context, object, setImage),
-      'scale during a rollout': () => inTurn(random, setImage(), scaleAction(context, object)),
-      'pause a rollout': () => [...inTurn(random, setImage(), pause(true)), [4000, pause(false)]],
+      'scale during a rollout': operation(2, () => inTurn(random, setImage(), scaleAction(context, object))),
+      'pause a rollout': operation(1, () => [
+        ...inTurn(random, setImage(), pause(true)),
+        [4000, pause(false)],
+      ]),
+      'change while paused': operation(1, () => [
+        [0, pause(true)],
+        ...inTurn(random, setImage(), scaleAction(context, object)),
+        [3000, pause(false)],
+      ]),
+      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 1),
+      ...(claim && {
+        'replace a claim': operation(
+          5,
+          () => [
+            ...inTurn(random, { delete: referenceTo(claim) }, { delete: podsOf(context) }),
+            [4000, { apply: claim }],
+          ],
+          provisioningWriters,
+        ),
+      }),
     },
   });
+}
+
+function strayLabels(app: string): Fields {
+  return { app, stray: 'true' };
+}
+
+/** Creates an object that matches the selector of an owner that has just been deleted. */
+function adoptionDuringDeletion(
+  { random }: ApplicationContext,
+  owner: Manifest,
+  stray: Manifest,
+  weight: number,
+): Operation {
+  return operation(weight, () => [
+    ...inTurn(random, deletionOf(random, owner), { apply: stray }),
+    [3000, { apply: owner }],
+  ]);
 }
 
 export function replicaSet(context: ApplicationContext): Application {
@@ -78,7 +131,7 @@ function replicaOwner(
 ): Application {
   const { random, name, namespace } = context;
   const { template, units } = generatePodTemplate(context);
-  const replicas = count(random, 1, 4);
+  const replicas = count(random, 1, 3);
   const object = manifest(type, context, { spec: { replicas, selector, template } });
   const component = object.kind.toLowerCase();
   const stray = manifest(
@@ -95,82 +148,14 @@ function replicaOwner(
     ],
     operations: {
       ...scaleOperations(context, object),
-      'adopt and release': () => [
+      'adopt and release': operation(3, () => [
         [0, scaleAction(context, object)],
         ...inTurn(random, { apply: stray }, release),
-      ],
+      ]),
+      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 3),
     },
   });
 }
-
-export function statefulSet(context: ApplicationContext): Application {
-  const { random, name, namespace } = context;
-  const hasClaims = random.chance(0.6);
-  const container = hasClaims ? { volumeMounts: [{ name: 'data', mountPath: '/data' }] } : {};
-  const { template, units } = generatePodTemplate(context, { container });
-  const replicas = count(random, 2, 4);
-  const claim = {
-    metadata: { name: 'data' },
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } },
-  };
-  const retention = (): string => random.pick(['Retain', 'Delete']);
-  const rollsOnDelete = random.chance(0.15);
-  const object = manifest('apps/v1 StatefulSet', context, {
-    spec: {
-      replicas,
-      serviceName: name,
-      selector: { matchLabels: { app: name } },
-      ...sometimes(random, 0.3, { podManagementPolicy: 'Parallel' }),
-      ...(rollsOnDelete && { updateStrategy: { type: 'OnDelete' } }),
-      ...sometimes(random, 0.15, { minReadySeconds: 1 }),
-      ...(hasClaims && {
-        volumeClaimTemplates: [claim],
-        persistentVolumeClaimRetentionPolicy: { whenDeleted: retention(), whenScaled: retention() },
-      }),
-      template,
-    },
-  });
-  const setImage = imageSetter(object);
-  const partition = (at: number): Fields =>
-    mergePatch(object, { spec: { updateStrategy: { rollingUpdate: { partition: at } } } });
-  const member = (): string => `${name}-${random.integer(replicas)}`;
-  const deletion = (type: `${string} ${string}`, objectName: string): Fields => ({
-    delete: referenceTo(manifest(type, { name: objectName, namespace })),
-  });
-  return running(context, object, replicas * units, {
-    writers: [
-      ['statefulset', 'pods'],
-      ['statefulset', 'statefulsets'],
-      ['statefulset', 'controllerrevisions'],
-      ...(hasClaims ? claimWriters : []),
-    ],
-    operations: {
-      ...scaleOperations(context, object),
-      ...rolloutOperations(context, object, setImage),
-      'delete a member': () => [[0, deletion('v1 Pod', member())]],
-      ...(!rollsOnDelete && {
-        'staged rollout': () => [
-          [0, partition(count(random, 1, 2))],
-          [0, setImage()],
-          [5000, partition(0)],
-        ],
-      }),
-      ...(hasClaims && {
-        'delete a claim': () => {
-          const pod = member();
-          return inTurn(random, deletion('v1 PersistentVolumeClaim', `data-${pod}`), deletion('v1 Pod', pod));
-        },
-      }),
-    },
-  });
-}
-
-const claimWriters: readonly Writer[] = [
-  ['statefulset', 'persistentvolumeclaims'],
-  ['persistentvolume-binder', 'persistentvolumeclaims'],
-  ['persistentvolume-binder', 'persistentvolumes'],
-  ['persistentvolumeclaim-protection', 'persistentvolumeclaims'],
-];
 
 export function daemonSet(context: ApplicationContext): Application {
   const { random, name, shape } = context;
@@ -184,92 +169,57 @@ export function daemonSet(context: ApplicationContext): Application {
     spec: {
       selector: { matchLabels: { app: name } },
       updateStrategy: random.chance(0.1) ? { type: 'OnDelete' } : { rollingUpdate },
-      ...sometimes(random, 0.2, { minReadySeconds: 1 }),
+      ...sometimes(random, 0.35, { minReadySeconds: count(random, 2, 3) }),
+      ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
       template,
     },
   });
+  const select = (nodeSelector: Fields | null): Fields =>
+    mergePatch(object, { spec: { template: { spec: { nodeSelector } } } });
   return running(context, object, shape.agents.length * units, {
     writers: [
       ['daemonset', 'pods'],
       ['daemonset', 'daemonsets'],
       ['daemonset', 'controllerrevisions'],
     ],
-    operations: rolloutOperations(context, object, imageSetter(object)),
+    operations: {
+      ...rolloutOperations(context, object, imageSetter(object)),
+      'change the node selector': operation(2, () =>
+        reverted(random, select({ [diskLabel]: 'ssd' }), select(null)),
+      ),
+    },
   });
 }
 
 export function barePod(context: ApplicationContext): Application {
   const { random } = context;
-  const { template, units } = generatePodTemplate(context);
+  const isGated = random.chance(0.25);
+  const spec = {
+    restartPolicy: random.pick(['Always', 'Always', 'OnFailure', 'Never']),
+    ...(isGated && { schedulingGates: [{ name: 'example.com/gate' }] }),
+    ...sometimes(random, 0.25, {
+      volumes: [{ name: 'data', ephemeral: { volumeClaimTemplate: { spec: claimSpec() } } }],
+    }),
+  };
+  const { template, units } = generatePodTemplate(context, { spec });
   const object = manifest('v1 Pod', context, { spec: template.spec }, template.metadata);
   const setImage = imageSetter(object);
   const label = (app: string): Fields => mergePatch(object, { metadata: { labels: { app } } });
-  return running(context, object, units, {
-    writers: [],
-    operations: {
-      'change an image in place': () => [[0, setImage()]],
-      'relabel a pod': () => inTurn(random, label('other'), label(context.name)),
-      'replace a pod': () => [
-        [0, { delete: referenceTo(object) }],
-        [random.between(100, 5000), { apply: object }],
-      ],
-    },
-  });
-}
-
-/** Adds what all applications in this file have in common. */
-function running(
-  context: ApplicationContext,
-  object: Manifest,
-  demand: number,
-  { writers, operations }: Pick<Application, 'writers' | 'operations'>,
-): Application {
+  const change = (fields: Fields): Fields => mergePatch(object, { spec: fields });
   return {
-    objects: [object],
-    behaviours: [generateBehaviour(context)],
-    demand,
-    // The controller's own writes are listed twice, so that most perturbations are aimed at them.
-    writers: [...writers, ...writers, ...podWriters],
-    operations: {
-      ...podOperations(context),
-      recreate: () => deleteAndRecreate(context.random, object),
-      ...operations,
-    },
-  };
-}
-
-function scaleAction({ random }: ApplicationContext, object: Manifest): Fields {
-  return { scale: { ...referenceTo(object), replicas: count(random, 0, replicasMax) } };
-}
-
-function scaleOperations(context: ApplicationContext, object: Manifest): Application['operations'] {
-  const scale = (): Fields => scaleAction(context, object);
-  return { scale: () => [[0, scale()]], 'scale twice': () => inTurn(context.random, scale(), scale()) };
-}
-
-/** Returns a function that generates a patch to the next image, or to the one with the given tag. */
-function imageSetter(object: Manifest): (tag?: string) => Fields {
-  let version = 1;
-  return (tag = String(++version)) => {
-    const spec = { containers: [{ name: 'main', image: `${object.metadata.name}:${tag}` }] };
-    const strategic = object.kind === 'Pod' ? { spec } : { spec: { template: { spec } } };
-    return { patch: { ...referenceTo(object), strategic } };
-  };
-}
-
-function rolloutOperations(
-  { random }: ApplicationContext,
-  object: Manifest,
-  setImage: (tag?: string) => Fields,
-): Record<string, () => Actions> {
-  return {
-    rollout: () => [[0, setImage()]],
-    restart: () => [[0, { rollout: { restart: referenceTo(object) } }]],
-    'overlapping rollouts': () => inTurn(random, setImage(), setImage()),
-    'roll back': () => inTurn(random, setImage(), setImage('1')),
-    'stalled rollout': () => [
-      [0, setImage(brokenTag)],
-      [random.between(2000, 6000), setImage()],
-    ],
+    ...running(context, object, units, {
+      writers: [],
+      operations: {
+        'change an image in place': operation(2, () => [[0, setImage()]]),
+        'relabel a pod': operation(2, () => inTurn(random, label('other'), label(context.name))),
+        'set a deadline': operation(2.5, () => [[0, change({ activeDeadlineSeconds: count(random, 1, 5) })]]),
+        'replace a pod': operation(3, () => [
+          [0, { delete: { ...referenceTo(object), ...sometimes(random, 0.4, { 'grace-period': '0s' }) } }],
+          [random.between(20, 3000), { apply: object }],
+        ]),
+      },
+    }),
+    ...(isGated && { firstOperation: operation(1, () => [[0, change({ schedulingGates: null })]]) }),
+    settleMillis: 2000,
   };
 }

@@ -3,18 +3,26 @@ import type { RandomStream, RandomStreams } from '../../core/random-streams.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
 import { step } from '../fault.ts';
 import { swarmFaults } from '../registry.ts';
-import type { Actions, Application, ClusterShape, Fields } from './application.ts';
-import { agentFaults, perturbations, serverFaults, type ClusterFault } from './faults.ts';
+import { pickWeighted, variedPicker } from '../weights.ts';
+import { podWriters, type Actions, type Application, type ClusterShape, type Fields } from './application.ts';
+import { agentFaults, hasServerFaults, serverFaults } from './faults.ts';
 import { count, type Features } from './features.ts';
+import { hideFirstAction, perturbations, type ClusterFault, type FaultContext } from './perturbations.ts';
 
 /** Operations start in this period. By its start, the first pods are usually running. */
-const operationsMillis = { from: 4000, until: 18_000 };
+const operationsMillis = { from: 3500, until: 19_000 };
+const settleMillisDefault = 3500;
 /** All operations and faults end at this time. Later recoveries are moved to it. */
 export const faultsEndMillis = 22_000;
 /** How long an operation is retried, for example an eviction that a disruption budget rejects. */
 const operationTimeout = '6s';
 
 type TimedStep = readonly [atMillis: number, action: Fields];
+
+/** An operation with its time. */
+interface Planned extends Pick<FaultContext, 'actions' | 'writers' | 'pods'> {
+  readonly atMillis: number;
+}
 
 /** Generates the operations, the faults that are aimed at them, and the steps that end all faults. */
 export function generateTimeline(
@@ -24,30 +32,25 @@ export function generateTimeline(
   applications: readonly Application[],
 ): readonly RawStep[] {
   const random = streams.stream('swarm/operations');
-  const active = applications.filter(({ operations }) => Object.keys(operations).length > 0);
-  const operations = Array.from({ length: count(random, 10, 20) }, () => {
-    const { writers, operations: choices } = random.pick(active);
-    const atMillis = random.between(operationsMillis.from, operationsMillis.until);
-    return { atMillis, writers, generate: random.pick(features.subset('operation', 0.6, choices)) };
-  }).toSorted((a, b) => a.atMillis - b.atMillis);
-  // The join replaces an operation, so that faults are aimed at it too.
-  const join = shape.joiningAgent;
-  if (join !== undefined) random.pick(operations).generate = () => [[0, { join }]];
-  const faults = chooseFaults(streams.stream('swarm/fault kinds'), features);
-  const lastOperations = [...new Map(operations.map((each) => [each.writers, each])).values()];
-  const faultRandom = streams.stream('swarm/faults');
-  // Faults come first, so that a perturbation is armed before the operation with the same time.
-  const timed: TimedStep[] = [
-    ...faults.flatMap((fault, i) => {
-      // Later operations hide a missed reconcile, so the last ones get more faults.
-      const { atMillis, writers } = faultRandom.pick(faultRandom.chance(0.3) ? lastOperations : operations);
-      return shifted(atMillis, fault({ random: faultRandom, shape, writers, name: `fault-${i + 1}` }));
-    }),
-    ...operations.flatMap(({ atMillis, generate }) => shifted(atMillis, generate()).map(inBackground)),
-    ...applications.flatMap(({ finalActions = [] }) =>
-      finalActions.map((action) => inBackground([faultsEndMillis, action])),
-    ),
+  const joins = [shape.joiningAgent, shape.joiningServer].filter((host) => host !== undefined);
+  const operations: readonly Planned[] = [
+    ...applications.flatMap((application) => planLifecycle(random, application)),
+    ...joins.map((join) => ({
+      atMillis: random.between(operationsMillis.from, operationsMillis.until),
+      actions: [[0, { join }]] as const,
+      writers: podWriters,
+      pods: undefined,
+    })),
   ];
+  // Faults come first, so that a perturbation is armed before the operation with the same time.
+  const timed = [
+    ...aimFaults(streams.stream('swarm/faults'), features, shape, operations),
+    ...operations.flatMap((each) => shifted(each.atMillis, each.actions)),
+    ...applications.flatMap(({ initialActions = [], finalActions = [] }) => [
+      ...initialActions.map((action): TimedStep => [0, action]),
+      ...finalActions.map((action): TimedStep => [faultsEndMillis, action]),
+    ]),
+  ].map(inBackground);
   const steps = [
     ...timed.map(([atMillis, action]) => step(atMillis, action)),
     ...generateStoreFaults(streams.stream('swarm/store faults'), features, shape),
@@ -57,22 +60,56 @@ export function generateTimeline(
   return steps.toSorted((a, b) => millisOf(a) - millisOf(b));
 }
 
-/** Checkers must allow for more while hosts fail, so about half of the seeds have no such fault. */
-function chooseFaults(random: RandomStream, features: Features): readonly ClusterFault[] {
-  const some = (
-    group: string,
-    share: number,
-    most: number,
-    kinds: Record<string, ClusterFault>,
-  ): ClusterFault[] => {
-    if (!features.has(group, share)) return [];
-    const enabled = features.subset(group, 0.4, kinds);
-    return Array.from({ length: count(random, Math.ceil(most / 3), most) }, () => random.pick(enabled));
+/**
+ * Plans an application's operations one after another. Most start after the previous one has settled, so that a
+ * rollout gets to its end. Some lifecycles end early, because a later operation would hide a missed reconcile.
+ */
+function planLifecycle(random: RandomStream, application: Application): readonly Planned[] {
+  const { operations, firstOperation, pods, settleMillis = settleMillisDefault } = application;
+  if (Object.keys(operations).length === 0) return [];
+  const pick = variedPicker(random, Object.values(operations));
+  const planned: Planned[] = [];
+  let atMillis = operationsMillis.from + random.between(0, settleMillis);
+  while (atMillis < operationsMillis.until) {
+    const { generate, writers = application.writers } = (planned.length === 0 && firstOperation) || pick();
+    const generated = generate();
+    planned.push({ atMillis, actions: generated, writers, pods });
+    if (random.chance(0.08)) break;
+    const lastMillis = Math.max(0, ...generated.map(([millis]) => millis));
+    atMillis +=
+      lastMillis +
+      settleMillis * (random.chance(0.25) ? random.between(0.05, 0.5) : random.between(0.5, 1.5));
+  }
+  return planned;
+}
+
+/** Checkers must allow for more while requests and hosts fail, so each group of faults is absent from some seeds. */
+function aimFaults(
+  random: RandomStream,
+  features: Features,
+  shape: ClusterShape,
+  operations: readonly Planned[],
+): readonly TimedStep[] {
+  let faults = 0;
+  const aim = ({ atMillis, ...target }: Planned, generate: ClusterFault['generate']): readonly TimedStep[] =>
+    shifted(atMillis, generate({ ...target, random, shape, name: `fault-${++faults}` }));
+  const hostFaults = (kinds: Readonly<Record<string, ClusterFault>>, most: number): readonly TimedStep[] => {
+    const pick = variedPicker(random, Object.values(kinds));
+    const withPods = operations.filter(({ pods }) => pods !== undefined);
+    return Array.from({ length: count(random, 1, most) }, () =>
+      aim(random.pick(random.chance(0.8) ? withPods : operations), pick().generate),
+    ).flat();
   };
+  const perturbedShare = random.pick([0, 0.2, 0.4, 0.4, 0.6, 0.8]);
   return [
-    ...some('perturbations', 0.7, 15, perturbations),
-    ...some('agent faults', 0.35, 3, agentFaults),
-    ...some('server faults', 0.35, 2, serverFaults),
+    ...operations.flatMap((each) => [
+      ...(random.chance(perturbedShare)
+        ? aim(each, pickWeighted(random, Object.values(perturbations)).generate)
+        : []),
+      ...(random.chance(perturbedShare / 2) ? aim(each, hideFirstAction) : []),
+    ]),
+    ...(features.has('agent faults', 0.55) ? hostFaults(agentFaults, 3) : []),
+    ...(hasServerFaults(features) ? hostFaults(serverFaults, 2) : []),
   ];
 }
 
