@@ -49,7 +49,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   sim: [...components, ...inSrc('cluster page')],
   'sim/node': ['sim', ...inSrc('host platform')],
   'sim/live': [...hostAndBelow, 'sim', 'sim/node'],
-  'bench/scheduling': ['sim', ...inSrc('scheduler client api platform')],
+  'bench/scheduling': ['sim', ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
   'bench/mutants': ['sim', 'sim/node', 'src/host'],
 };

@@ -1,5 +1,5 @@
 import { syntheticDefaults, syntheticTrace } from './traces/synthetic.ts';
-import { traceNode, tracePod } from './traces/objects.ts';
+import { namedPod, traceNode, tracePod } from './traces/objects.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { must } from '../../src/base/assert.ts';
@@ -35,7 +35,9 @@ export function checkPolicy(plugin: Plugin, examples: readonly PolicyExample[] =
   );
   for (let i = 0; i < caseCount && problems.size === 0; i++) {
     const nodes = trace.nodes.slice(i * nodesPerCase, (i + 1) * nodesPerCase);
-    const pods = trace.jobs.slice(i * podsPerCase, (i + 1) * podsPerCase).map(({ pod }) => pod);
+    const pods = trace.jobs
+      .slice(i * podsPerCase, (i + 1) * podsPerCase)
+      .map(({ name, pod }) => namedPod(pod, name));
     try {
       const [once, repeated, backwards] = [nodes, nodes, nodes.toReversed()].map((each) =>
         describeOutcome(plugin, each, pods),

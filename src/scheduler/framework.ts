@@ -241,6 +241,10 @@ export interface Profile {
   readonly sampling: Sampling;
   /** Decides which jobs run. If absent, pods are queued one by one, as in kube-scheduler. */
   readonly queue?: QueuePolicy;
+  /** The backoff of a configuration file that is used as a policy. The scheduler's own option overrides it. */
+  readonly backoff?: { readonly initialMillis: number; readonly maxMillis: number };
+  /** Stops the processes of the policy. The caller of `create` calls it after the last use. */
+  dispose?(): void;
 }
 
 /** A policy as the user named it. Policies may keep state, so each run and leadership term creates its own. */

@@ -50,7 +50,7 @@ import {
 import type { ExtenderConfiguration } from './config/configuration.ts';
 import type { ExtenderResults } from './extenders/extender-results.ts';
 import { Extenders, needsExtenders } from './extenders/extenders.ts';
-import type { Effect, Plugin, Profile } from './framework.ts';
+import type { Effect, Plugin, PolicySource, Profile } from './framework.ts';
 import { createObjectInformers } from './driver/object-informers.ts';
 import type { PodView } from './state/pod-view.ts';
 import { PodWriter } from './driver/pod-writer.ts';
@@ -60,6 +60,8 @@ import type { AttemptResult, SchedulerMetrics } from './driver/scheduler-metrics
 
 export interface SchedulerOptions extends Partial<Pick<CoreOptions, 'profiles' | 'backoff' | 'onDecision'>> {
   readonly client: ApiClient;
+  /** The policy of `default-scheduler`, in place of `profiles`. Each leadership term creates it with fresh state. */
+  readonly policy?: PolicySource | undefined;
   /** Identifies this candidate in leader election. */
   readonly identity: string;
   readonly leaderElection?: LeaderElectionTiming;
@@ -122,11 +124,18 @@ export class Scheduler {
       const stop = (): void => term.abort();
       if (signal.aborted) stop();
       signal.addEventListener('abort', stop);
+      let profile: Profile | undefined;
       try {
-        await new SchedulingTerm(this.#platform, this.#options, term.signal, fencingToken).run();
+        profile = this.#options.policy?.create();
+        const options = {
+          ...this.#options,
+          ...(profile !== undefined && { profiles: new Map([['default-scheduler', profile]]) }),
+        };
+        await new SchedulingTerm(this.#platform, options, term.signal, fencingToken).run();
       } finally {
         signal.removeEventListener('abort', stop);
         stop();
+        profile?.dispose?.();
       }
     };
     return runContained(this.#platform, 'scheduler', schedule, signal);

@@ -1,0 +1,45 @@
+/** host/policies loads what the user passes as `--policy`, for every command and for the library. */
+
+import { createRequire, isBuiltin } from 'node:module';
+
+import type { PolicySource } from '../../scheduler/framework.ts';
+import { linkPolicy, loadError, type PolicyHost } from '../../scheduler/loading/link-policy.ts';
+import { ModuleEvaluator, type ModuleExports } from '../../scheduler/loading/modules.ts';
+import { readPolicyBundle } from './read-bundle.ts';
+
+interface LoadOptions {
+  /** The directory that paths are relative to. Defaults to the working directory. */
+  readonly directory?: string;
+  /** Receives a line for each setting that has no effect. Defaults to printing it. */
+  readonly warn?: (line: string) => void;
+}
+
+/** Gives policies the modules of Node.js. */
+export const nodePolicyHost: PolicyHost = {
+  requireBuiltIn: (specifier): unknown => (isBuiltin(specifier) ? createRequire('/')(specifier) : undefined),
+};
+
+const printWarning = (line: string): void => void process.stderr.write(`warning: ${line}\n`);
+
+/**
+ * Loads and validates a policy. A file with a top-level `await` is evaluated only here, because `create` is
+ * synchronous. All other files are evaluated by each `create`.
+ *
+ * @throws UserError (exit code 2)
+ */
+export async function loadPolicy(text: string, options: LoadOptions = {}): Promise<PolicySource> {
+  const { directory = process.cwd(), warn = printWarning } = options;
+  const bundle = readPolicyBundle(text, directory);
+  const evaluated = new Map<string, ModuleExports>();
+  for (const part of bundle.parts) {
+    if (part.type !== 'module') continue;
+    const evaluator = new ModuleEvaluator(part, nodePolicyHost.requireBuiltIn);
+    if (!evaluator.hasTopLevelAwait()) continue;
+    try {
+      evaluated.set(part.path, await evaluator.evaluateAsync());
+    } catch (error) {
+      throw loadError(bundle.name, error);
+    }
+  }
+  return linkPolicy(bundle, { ...nodePolicyHost, evaluated, warn });
+}

@@ -1,0 +1,115 @@
+/** Reads and compiles the files of a policy. */
+
+import { readFileSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+
+import { transform } from 'sucrase';
+import { parse as parseYaml } from 'yaml';
+
+import type { BundlePart, CompiledModule, PolicyBundle } from '../../scheduler/loading/bundle.ts';
+import { whileLoading } from '../../scheduler/loading/link-policy.ts';
+import { isFileArgument, parsePolicyText, partNameOf, policyNameOf, type TextPart } from './policy-text.ts';
+
+const modulesMax = 1000;
+const fileBytesMax = 64 * 2 ** 20;
+
+/** Reads the files of a policy, whose paths are relative to `directory`. @throws UserError (exit code 2) */
+export function readPolicyBundle(text: string, directory: string): PolicyBundle {
+  const parts = parsePolicyText(text).parts.map((part) =>
+    whileLoading(part.type === 'file' ? part.path : text, () => readPart(part, directory)),
+  );
+  return { name: policyNameOf(text), parts };
+}
+
+/** Returns the paths of the files that a policy consists of. @throws UserError (exit code 2) */
+export function policyFiles(text: string, directory = process.cwd()): string[] {
+  return readPolicyBundle(text, directory).parts.flatMap((part) => {
+    if (part.type === 'module') return Object.keys(part.modules);
+    if (part.type === 'configuration') return [part.path];
+    const words = part.type === 'command' ? part.words : [];
+    return words
+      .filter((word) => isFileArgument(word, directory))
+      .map((word) => resolve(directory, word))
+      .filter(isFile);
+  });
+}
+
+function readPart(part: TextPart, directory: string): BundlePart {
+  const common = { name: partNameOf(part), values: part.values };
+  if (part.type === 'built-in') return { type: 'built-in', ...common };
+  if (part.type === 'command') {
+    const missing = part.words.find((word) => /^[^-].*\.py$/.test(word) && !isFile(resolve(directory, word)));
+    if (missing !== undefined) throw new Error(`${resolve(directory, missing)} does not exist`);
+    return { type: 'command', ...common, words: part.words, directory };
+  }
+  const path = resolve(directory, part.path);
+  if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, path, modules: readModules(path) };
+  const text = readText(path);
+  try {
+    return {
+      type: 'configuration',
+      ...common,
+      path,
+      value: parseYaml(text, { logLevel: 'error' }) as unknown,
+    };
+  } catch (error) {
+    throw new Error(`invalid YAML: ${(error as Error).message.split(/:?\n/)[0]}`, { cause: error });
+  }
+}
+
+function readModules(entry: string): Record<string, CompiledModule> {
+  const modules: Record<string, CompiledModule> = {};
+  const paths = new Set([entry]);
+  for (const path of paths) {
+    if (paths.size > modulesMax) throw new Error(`it imports more than ${modulesMax} files`);
+    const code = compile(path, readText(path));
+    const imports: Record<string, string> = {};
+    for (const [, , specifier] of code.matchAll(/\brequire\((['"])([./].*?)\1\)/g)) {
+      const target = resolveImport(resolve(dirname(path), specifier!));
+      if (target !== undefined) paths.add((imports[specifier!] = target));
+    }
+    modules[path] = { code, imports };
+  }
+  return modules;
+}
+
+/** As in TypeScript, `./a.js` and `./a` may stand for `./a.ts`. */
+function resolveImport(path: string): string | undefined {
+  return [path, path.replace(/\.(m?)js$/, '.$1ts'), `${path}.ts`, `${path}.js`].find(isFile);
+}
+
+function compile(path: string, source: string): string {
+  try {
+    if (path.endsWith('.json')) {
+      JSON.parse(source);
+      return `exports.__esModule = true; exports.default = JSON.parse(${JSON.stringify(source)});`;
+    }
+    const { code } = transform(source.replace(/^\uFEFF?(#!.*)?/, ''), {
+      transforms: path.endsWith('ts') ? ['typescript', 'imports'] : ['imports'],
+      disableESTransforms: true,
+    });
+    const meta = JSON.stringify({ url: pathToFileURL(path).href, filename: path, dirname: dirname(path) });
+    return `"use strict";const $importMeta = ${meta};${code.replace(/\bimport\.meta\b/g, '$$importMeta')}`;
+  } catch (error) {
+    const { message, loc } = error as Error & { readonly loc?: { readonly line: number } };
+    const where = loc === undefined ? path : `${path}:${loc.line}`;
+    throw new Error(`syntax error: ${message.replace(/ \(\d+:\d+\)$/, '')} (${where})`, { cause: error });
+  }
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile();
+  } catch {
+    return false;
+  }
+}
+
+function readText(path: string): string {
+  const status = statSync(path, { throwIfNoEntry: false });
+  if (status === undefined) throw new Error(`${path} does not exist`);
+  if (status.isDirectory()) throw new Error(`${path} is a directory: name the policy file`);
+  if (status.size > fileBytesMax) throw new Error(`${path} is larger than ${fileBytesMax / 2 ** 20} MiB`);
+  return readFileSync(path, 'utf8');
+}

@@ -1,0 +1,41 @@
+/**
+ * scheduler/loading turns what the user passed as `--policy` into a PolicySource. It reads no files: the host
+ * (src/host/policies) collects them into a bundle, so that a policy also runs where there is no file system.
+ */
+
+/** A policy with the contents of all its files, as plain JSON. */
+export interface PolicyBundle {
+  readonly name: string;
+  readonly parts: readonly BundlePart[];
+}
+
+export type BundlePart = {
+  readonly name: string;
+  /** The parameters, as the user wrote their values. */
+  readonly values: Readonly<Record<string, string>>;
+} & (
+  | { readonly type: 'built-in' }
+  | ({ readonly type: 'module' } & ModuleGraph)
+  /** `value` is a KubeSchedulerConfiguration that has not been validated. */
+  | { readonly type: 'configuration'; readonly path: string; readonly value: unknown }
+  | ({ readonly type: 'command' } & PolicyCommand)
+);
+
+/** A policy file and the files that it imports. */
+export interface ModuleGraph {
+  readonly path: string;
+  readonly modules: Readonly<Record<string, CompiledModule>>;
+}
+
+export interface CompiledModule {
+  /** CommonJS code with the line numbers of the source. */
+  readonly code: string;
+  /** The path of each relative import that exists, by specifier. */
+  readonly imports: Readonly<Record<string, string>>;
+}
+
+/** The command of a policy that runs in another process. */
+export interface PolicyCommand {
+  readonly words: readonly string[];
+  readonly directory: string;
+}

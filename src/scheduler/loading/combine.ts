@@ -1,0 +1,106 @@
+/** Combines the parts of a policy, such as those of `easy+best-fit`, into one profile. */
+
+import type { Plugin, Profile } from '../framework.ts';
+import type { QueuePolicy } from '../jobs/queue-policy.ts';
+import { firstFit } from '../policies/first-fit.ts';
+import { scoredBy } from '../policies/policy.ts';
+import { pluginHooks, queueMembers, type PluginHook } from './hooks.ts';
+
+/** One part of a policy, with fresh state. */
+export interface PolicyPart {
+  readonly name: string;
+  readonly queue?: QueuePolicy;
+  /** The plugin hooks of a user's policy. */
+  readonly plugin?: Plugin;
+  /** A built-in placement policy, or the profile of a configuration file. */
+  readonly profile?: Profile;
+  readonly dispose?: () => void;
+}
+
+/** The hooks of the pod queue, which a queue policy replaces, and what to write instead. */
+const podQueueHooks: Readonly<Partial<Record<PluginHook, string>>> = {
+  preEnqueue: 'hold jobs with `admit`',
+  less: 'sort jobs with `order`',
+  helps: 'remove it',
+  postFilter: 'call `pass.preempt` in `schedule`',
+  permit: 'hold jobs with `admit`',
+};
+
+/** @throws Error with a message for the user if the parts contradict each other */
+export function combineParts(name: string, parts: readonly PolicyPart[]): Profile {
+  checkHooks(parts);
+  const queues = parts.flatMap(({ queue }) => queue ?? []);
+  const plugins = parts.flatMap(({ plugin }) => plugin ?? []);
+  const base = parts.find(({ profile }) => profile !== undefined)?.profile;
+  const placement = plugins.reduce<Profile | undefined>(withPlugin, base) ?? firstFit;
+  return { ...placement, name, ...(queues.length > 0 && { queue: mergeQueues(queues) }) };
+}
+
+function hooksOf({ queue, plugin, profile }: PolicyPart): ReadonlySet<string> {
+  const choosesDevices = profile?.plugins.some((entry) => entry.plugin.devices !== undefined) === true;
+  return new Set([
+    ...queueMembers.filter((name) => name !== 'clairvoyant' && queue?.[name] !== undefined),
+    ...pluginHooks
+      .filter((name) => plugin?.[name] !== undefined)
+      .map((name) => (name === 'preScore' ? 'score' : name)),
+    ...(profile === undefined ? [] : ['score']),
+    ...(choosesDevices ? ['devices'] : []),
+  ]);
+}
+
+function checkHooks(parts: readonly PolicyPart[]): void {
+  const owners = new Map<string, string>();
+  for (const part of parts) {
+    for (const hook of hooksOf(part)) {
+      const other = owners.get(hook);
+      if (other !== undefined)
+        throw new Error(`${other} and ${part.name} both define \`${hook}\`: remove one`);
+      owners.set(hook, part.name);
+    }
+  }
+  const describe = (hook: string): string =>
+    `\`${hook}\`${parts.length > 1 ? ` of ${owners.get(hook)}` : ''}`;
+  const exclude = (hook: string, other: string, reason: string): void => {
+    if (!owners.has(hook) || !owners.has(other)) return;
+    throw new Error(`${describe(hook)} has no effect beside ${describe(other)}, ${reason}: remove one`);
+  };
+  exclude('admit', 'schedule', 'which alone decides which jobs start');
+  exclude('blocking', 'schedule', 'which alone decides which jobs start');
+  exclude('score', 'place', 'which selects the nodes');
+  if (parts.every(({ queue }) => queue === undefined)) return;
+  for (const [hook, remedy] of Object.entries(podQueueHooks)) {
+    if (owners.has(hook)) throw new Error(`${describe(hook)} is never called with a queue policy: ${remedy}`);
+  }
+}
+
+function withPlugin(profile: Profile | undefined, plugin: Plugin): Profile {
+  const extended =
+    profile === undefined
+      ? scoredBy(plugin.name, plugin)
+      : { ...profile, plugins: [...profile.plugins, { plugin, weight: 1 }] };
+  // At these extension points the first plugin wins, so the built-in ones must come after the user's.
+  const isOverridden = ({ plugin: other }: Profile['plugins'][number]): boolean =>
+    other !== plugin &&
+    (['less', 'postFilter', 'bind'] as const).some(
+      (hook) => plugin[hook] !== undefined && other[hook] !== undefined,
+    );
+  const { plugins } = extended;
+  return {
+    ...extended,
+    plugins: [...plugins.filter((each) => !isOverridden(each)), ...plugins.filter(isOverridden)],
+  };
+}
+
+function mergeQueues(queues: readonly QueuePolicy[]): QueuePolicy {
+  if (queues.length === 1) return queues[0]!;
+  const members = queues.flatMap((queue) =>
+    queueMembers.flatMap((name) => {
+      const member = queue[name];
+      return member === undefined ? [] : [[name, typeof member === 'function' ? member.bind(queue) : member]];
+    }),
+  );
+  return {
+    ...(Object.fromEntries(members) as QueuePolicy),
+    clairvoyant: queues.some(({ clairvoyant }) => clairvoyant === true),
+  };
+}

@@ -1,0 +1,128 @@
+/** Finds the hooks among the members of a user's policy object. */
+
+import { nearest } from '../../base/nearest.ts';
+import type { Plugin } from '../framework.ts';
+import type { QueuePolicy } from '../jobs/queue-policy.ts';
+
+export const pluginHooks = [
+  'score',
+  'preScore',
+  'normalize',
+  'filter',
+  'preFilter',
+  'devices',
+  'expecting',
+  'preEnqueue',
+  'less',
+  'helps',
+  'postFilter',
+  'reserve',
+  'unreserve',
+  'permit',
+  'preBind',
+  'bind',
+  'postBind',
+] as const satisfies readonly (keyof Plugin)[];
+export type PluginHook = (typeof pluginHooks)[number];
+
+export const queueHooks = [
+  'order',
+  'admit',
+  'schedule',
+  'place',
+] as const satisfies readonly (keyof QueuePolicy)[];
+const queueSettings = [
+  'blocking',
+  'clairvoyant',
+  'preemption',
+] as const satisfies readonly (keyof QueuePolicy)[];
+export const queueMembers = [...queueHooks, ...queueSettings];
+export type QueueMember = (typeof queueMembers)[number];
+
+const hookNames: readonly string[] = [...queueHooks, ...pluginHooks];
+
+export type PolicyObject = Readonly<Record<string, unknown>>;
+
+export interface FoundHooks {
+  readonly plugin: readonly PluginHook[];
+  readonly queue: readonly QueueMember[];
+}
+
+/**
+ * Returns the hooks and settings that `policy` defines. Other members are helpers, if the policy's `code` uses them.
+ * A method that nothing calls is taken for a misspelt hook. If `code` is undefined, the policy belongs to a program
+ * that may call its methods, so only a name that resembles a hook is rejected.
+ *
+ * @throws Error with a message for the user
+ */
+export function findHooks(policy: PolicyObject, code: string | undefined): FoundHooks {
+  const members = membersOf(policy);
+  const text = withoutComments(
+    code ??
+      members.map((name) => (typeof policy[name] === 'function' ? String(policy[name]) : '')).join('\n'),
+  );
+  for (const name of members) {
+    if ([...hookNames, ...queueSettings, 'name', 'uses'].includes(name) || name.startsWith('_')) continue;
+    const isMethod = typeof policy[name] === 'function';
+    const intended = nearest(name, isMethod ? hookNames : queueSettings);
+    if ((intended === undefined && (!isMethod || code === undefined)) || isUsed(name, text)) continue;
+    const remedy =
+      intended === undefined ? `expected one of ${hookNames.join(', ')}` : `did you mean ${intended}?`;
+    throw new Error(
+      `unknown ${isMethod ? 'hook' : 'setting'} ${name}: ${remedy} (name an unused helper _${name})`,
+    );
+  }
+  const plugin = pluginHooks.filter((name) => members.includes(name));
+  const named = queueMembers.filter((name) => members.includes(name));
+  // A placement policy that was written before queue policies existed may have a helper such as `order`.
+  const isHelper = (name: QueueMember): boolean =>
+    new RegExp(`\\b(this|policy)\\.${name}\\b`).test(text) ||
+    (hookNames.includes(name) && typeof policy[name] !== 'function');
+  const scores = plugin.includes('score') || plugin.includes('preScore');
+  const queue = scores && named.every(isHelper) ? [] : named;
+  for (const name of [...plugin, ...queue]) checkMember(name, policy[name]);
+  if (plugin.length + queue.length === 0) {
+    throw new Error(
+      'it defines no hook, such as `score`, `order` or `schedule`; `drydock policy new` writes a template',
+    );
+  }
+  if (plugin.includes('normalize') && !scores) throw new Error('`normalize` has no effect without `score`');
+  return { plugin, queue };
+}
+
+/** Returns the names of the members that have a value, including the methods of a class. */
+function membersOf(policy: PolicyObject): string[] {
+  const names = new Set<string>();
+  let object: unknown = policy;
+  for (; object !== null && object !== Object.prototype; object = Object.getPrototypeOf(object)) {
+    for (const name of Object.getOwnPropertyNames(object)) names.add(name);
+  }
+  return [...names].filter((name) => name !== 'constructor' && policy[name] !== undefined);
+}
+
+function withoutComments(code: string): string {
+  return code.replace(/\/\*[\s\S]*?\*\/|(?<![:/'"`])\/\/.*/g, '');
+}
+
+/** Reports whether the code reads a member of this name, or calls a function of this name. */
+function isUsed(name: string, code: string): boolean {
+  if (!/^\w+$/.test(name) || /\b(this|policy)\[/.test(code)) return true;
+  const uses = [
+    `\\.${name}\\b(?!\\s*=[^=])`,
+    `(?<!function\\s+|[\\w.])${name}\\s*\\((?![^()]*\\)\\s*\\{)`,
+    `\\{[^{}]*\\b${name}\\b[^{}]*\\}\\s*=\\s*(this|(exports\\.)?policy)\\b`,
+  ];
+  return new RegExp(uses.join('|')).test(code);
+}
+
+function checkMember(name: PluginHook | QueueMember, value: unknown): void {
+  // The job engine validates the cost.
+  if (name === 'preemption') return;
+  if (name === 'blocking' || name === 'clairvoyant') {
+    if (typeof value !== 'boolean') throw new Error(`\`${name}\` must be true or false`);
+  } else if (typeof value !== 'function') {
+    throw new Error(`\`${name}\` must be a function`);
+  } else if (/Async|Generator/.test(Object.prototype.toString.call(value))) {
+    throw new Error(`\`${name}\` must be synchronous: remove \`async\` or \`*\``);
+  }
+}

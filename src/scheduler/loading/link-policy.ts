@@ -1,0 +1,179 @@
+import { suggestion } from '../../base/nearest.ts';
+import { UserError } from '../../base/user-error.ts';
+import { parseSchedulerConfiguration } from '../config/configuration.ts';
+import { ConfigurationError, type PolicySource, type Profile } from '../framework.ts';
+import { queuePolicies } from '../jobs/policies/registry.ts';
+import { policies } from '../policies/registry.ts';
+import type { BundlePart, PolicyBundle } from './bundle.ts';
+import { combineParts, type PolicyPart } from './combine.ts';
+import { guardPlugin, guardQueue } from './guards.ts';
+import { findHooks, type PolicyObject } from './hooks.ts';
+import { describeThrown, ModuleEvaluator, type ModuleExports, type RequireBuiltIn } from './modules.ts';
+import { checkDefaults, resolveParameters } from './parameters.ts';
+
+type PartOf<T extends BundlePart['type']> = Extract<BundlePart, { type: T }>;
+
+/** What a policy may need from outside the deterministic code. */
+export interface PolicyHost {
+  readonly requireBuiltIn?: RequireBuiltIn;
+  /** Starts a policy in another process. `policy` is the name for errors. */
+  readonly startCommand?: (policy: string, command: PartOf<'command'>) => PolicyPart;
+  /** The exports of the files that have been evaluated already, by path. All runs share them. */
+  readonly evaluated?: ReadonlyMap<string, ModuleExports>;
+  /** Receives a line for each setting that has no effect. */
+  readonly warn?: (line: string) => void;
+}
+
+export function builtInPolicyNames(): string[] {
+  return [...policies, ...queuePolicies].map(({ name }) => name);
+}
+
+/**
+ * Returns the source of a bundled policy. It creates the policy once to validate it, unless that starts a process.
+ *
+ * @throws UserError (exit code 2)
+ */
+export function linkPolicy({ name, parts }: PolicyBundle, host: PolicyHost = {}): PolicySource {
+  const factories = whileLoading(name, () => parts.map((part) => factoryOf(name, part, host)));
+  const source = sourceOf(name, factories);
+  if (parts.every(({ type }) => type !== 'command')) source.create();
+  return source;
+}
+
+/** Returns the source of a policy object, or of a function that creates one, from a program. */
+export function linkPolicyObject(name: string, policy: unknown): PolicySource {
+  return sourceOf(name, [() => userPart(name, { name, values: {} }, { policy }, undefined)]);
+}
+
+/** Runs a step of loading a policy. @throws UserError (exit code 2) for any exception of the step */
+export function whileLoading<T>(policy: string, step: () => T): T {
+  try {
+    return step();
+  } catch (error) {
+    throw loadError(policy, error);
+  }
+}
+
+export function loadError(policy: string, error: unknown): Error {
+  if (error instanceof UserError) return error;
+  return new UserError(`cannot load policy ${policy}: ${describeThrown(error)}`, {
+    exitCode: 2,
+    cause: error,
+  });
+}
+
+function sourceOf(name: string, factories: readonly (() => PolicyPart)[]): PolicySource {
+  const create = (): Profile => {
+    const parts: PolicyPart[] = [];
+    const dispose = (): void => {
+      for (const part of parts) part.dispose?.();
+    };
+    try {
+      for (const factory of factories) parts.push(factory());
+      return { ...combineParts(name, parts), dispose };
+    } catch (error) {
+      dispose();
+      throw loadError(name, error);
+    }
+  };
+  return { name, create };
+}
+
+function factoryOf(policy: string, part: BundlePart, host: PolicyHost): () => PolicyPart {
+  switch (part.type) {
+    case 'built-in':
+      return builtInFactory(part);
+    case 'module': {
+      const evaluator = new ModuleEvaluator(part, host.requireBuiltIn);
+      const code = Object.values(part.modules)
+        .map((module) => module.code)
+        .join('\n');
+      return () => userPart(policy, part, host.evaluated?.get(part.path) ?? evaluator.evaluate(), code);
+    }
+    case 'configuration':
+      resolveParameters({}, part.values);
+      configuredProfile(part, host.warn);
+      return () => ({ name: part.name, profile: configuredProfile(part, undefined) });
+    case 'command': {
+      const { startCommand } = host;
+      if (startCommand === undefined) throw new Error('a policy in another process cannot run here');
+      return () => startCommand(policy, part);
+    }
+  }
+}
+
+function builtInFactory({ name, values }: PartOf<'built-in'>): () => PolicyPart {
+  const definition = queuePolicies.find((each) => each.name === name);
+  if (definition !== undefined) {
+    const parameters = resolveParameters(definition.parameters, values);
+    return () => ({ name, queue: definition.create(parameters) });
+  }
+  const profile = policies.find((each) => each.name === name);
+  if (profile === undefined) {
+    const names = builtInPolicyNames();
+    throw new UserError(
+      `unknown scheduling policy ${JSON.stringify(name)}: expected one of ${names.join(', ')}, or the path of a policy file such as ./mine.ts${suggestion(name, names)}`,
+      { exitCode: 2 },
+    );
+  }
+  resolveParameters({}, values);
+  return () => ({ name, profile });
+}
+
+function userPart(
+  policy: string,
+  { name, values }: Pick<BundlePart, 'name' | 'values'>,
+  exports: ModuleExports,
+  code: string | undefined,
+): PolicyPart {
+  const object = instantiate(exports, values);
+  const hooks = findHooks(object, code);
+  return {
+    name,
+    ...(hooks.queue.length > 0 && { queue: guardQueue(policy, object, hooks.queue) }),
+    ...(hooks.plugin.length > 0 && { plugin: guardPlugin(policy, object, name) }),
+  };
+}
+
+function instantiate({ policy, parameters = {} }: ModuleExports, values: BundlePart['values']): PolicyObject {
+  const [given] = Object.keys(values);
+  if (typeof policy === 'object' && given !== undefined) {
+    throw new Error(
+      `unknown parameter ${given}: export \`parameters\` with the defaults, and make \`policy\` a function of them`,
+    );
+  }
+  const object: unknown =
+    typeof policy === 'function' ? policy(resolveParameters(checkDefaults(parameters), values)) : policy;
+  if (object instanceof Promise) {
+    // The error below is the report. A rejection without a handler would also stop the process.
+    object.catch(() => {});
+    throw new Error('`policy` must be synchronous: remove `async`');
+  }
+  if (typeof object === 'object' && object !== null) return object as PolicyObject;
+  throw new Error(
+    'it must export a `policy`: an object with hooks such as `score` or `schedule`, or a function that returns one; `drydock policy new NAME` writes a template',
+  );
+}
+
+/** Returns the profile of the default scheduler, or else the only one. */
+function configuredProfile({ path, value }: PartOf<'configuration'>, warn: PolicyHost['warn']): Profile {
+  try {
+    const { profiles, backoff, extenders, warnings } = parseSchedulerConfiguration(value);
+    if (extenders.length > 0) {
+      throw new ConfigurationError(
+        'extenders',
+        'only `drydock scheduler --config` calls extenders: remove them',
+      );
+    }
+    const profile = profiles.size === 1 ? [...profiles.values()][0] : profiles.get('default-scheduler');
+    if (profile === undefined) {
+      throw new ConfigurationError('profiles', 'a policy uses one profile: name it default-scheduler');
+    }
+    for (const warning of warnings) warn?.(`${path}: ${warning}`);
+    if (profiles.size > 1) warn?.(`${path}: only the profile default-scheduler is used`);
+    return { ...profile, backoff };
+  } catch (error) {
+    if (!(error instanceof ConfigurationError)) throw error;
+    throw new Error([path, error.field, error.message].filter(Boolean).join(': '), { cause: error });
+  }
+}
