@@ -2,6 +2,7 @@ import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
 import { SchedulerCache } from '../../../src/scheduler/state/cache.ts';
 import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
 import { defaultPolicy } from '../../../src/scheduler/policies/registry.ts';
+import { namedPod } from '../../scheduling/traces/objects.ts';
 import { syntheticDefaults, syntheticTrace } from '../../scheduling/traces/synthetic.ts';
 
 export const name = 'scheduler';
@@ -17,7 +18,7 @@ export function cases(): { name: string; run: () => void }[] {
     const cache = new SchedulerCache();
     for (const node of nodes) cache.setNode(node);
     const views = new PodViews();
-    const pods = jobs.map(({ pod }) => views.of(pod));
+    const pods = jobs.map(({ name, pod }) => views.of(namedPod(pod, name)));
     const running = pods.slice(podsTried);
     for (const [i, pod] of running.entries()) cache.assume(pod, nodes[i % nodeCount]!.metadata.name);
     const snapshot = cache.snapshot();

@@ -1,35 +1,81 @@
-import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import { traceNode } from './objects.ts';
+import { UserError } from '../../../src/base/user-error.ts';
+import { readDump } from './dump.ts';
+import { locate } from './input/files.ts';
+import { Ledger } from './ledger.ts';
+import { nodesMax, traceNode } from './objects.ts';
+import { Options, usageError } from './options.ts';
+
+const zoneLabel = 'topology.kubernetes.io/zone';
+const rackLabel = 'drydock.dev/rack';
+const nodeType = /^([1-9]\d*)x(\d{1,7})c(\d{1,9})g(?:(\d{1,4})gpu)?$/;
+const labelValue = /^[a-z\d](?:[\w.-]{0,61}[a-z\d])?$/i;
+/** The scheduler treats a node with more devices as having none. */
+const gpusPerNodeMax = 1024;
 
 /**
- * Parses a cluster specification. `300x32c256g8gpu` is 300 nodes with 32 cores, 256 GiB and 8 GPUs each. A
- * plus sign separates node types.
+ * Returns the nodes of a kubectl dump or a specification. `300x32c256g8gpu,racks=10` is 300 nodes with 32 cores,
+ * 256 GiB and 8 GPUs each, in 10 racks. A plus sign separates node types.
  * @throws UserError
  */
 export function parseCluster(text: string): readonly Node[] {
-  return text.split('+').flatMap((part, kind) => {
-    const match = /^([1-9]\d*)x(\d+)c(\d+)g(?:(\d+)gpu)?$/.exec(part);
-    if (match === null) {
-      throw new UserError(
-        `invalid cluster ${JSON.stringify(part)}: expected <nodes>x<cores>c<GiB>g[<GPUs>gpu], such as 300x32c256g8gpu`,
-        {
-          exitCode: 2,
-        },
-      );
-    }
-    const [count, cores, gib, gpus = 0] = match.slice(1).map((digits) => Number(digits ?? 0)) as [
-      number,
-      number,
-      number,
-      number,
-    ];
-    return Array.from({ length: count }, (_, i) =>
-      traceNode(`node-${kind}-${String(i).padStart(5, '0')}`, {
-        milliCpu: cores * 1000,
-        memoryMib: gib * 1024,
-        ...(gpus > 0 && { gpus: { count: gpus, model: '' } }),
-      }),
+  const path = clusterFile(text);
+  if (path === undefined) return text.split('+').flatMap(nodesOfType);
+  const ledger = new Ledger();
+  const nodes = readDump(path, ledger, () => ledger.merge());
+  if (nodes.length > 0) return nodes;
+  throw new UserError(`${path} has no nodes: expected the output of kubectl get nodes -o json, or -o yaml`);
+}
+
+/** Returns the path of the dump if `text` names one. */
+export function clusterFile(text: string): string | undefined {
+  if (text.startsWith('kubectl:')) return text.slice('kubectl:'.length);
+  return !nodeType.test(text.split(/[,+]/)[0]!) && text !== '' && locate(text) !== undefined
+    ? text
+    : undefined;
+}
+
+export function nodeName(type: number, index: number): string {
+  return `node-${type}-${String(index).padStart(5, '0')}`;
+}
+
+function nodesOfType(text: string, type: number): readonly Node[] {
+  const [head = '', ...pairs] = text.split(',');
+  const match = nodeType.exec(head.trim());
+  if (match === null) {
+    throw usageError(
+      `invalid cluster ${JSON.stringify(head)}: expected <nodes>x<cores>c<GiB>g[<GPUs>gpu], such as 300x32c256g8gpu, or the path of a kubectl dump`,
     );
+  }
+  const [count = 0, cores = 0, gib = 0, gpus = 0] = match.slice(1).map((digits) => Number(digits ?? 0));
+  if (count > nodesMax || gpus > gpusPerNodeMax)
+    throw usageError(
+      `invalid cluster "${head}": expected at most ${nodesMax} nodes and ${gpusPerNodeMax} GPUs per node`,
+    );
+  const options = new Options('--cluster', pairs);
+  options.allowOnly(['gpu-model', 'racks', 'rack', 'zones', 'zone'], head);
+  options.exclude('racks', 'rack');
+  options.exclude('zones', 'zone');
+  options.exclude('zones', 'rack');
+  const [model, rack, zone] = ['gpu-model', 'rack', 'zone'].map((name) => {
+    if (!labelValue.test(options.text(name) ?? 'none'))
+      throw options.invalid(name, 'a label value, such as a-1');
+    return options.text(name);
+  });
+  if (model !== undefined && gpus === 0)
+    throw usageError(`invalid cluster "${text}": gpu-model requires GPUs, as in ${head}8gpu`);
+  const racks = options.integer('racks', 1, count);
+  const zones = options.integer('zones', 1, racks ?? count);
+  const size = { milliCpu: cores * 1000, memoryMib: gib * 1024, gpus: { count: gpus, model: model ?? '' } };
+  return Array.from({ length: count }, (_, i) => {
+    // Racks divide the nodes, and zones divide the racks, so that no rack is in two zones.
+    const rackIndex = Math.floor((i * (racks ?? count)) / count);
+    const rackName = racks === undefined ? rack : `rack-${type}-${rackIndex}`;
+    const zoneName =
+      zones === undefined ? zone : `zone-${Math.floor((rackIndex * zones) / (racks ?? count))}`;
+    return traceNode(nodeName(type, i), size, {
+      ...(rackName !== undefined && { [rackLabel]: rackName }),
+      ...(zoneName !== undefined && { [zoneLabel]: zoneName }),
+    });
   });
 }

@@ -1,14 +1,22 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { gpuAnnotations, nodeWithGpus, type GpuRequest } from '../../../src/scheduler/state/gpus.ts';
+import {
+  gpuAnnotations,
+  nodeWithGpus,
+  nvidiaGpu,
+  wholeGpuMilli,
+  type GpuRequest,
+} from '../../../src/scheduler/state/gpus.ts';
 
 /**
  * Builds minimal API objects from a trace, so that the scheduler reads them as it reads those of a real
  * cluster.
  */
 
-/** Traces do not specify a node's pod capacity. No trace reaches this limit. */
-const podsPerNode = 1000;
+/** Traces do not specify a node's pod capacity. It is at least this, and at least one pod per core. */
+export const podsPerNode = 1000;
+/** The greatest number of nodes of one type, and of a dump. */
+export const nodesMax = 200_000;
 
 export interface NodeSize {
   readonly milliCpu: number;
@@ -16,15 +24,20 @@ export interface NodeSize {
   readonly gpus?: { readonly count: number; readonly model: string };
 }
 
-export function traceNode(name: string, { milliCpu, memoryMib, gpus }: NodeSize): Node {
+export function traceNode(
+  name: string,
+  { milliCpu, memoryMib, gpus }: NodeSize,
+  otherLabels: Readonly<Record<string, string>> = {},
+): Node {
+  const pods = Math.max(podsPerNode, Math.ceil(milliCpu / 1000));
   const { allocatable, labels } = nodeWithGpus(gpus?.count ?? 0, gpus?.model ?? '');
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { ...metadata(name), labels },
+    metadata: { ...traceMetadata(name), labels: { ...labels, ...otherLabels } },
     spec: {},
     status: {
-      allocatable: { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi`, pods: `${podsPerNode}`, ...allocatable },
+      allocatable: { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi`, pods: `${pods}`, ...allocatable },
     },
   };
 }
@@ -36,16 +49,20 @@ export interface PodSize {
 }
 
 export function tracePod(name: string, { milliCpu, memoryMib, gpu }: PodSize): Pod {
-  const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi` };
+  // An API server requires a limit equal to the request for an extended resource.
+  const limits = gpu?.milli === wholeGpuMilli ? { [nvidiaGpu]: `${gpu.count}` } : undefined;
+  const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi`, ...limits };
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
-      ...metadata(name),
+      ...traceMetadata(name),
       namespace: 'default',
       ...(gpu === undefined ? {} : { annotations: gpuAnnotations(gpu) }),
     },
-    spec: { containers: [{ name: 'main', image: 'main', resources: { requests } }] },
+    spec: {
+      containers: [{ name: 'main', image: 'main', resources: { requests, ...(limits && { limits }) } }],
+    },
   };
 }
 
@@ -54,6 +71,6 @@ export function namedPod(template: Pod, name: string): Pod {
   return { ...template, metadata: { ...template.metadata, name, uid: name } };
 }
 
-function metadata(name: string): Node['metadata'] {
+export function traceMetadata(name: string): Node['metadata'] {
   return { name, uid: name, resourceVersion: '1', creationTimestamp: '1970-01-01T00:00:00Z' };
 }

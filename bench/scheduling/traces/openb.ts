@@ -5,9 +5,10 @@ import { UserError } from '../../../src/base/user-error.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { GpuRequest } from '../../../src/scheduler/state/gpus.ts';
-import type { Job } from '../replay/trace.ts';
-import { traceNode, tracePod } from './objects.ts';
-import { readCsv, RowError, type CsvRow, type Rows } from './rows.ts';
+import type { TraceFormat } from './format.ts';
+import { readJobTable, tableOptions } from './job-table.ts';
+import { traceNode, tracePod, type PodSize } from './objects.ts';
+import { readCsv, RowError, validRows, type CsvRow, type Rows } from './rows.ts';
 
 /**
  * Alibaba's cluster trace gpu-v2023 (openb) has node tables and 23 pod lists: the original one, and variants
@@ -52,32 +53,42 @@ const podColumns = ['name', 'cpu_milli', 'memory_mib', 'num_gpu', 'gpu_milli'];
 
 /** Reads a pod list. Arrival times and GPU models are optional, because not all lists have them. */
 export function readOpenbPods(path: string): Rows<Pod> {
-  return readCsv(path, podColumns, podOf);
+  return readCsv(path, podColumns, (row) => tracePod(row.text('name'), sizeOf(row)));
 }
 
-/** Reads a pod list as jobs that arrive and leave at the recorded times. */
-export function readOpenbJobs(path: string): Rows<Job> {
-  const read = readCsv(path, [...podColumns, 'creation_time', 'deletion_time'], (row): Job => {
-    const pod = podOf(row);
-    return {
-      name: pod.metadata.name,
-      tenant: 'all',
-      submitMillis: row.wholeNumber('creation_time') * 1000,
-      podCount: 1,
-      pod,
-      runMillis: Infinity,
-      leavesAtMillis: row.wholeNumber('deletion_time') * 1000,
-    };
-  });
-  return { ...read, rows: read.rows.toSorted((a, b) => a.submitMillis - b.submitMillis) };
-}
+/** The jobs of a pod list arrive and leave at the recorded times. */
+export const openb: TraceFormat = {
+  name: 'openb',
+  about: 'Alibaba gpu-v2023: the directory of its CSV files; list=cpu050 selects another pod list',
+  options: ['list', ...tableOptions],
+  marker: nodeListPath('.', 'all'),
+  files: (path, options) => [nodeListPath(path, 'all'), podListPath(path, options.text('list') ?? 'default')],
+  read(reading) {
+    const { path, options, hasCluster, warn } = reading;
+    readJobTable(
+      reading,
+      { required: [...podColumns, 'creation_time', 'deletion_time'] },
+      (row) => ({
+        name: row.text('name'),
+        tenant: 'all',
+        submitMillis: row.timeMillis('creation_time'),
+        podCount: 1,
+        size: sizeOf(row),
+        runMillis: Infinity,
+        leavesAtMillis: row.timeMillis('deletion_time'),
+      }),
+      podListPath(path, options.text('list') ?? 'default'),
+    );
+    return hasCluster ? undefined : validRows(nodeListPath(path, 'all'), readOpenbNodes, warn);
+  },
+};
 
-function podOf(row: CsvRow): Pod {
-  return tracePod(row.text('name'), {
+function sizeOf(row: CsvRow): PodSize {
+  return {
     milliCpu: row.wholeNumber('cpu_milli'),
     memoryMib: row.wholeNumber('memory_mib'),
     gpu: gpuOf(row),
-  });
+  };
 }
 
 function gpuOf(row: CsvRow): GpuRequest | undefined {

@@ -3,7 +3,11 @@ import type { Node, Taint, Toleration } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
-import type { Job, Trace } from '../replay/trace.ts';
+import type { Trace } from '../replay/trace.ts';
+import { Intake } from './intake.ts';
+import { nodesMax } from './objects.ts';
+import { Options, usageError } from './options.ts';
+import { jobsMax } from './selection.ts';
 
 /** The parameters of a generated workload. */
 export interface SyntheticOptions {
@@ -17,6 +21,10 @@ export interface SyntheticOptions {
   readonly runs: 'exponential' | 'pareto';
   /** The fraction of jobs that are gangs of 2 to 16 pods. */
   readonly gangs: number;
+  /** Replaces the generated nodes. */
+  readonly cluster?: readonly Node[] | undefined;
+  /** Omits the faster arrivals that fill the cluster at the start. */
+  readonly hasSteadyRate?: boolean;
 }
 
 export const syntheticDefaults: SyntheticOptions = {
@@ -63,39 +71,85 @@ const batchTaint: Taint = { key: 'dedicated', value: 'batch', effect: 'NoSchedul
 const spotTaint: Taint = { key: 'spot', effect: 'PreferNoSchedule' };
 const toleratesBatch: Toleration = { key: 'dedicated', value: 'batch', effect: 'NoSchedule' };
 
-/**
- * Generates a trace from a seed. It has three node types, some nodes with taints, and small, medium and large
- * pods, some with node selectors.
- */
+/** Parses the options of `--trace synthetic`. `cluster` and `load` are the flags. @throws UserError */
+export function parseSyntheticOptions(
+  options: Options,
+  cluster: readonly Node[] | undefined,
+  load: number | undefined,
+): SyntheticOptions {
+  if (cluster !== undefined && options.has('nodes'))
+    throw usageError('--cluster contradicts the --trace option nodes: remove one');
+  if (load !== undefined && options.has('load'))
+    throw usageError('--load contradicts the --trace option load: remove one');
+  const defaults = syntheticDefaults;
+  return {
+    nodes: options.integer('nodes', 1, nodesMax) ?? defaults.nodes,
+    jobs: options.integer('jobs', 1, jobsMax) ?? defaults.jobs,
+    load: options.positive('load') ?? load ?? defaults.load,
+    arrivals: options.choice('arrivals', ['poisson', 'diurnal']) ?? defaults.arrivals,
+    runs: options.choice('runs', ['exponential', 'pareto']) ?? defaults.runs,
+    gangs:
+      options.number('gangs', (share) => share >= 0 && share <= 1, 'a fraction from 0 to 1') ??
+      defaults.gangs,
+    cluster,
+    hasSteadyRate: load !== undefined,
+  };
+}
+
+/** Generates a trace from a seed. */
 export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
+  const intake = new Intake(new Options('--trace', []));
+  const nodes = generateInto(intake, options, seed);
+  return { name: 'synthetic', nodes, jobs: intake.selection.finish(seed) };
+}
+
+/**
+ * Passes generated jobs to the intake, and returns the nodes. There are three node types, some nodes with
+ * taints, and small, medium and large pods, some with node selectors.
+ */
+export function generateInto(intake: Intake, options: SyntheticOptions, seed: number): readonly Node[] {
   const random = new RandomStream(`scheduling workload ${seed}`);
-  const nodes = Array.from({ length: options.nodes }, (_, i) => generateNode(i, random));
-  const templates = Array.from({ length: options.jobs }, (_, i) => ({
-    pod: generatePod(i, random),
-    podCount: random.chance(options.gangs) ? random.oneOf(gangSizes) : 1,
-    tenant: random.oneOf(tenants),
-  }));
-  const milliCpuOf = ({ spec }: Pod): number =>
-    listedAmounts(must(spec.containers[0]?.resources?.requests)).milliCpu;
+  const nodes = options.cluster ?? Array.from({ length: options.nodes }, (_, i) => generateNode(i, random));
+  const templates = new PodTemplates(options.cluster !== undefined);
+  // The mean run time depends on all sizes, so they are generated first, and stored compactly.
+  const templateIndexes = new Uint16Array(options.jobs);
+  const [podCounts, tenantIndexes] = [new Uint8Array(options.jobs), new Uint8Array(options.jobs)];
+  let requested = 0;
+  for (let i = 0; i < options.jobs; i++) {
+    templateIndexes[i] = templates.generate(random);
+    podCounts[i] = random.chance(options.gangs) ? random.oneOf(gangSizes) : 1;
+    tenantIndexes[i] = random.integer(tenants.length);
+    requested += podCounts[i]! * templates.all[templateIndexes[i]!]!.milliCpu;
+  }
   const capacity = nodes.reduce(
     (sum, node) => sum + listedAmounts(must(node.status?.allocatable)).milliCpu,
     0,
   );
-  const requested = templates.reduce((sum, { pod, podCount }) => sum + podCount * milliCpuOf(pod), 0);
-  const jobsAtOnce = (capacity * options.load) / (requested / templates.length);
+  const jobsAtOnce = (capacity * options.load) / (requested / options.jobs);
   // By Little's law, this mean run time keeps `jobsAtOnce` jobs in the system.
   const meanRunMillis = jobsAtOnce * interarrivalMillis;
-  let atMillis = 0;
-  const jobs = templates.map((each, i): Job => {
-    const speed = i < jobsAtOnce ? fillSpeed : 1;
-    atMillis += random.exponential(interarrivalMillis / speed / intensity(options.arrivals, atMillis));
+  let submitMillis = 0;
+  for (let i = 0; i < options.jobs; i++) {
+    const speed = i < jobsAtOnce && options.hasSteadyRate !== true ? fillSpeed : 1;
+    submitMillis += random.exponential(
+      interarrivalMillis / speed / intensity(options.arrivals, submitMillis),
+    );
     const runMillis =
       options.runs === 'exponential'
         ? random.exponential(meanRunMillis)
         : random.pareto(meanRunMillis, paretoMeansMax);
-    return { name: each.pod.metadata.name, ...each, submitMillis: atMillis, runMillis };
-  });
-  return { name: 'synthetic', nodes, jobs };
+    const name = `job-${String(i).padStart(6, '0')}`;
+    const job = {
+      name,
+      tenant: tenants[tenantIndexes[i]!]!,
+      submitMillis,
+      podCount: podCounts[i]!,
+      runMillis,
+    };
+    intake.ledger.countRow();
+    intake.add(job, templates.all[templateIndexes[i]!]!.pod, undefined);
+  }
+  return nodes;
 }
 
 /**
@@ -126,23 +180,46 @@ function generateNode(index: number, random: RandomStream): Node {
   };
 }
 
-function generatePod(index: number, random: RandomStream): Pod {
-  const milliCpu = random.oneOf(random.weighted(podSizes).milliCpu);
-  const memoryMib = (milliCpu * random.oneOf(memoryGibPerCore) * 1024) / 1000;
-  const nodeSelector: Record<string, string> = {};
-  if (random.chance(0.1)) nodeSelector['disk'] = 'ssd';
-  if (random.chance(0.05)) nodeSelector['topology.kubernetes.io/zone'] = random.oneOf(zones);
-  const requests = { cpu: `${milliCpu}m`, memory: `${memoryMib}Mi` };
-  return {
-    apiVersion: 'v1',
-    kind: 'Pod',
-    metadata: { ...metadata(`job-${String(index).padStart(6, '0')}`, {}), namespace: 'default' },
-    spec: {
-      containers: [{ name: 'main', image: 'main', resources: { requests } }],
-      nodeSelector,
-      tolerations: random.chance(0.15) ? [toleratesBatch] : [],
-    },
-  };
+/** The few hundred distinct pods of a generated trace. */
+class PodTemplates {
+  readonly all: { readonly pod: Pod; readonly milliCpu: number }[] = [];
+  readonly #indexes = new Map<number, number>();
+  /** The nodes of `--cluster` lack the labels that the selectors refer to. */
+  readonly #omitsSelectors: boolean;
+
+  constructor(omitsSelectors: boolean) {
+    this.#omitsSelectors = omitsSelectors;
+  }
+
+  /** Samples a pod, and returns its index in `all`. */
+  generate(random: RandomStream): number {
+    const milliCpu = random.oneOf(random.weighted(podSizes).milliCpu);
+    const gibPerCore = random.oneOf(memoryGibPerCore);
+    const needsSsd = random.chance(0.1) && !this.#omitsSelectors;
+    const sampledZone = random.chance(0.05) ? 1 + random.integer(zones.length) : 0;
+    const zone = this.#omitsSelectors ? 0 : sampledZone;
+    const isBatch = random.chance(0.15);
+    // Each choice other than the CPU is one decimal digit.
+    const key = milliCpu * 10_000 + gibPerCore * 1000 + zone * 100 + Number(needsSsd) * 10 + Number(isBatch);
+    const known = this.#indexes.get(key);
+    if (known !== undefined) return known;
+    const requests = { cpu: `${milliCpu}m`, memory: `${(milliCpu * gibPerCore * 1024) / 1000}Mi` };
+    const pod: Pod = {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { ...metadata('job', {}), namespace: 'default' },
+      spec: {
+        containers: [{ name: 'main', image: 'main', resources: { requests } }],
+        nodeSelector: {
+          ...(needsSsd && { disk: 'ssd' }),
+          ...(zone > 0 && { 'topology.kubernetes.io/zone': zones[zone - 1]! }),
+        },
+        tolerations: isBatch ? [toleratesBatch] : [],
+      },
+    };
+    this.#indexes.set(key, this.all.length);
+    return this.all.push({ pod, milliCpu }) - 1;
+  }
 }
 
 function metadata(name: string, labels: Readonly<Record<string, string>>): Node['metadata'] {

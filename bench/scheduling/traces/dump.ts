@@ -1,0 +1,94 @@
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { UserError } from '../../../src/base/user-error.ts';
+import { listedAmounts } from '../../../src/scheduler/state/amounts.ts';
+import { readObjects } from './input/documents.ts';
+import { RowError } from './input/row.ts';
+import type { Ledger } from './ledger.ts';
+import { nodesMax, podsPerNode, traceMetadata } from './objects.ts';
+
+/** The fields of an object of a dump, before any validation. */
+interface Unchecked {
+  readonly kind?: unknown;
+  readonly metadata?: { readonly name?: unknown };
+  readonly spec?: { readonly containers?: unknown };
+  readonly status?: { readonly allocatable?: unknown };
+}
+
+/**
+ * Returns the nodes in the output of `kubectl get -o json` or `-o yaml`, and passes each pod to `onPod`, which
+ * accounts for it. The ledger counts the objects other than nodes.
+ * @throws UserError if the file or a node is invalid
+ */
+export function readDump(
+  path: string,
+  ledger: Ledger,
+  onPod: (pod: Pod, origin: string) => void,
+): readonly Node[] {
+  const nodes = new Map<string, Node>();
+  for (const { value, line } of readObjects(path)) {
+    const object = (value ?? {}) as Unchecked;
+    const name = String(object.metadata?.name ?? '');
+    const origin = name === '' ? `line ${line}` : `${JSON.stringify(name)} at line ${line}`;
+    // The items of a NodeList or PodList from the API server have no kind.
+    const kind = object.kind ?? (object.spec?.containers ? 'Pod' : object.status?.allocatable && 'Node');
+    try {
+      if (kind === 'Node') {
+        if (name === '' || nodes.has(name)) throw new RowError('its name is missing or not unique');
+        if (nodes.size >= nodesMax) throw new RowError(`there are more than ${nodesMax} nodes`);
+        nodes.set(
+          name,
+          checked(() => nodeOf(value as Node)),
+        );
+        continue;
+      }
+      ledger.countRow();
+      if (kind === 'Pod') onPod(value as Pod, origin);
+      else if (typeof kind === 'string') ledger.drop('it is not a node or a pod', origin);
+      else throw new RowError('it is not a Kubernetes object');
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      if (kind === 'Node') throw new UserError(`cannot use the node ${origin} of ${path}: ${error.message}`);
+      ledger.reject(error.message, origin);
+    }
+  }
+  return [...nodes.values()];
+}
+
+/** Runs code that expects a valid API object. @throws RowError if the object makes it fail */
+export function checked<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (error instanceof RowError) throw error;
+    const { message } = error as Error;
+    throw new RowError(error instanceof TypeError ? 'a field is missing or has the wrong type' : message);
+  }
+}
+
+/** Converts values to strings, because a dump that was edited by hand may have `cpu: 4`. */
+export function stringValues(map: object | null | undefined): Record<string, string> {
+  return Object.fromEntries(Object.entries(map ?? {}).map(([key, value]) => [key, String(value)]));
+}
+
+/** Keeps what the scheduler reads. */
+function nodeOf({ metadata, spec, status }: Node): Node {
+  const stated = status?.allocatable ?? status?.capacity;
+  if (!stated) throw new RowError('it has no status.allocatable');
+  const allocatable = { pods: `${podsPerNode}`, ...stringValues(stated) };
+  listedAmounts(allocatable);
+  return {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { ...traceMetadata(String(metadata.name)), labels: stringValues(metadata.labels) },
+    spec: {
+      taints: (spec?.taints ?? []).map(({ key, value, effect }) => ({
+        key,
+        effect,
+        ...(value && { value }),
+      })),
+      ...(spec?.unschedulable === true && { unschedulable: true }),
+    },
+    status: { allocatable },
+  };
+}

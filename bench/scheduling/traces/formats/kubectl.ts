@@ -1,0 +1,212 @@
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import { gangLabels, gangOf } from '../../../../src/scheduler/cycle/gang.ts';
+import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';
+import { amountNamed, type Amounts } from '../../../../src/scheduler/state/amounts.ts';
+import { gpuAnnotations } from '../../../../src/scheduler/state/gpus.ts';
+import { PodViews, type PodShape } from '../../../../src/scheduler/state/pod-view.ts';
+import { checked, readDump, stringValues } from '../dump.ts';
+import type { Reading, TraceFormat } from '../format.ts';
+import { isDocument } from '../input/layout.ts';
+import { RowError } from '../input/row.ts';
+import { traceMetadata } from '../objects.ts';
+
+/** The output of `kubectl get nodes,pods -A -o json` or `-o yaml`. The pods of a gang become one job. */
+export const kubectl: TraceFormat = {
+  name: 'kubectl',
+  about: 'the output of kubectl get nodes,pods -A -o json, or -o yaml',
+  options: ['running'],
+  matches: isDocument,
+  read(reading) {
+    const { ledger } = reading.intake;
+    const views = new PodViews();
+    const dropsRunning = reading.options.choice('running', ['keep', 'drop']) === 'drop';
+    /** The jobs that may get more pods, and those that wait for the time of the earliest pod. */
+    const groups = new Map<string, DumpedJob>();
+    let earliestMillis = Infinity;
+    const add = (job: DumpedJob): void => {
+      if (dropsRunning && job.runMillis === undefined) ledger.drop('its run time is unknown', job.origin);
+      else addJob(reading, job, job.createdMillis ?? (earliestMillis < Infinity ? earliestMillis : 0));
+    };
+    const nodes = readDump(reading.path, ledger, (pod, origin) => {
+      const job = checked(() => jobOf(pod, origin, views));
+      earliestMillis = Math.min(earliestMillis, job.createdMillis ?? Infinity);
+      if (!job.isGroup && job.createdMillis !== undefined) return add(job);
+      const key = job.isGroup ? `${job.shape.namespace}/${job.name}` : `${groups.size}`;
+      const known = groups.get(key);
+      if (known !== undefined) ledger.merge();
+      groups.set(key, known === undefined ? job : merged(known, job));
+    });
+    for (const job of groups.values()) add(job);
+    return nodes.length === 0 ? undefined : nodes;
+  },
+};
+
+interface DumpedJob {
+  readonly origin: string;
+  readonly name: string;
+  readonly isGroup: boolean;
+  readonly tenant: string;
+  readonly shape: PodShape;
+  readonly podCount: number;
+  readonly failedCount: number;
+  readonly createdMillis: number | undefined;
+  readonly runMillis: number | undefined;
+  readonly estimateMillis: number | undefined;
+  readonly changes: readonly string[];
+}
+
+function jobOf(pod: Pod, origin: string, views: PodViews): DumpedJob {
+  const { metadata, spec, status } = pod;
+  const annotations = stringValues(metadata.annotations);
+  const labels = stringValues(metadata.labels);
+  const namespace = String(metadata.namespace ?? 'default');
+  if (spec.containers.length === 0) throw new RowError('it has no containers');
+  const { shape, claims } = views.of({ ...pod, metadata: { ...metadata, namespace, labels, annotations } });
+  const groupName = annotations[jobAnnotations.name] ?? gangOf(shape)?.key.slice(namespace.length + 1);
+  const estimateMillis = annotatedMillis(annotations, jobAnnotations.estimate);
+  const knownMillis = annotatedMillis(annotations, jobAnnotations.run) ?? recordedRunMillis(pod);
+  const changes = [
+    ...(claims.length > 0 || shape.disks.length > 0 ? ['its volumes are left out'] : []),
+    ...(shape.schedulingGates.length > 0 ? ['its scheduling gates are left out'] : []),
+    ...(knownMillis === undefined && estimateMillis !== undefined ? ['its run time is its estimate'] : []),
+  ];
+  return {
+    origin,
+    name: groupName ?? String(metadata.name ?? ''),
+    isGroup: groupName !== undefined,
+    tenant: annotations[jobAnnotations.tenant] ?? namespace,
+    // A static pod belongs to its node. Every other pod is scheduled again.
+    shape: shape.owner?.kind === 'Node' ? { ...shape, affinity: onlyOn(shape.owner.name) } : shape,
+    podCount: 1,
+    failedCount: status?.phase === 'Failed' ? 1 : 0,
+    createdMillis: timeOf(metadata.creationTimestamp),
+    runMillis: knownMillis ?? estimateMillis,
+    estimateMillis,
+    changes,
+  };
+}
+
+function onlyOn(node: string): PodShape['affinity'] {
+  const nodeSelectorTerms = [
+    { matchFields: [{ key: 'metadata.name', operator: 'In' as const, values: [node] }] },
+  ];
+  return { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+}
+
+function annotatedMillis(annotations: Readonly<Record<string, string>>, key: string): number | undefined {
+  const text = annotations[key];
+  if (text === undefined) return undefined;
+  if (text.trim() !== '' && Number(text) >= 0 && Number(text) < Infinity) return Number(text) * 1000;
+  throw new RowError(`${key} is ${JSON.stringify(text)}, not a number of seconds`);
+}
+
+function timeOf(text: string | null | undefined): number | undefined {
+  if (!text) return undefined;
+  // Date.parse would read a time without a zone in the machine's own zone.
+  const millis = /(?:Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
+  if (Number.isNaN(millis)) throw new RowError(`${JSON.stringify(text)} is not an RFC 3339 time`);
+  return millis;
+}
+
+/** Returns the time for which a finished pod held its node, or undefined if it has not finished. */
+function recordedRunMillis({ status }: Pod): number | undefined {
+  if (status?.phase !== 'Succeeded' && status?.phase !== 'Failed') return undefined;
+  const runs = [...(status.initContainerStatuses ?? []), ...(status.containerStatuses ?? [])].flatMap(
+    ({ state }) => state?.terminated ?? [],
+  );
+  const start =
+    timeOf(status.startTime) ?? Math.min(...runs.flatMap(({ startedAt }) => timeOf(startedAt) ?? []));
+  // A pod that the kubelet rejected or evicted may have no container times.
+  return Math.max(0, Math.max(...runs.flatMap(({ finishedAt }) => timeOf(finishedAt) ?? [])) - start);
+}
+
+/** A job begins with its first pod and lasts as long as its longest. */
+function merged(a: DumpedJob, b: DumpedJob): DumpedJob {
+  const differs = JSON.stringify(demandsOf(a.shape)) !== JSON.stringify(demandsOf(b.shape));
+  const changes = differs
+    ? ["its pods differ, so all get the largest requests and the first pod's constraints"]
+    : [];
+  const either = (pick: (x: number, y: number) => number, x?: number, y?: number): number | undefined =>
+    x === undefined || y === undefined ? (x ?? y) : pick(x, y);
+  const gpu = (b.shape.gpu?.count ?? 0) > (a.shape.gpu?.count ?? 0) ? b.shape.gpu : a.shape.gpu;
+  return {
+    ...a,
+    shape: { ...a.shape, requests: largest(a.shape.requests, b.shape.requests), ...(gpu && { gpu }) },
+    podCount: a.podCount + b.podCount,
+    failedCount: a.failedCount + b.failedCount,
+    createdMillis: either(Math.min, a.createdMillis, b.createdMillis),
+    runMillis:
+      a.runMillis === undefined || b.runMillis === undefined ? undefined : Math.max(a.runMillis, b.runMillis),
+    estimateMillis: either(Math.max, a.estimateMillis, b.estimateMillis),
+    changes: [...new Set([...a.changes, ...b.changes, ...changes])],
+  };
+}
+
+function demandsOf({ requests, gpu, nodeSelector, affinity, tolerations, priority }: PodShape): unknown {
+  return [requests, gpu, nodeSelector, affinity, tolerations, priority];
+}
+
+function largest(a: Amounts, b: Amounts): Amounts {
+  const names = Object.keys({ ...a.others, ...b.others });
+  return {
+    milliCpu: Math.max(a.milliCpu, b.milliCpu),
+    memoryBytes: Math.max(a.memoryBytes, b.memoryBytes),
+    others: Object.fromEntries(
+      names.map((name) => [name, Math.max(amountNamed(a.others, name), amountNamed(b.others, name))]),
+    ),
+  };
+}
+
+function addJob({ intake }: Reading, job: DumpedJob, submitMillis: number): void {
+  const { name, tenant, shape, failedCount, runMillis = Infinity, estimateMillis } = job;
+  const { ledger } = intake;
+  // A failed pod in a gang that has other pods was replaced, unless the gang needs it.
+  const needed = Math.min(job.podCount, gangOf(shape)?.podCountMin ?? 1);
+  const podCount = failedCount === job.podCount ? failedCount : Math.max(needed, job.podCount - failedCount);
+  for (const reason of job.changes) ledger.change(reason);
+  if (podCount < job.podCount) ledger.change('its failed pods are left out');
+  if (job.createdMillis === undefined) ledger.change('it has no creation time, so it is submitted first');
+  if (runMillis === Infinity) ledger.change('its run time is unknown, so it runs forever');
+  const template = templateOf(shape);
+  const pod = intake.sharedPod(JSON.stringify(template), () => template);
+  intake.add({ name, tenant, submitMillis, podCount, runMillis, estimateMillis }, pod, job.origin);
+}
+
+const gangKeys = Object.keys(gangLabels('', 0));
+
+/** Returns a pod with one container that the scheduler treats as it treats pods of this shape. */
+function templateOf(shape: PodShape): Pod {
+  const { namespace, priority, nodeSelector, affinity, topologySpreadConstraints, tolerations, gpu } = shape;
+  const { milliCpu, memoryBytes, others } = shape.requests;
+  const limits = stringValues(others);
+  const requests = {
+    ...(milliCpu > 0 && { cpu: `${milliCpu}m` }),
+    ...(memoryBytes > 0 && { memory: `${memoryBytes}` }),
+    ...limits,
+  };
+  const ports = shape.hostPorts.map(({ hostIP, protocol, port }) => ({
+    hostIP,
+    protocol,
+    hostPort: port,
+    containerPort: port,
+  }));
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: {
+      ...traceMetadata('job'),
+      namespace,
+      labels: Object.fromEntries(Object.entries(shape.labels).filter(([key]) => !gangKeys.includes(key))),
+      ...(gpu !== undefined && gpu.byDevicePlugin !== true && { annotations: gpuAnnotations(gpu) }),
+    },
+    spec: {
+      containers: [{ name: 'main', image: 'main', ports, resources: { requests, limits } }],
+      nodeSelector: stringValues(nodeSelector),
+      affinity,
+      topologySpreadConstraints,
+      tolerations,
+      ...(priority !== 0 && { priority }),
+      ...(!shape.preempts && { preemptionPolicy: 'Never' as const }),
+    },
+  };
+}

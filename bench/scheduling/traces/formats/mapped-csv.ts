@@ -1,0 +1,139 @@
+import type { Reading, TraceFormat } from '../format.ts';
+import { findHeader, missingHeader } from '../input/layout.ts';
+import { columnKey, type CsvRow } from '../input/row.ts';
+import { sampleLines } from '../input/text.ts';
+import { gpuRequest, readJobTable, tableOptions } from '../job-table.ts';
+import { usageError, type Options } from '../options.ts';
+import { isSacct, whyNotAJob } from './sacct.ts';
+
+const resources = ['cpu', 'memory', 'gpus'] as const;
+/** The job fields that can be mapped to columns, apart from those that every table has. */
+const fields = [
+  'submit',
+  'run',
+  'start',
+  'end',
+  'estimate',
+  'pods',
+  ...resources,
+  ...resources.map((resource) => `total-${resource}` as const),
+  'gpu-model',
+  'name',
+] as const;
+type Field = (typeof fields)[number] | 'tenant';
+type Mapping = Partial<Record<Field, string>>;
+
+/** A table needs no mapping if its columns are named after the fields. */
+const selfDescribing = ['submit', ['run', 'end']];
+const memoryUnitMib = { GiB: 1024, MiB: 1, KiB: 2 ** -10, B: 2 ** -20 } as const;
+
+/** Any table with a header, through a mapping such as `submit=arrival_time,run=duration,cpu=cores`. */
+export const mappedCsv: TraceFormat = {
+  name: 'csv',
+  about:
+    'any table: map submit=COLUMN, run= or end=, and optionally cpu, memory, gpus, pods, estimate, tenant',
+  options: [...fields, 'memory-unit', ...tableOptions],
+  matches: (sample) => findHeader(sample, selfDescribing) !== undefined,
+  read,
+};
+
+function read(reading: Reading): void {
+  const { path, options, intake } = reading;
+  const { ledger } = intake;
+  const mapping = mappingOf(path, options);
+  const { submit, run, start, end, estimate, pods, tenant, name, 'gpu-model': gpuModel } = mapping;
+  if (submit === undefined || (run ?? end) === undefined)
+    throw usageError(
+      `invalid column mapping for ${path}: submit=COLUMN, and either run=COLUMN or end=COLUMN, are required`,
+    );
+  if (start !== undefined && (end === undefined || run !== undefined))
+    throw usageError(
+      `invalid column mapping for ${path}: start=COLUMN requires end=COLUMN, and replaces run=COLUMN`,
+    );
+  if (run === undefined && start === undefined)
+    reading.warn(
+      `${path}: jobs leave at ${end} even if they had to wait; for run time = end - start, add start=COLUMN, such as start=${submit}`,
+    );
+  const units = Object.keys(memoryUnitMib) as (keyof typeof memoryUnitMib)[];
+  const plainMib = memoryUnitMib[options.choice('memory-unit', units) ?? 'GiB'];
+  const perPod = (
+    resource: (typeof resources)[number],
+    fallback: number,
+    cell: (row: CsvRow, column: string) => number,
+  ) => {
+    const [each, total] = [mapping[resource], mapping[`total-${resource}`]];
+    return (row: CsvRow, podCount: number): number => {
+      if (total !== undefined) return cell(row, total) / Math.max(1, podCount);
+      return each === undefined ? fallback : cell(row, each);
+    };
+  };
+  const coresOf = perPod('cpu', 1, cores);
+  const mibOf = perPod('memory', 1024, (row, column) => row.mebibytes(column, plainMib));
+  const gpusOf = perPod('gpus', 0, (row, column) => (row.text(column) === '' ? 0 : row.amount(column)));
+  let isFromSacct: boolean | undefined;
+  readJobTable(reading, { required: Object.values(mapping) }, (row) => {
+    isFromSacct ??= isSacct(row);
+    const reason = isFromSacct ? whyNotAJob(row) : undefined;
+    if (reason !== undefined) return reason;
+    if (start !== undefined && !row.hasValue(start)) return 'the job never started';
+    if (start !== undefined && !row.hasValue(end!)) return 'the job is still running';
+    const submitMillis = row.timeMillis(submit);
+    const endMillis = end === undefined ? undefined : row.timeMillis(end);
+    let runMillis = run === undefined ? Infinity : row.durationMillis(run);
+    if (start !== undefined) runMillis = endMillis! - row.timeMillis(start);
+    const podCount = pods === undefined ? 1 : row.wholeNumber(pods);
+    const models = gpuModel !== undefined && row.hasValue(gpuModel) ? row.text(gpuModel).split('|') : [];
+    return {
+      name: name === undefined ? undefined : row.text(name),
+      tenant: tenant === undefined ? 'all' : row.text(tenant),
+      submitMillis,
+      podCount,
+      size: {
+        milliCpu: Math.round(coresOf(row, podCount) * 1000),
+        memoryMib: Math.round(mibOf(row, podCount)),
+        gpu: gpuRequest(gpusOf(row, podCount), ledger, models),
+      },
+      runMillis,
+      estimateMillis: estimate === undefined ? undefined : estimateMillisOf(row, estimate),
+      leavesAtMillis: start === undefined ? endMillis : undefined,
+    };
+  });
+}
+
+function mappingOf(path: string, options: Options): Mapping {
+  const mapping: Mapping = {};
+  for (const resource of resources) options.exclude(resource, `total-${resource}`);
+  if (!options.has('submit')) {
+    const sample = sampleLines(path);
+    const header = findHeader(sample, ['submit']);
+    if (header === undefined) {
+      const { message } = missingHeader(path, sample, ['submit']);
+      throw usageError(`${message}; to map columns, add submit=COLUMN,run=COLUMN`);
+    }
+    const keys = new Set(header.columns.map(columnKey));
+    const isOverridden = (field: string): boolean =>
+      options.has(`total-${field}`) ||
+      options.has(field.replace('total-', '')) ||
+      ((field === 'start' || field === 'end') &&
+        (keys.has('run') || options.has('run')) &&
+        !options.has('start')) ||
+      (field === 'run' && options.has('start'));
+    for (const field of [...fields, 'tenant'] as const)
+      if (keys.has(columnKey(field)) && !isOverridden(field)) mapping[field] = field;
+  }
+  for (const field of fields) if (options.has(field)) mapping[field] = options.text(field)!;
+  return mapping;
+}
+
+/** Reads cores, or millicores as Kubernetes writes them. */
+function cores(row: CsvRow, column: string): number {
+  const text = row.text(column);
+  return /^\d+m$/.test(text) ? Number(text.slice(0, -1)) / 1000 : row.amount(column);
+}
+
+function estimateMillisOf(row: CsvRow, column: string): number | undefined {
+  if (!row.hasValue(column) || /^(?:-1|unlimited|inf|infinite|partition_limit)$/i.test(row.text(column)))
+    return undefined;
+  const millis = row.durationMillis(column);
+  return millis > 0 ? millis : undefined;
+}

@@ -1,0 +1,120 @@
+import type { Node } from '../../../../src/api/types/node.ts';
+import { nodeName } from '../cluster.ts';
+import type { Reading, TraceFormat } from '../format.ts';
+import { CsvRow, RowError } from '../input/row.ts';
+import { readLines } from '../input/text.ts';
+import { ColumnFacts, columnOptions, type SizedJob } from '../job-table.ts';
+import { nodesMax, traceNode } from '../objects.ts';
+import { usageError } from '../options.ts';
+
+/**
+ * The Standard Workload Format, version 2.2 (Parallel Workloads Archive). Each job is a line of 18 numbers,
+ * with -1 for unknown values. Lines that begin with a semicolon are the header.
+ */
+export const swf: TraceFormat = {
+  name: 'swf',
+  about: 'a log of the Parallel Workloads Archive, with one pod per processor',
+  options: ['size', 'oversize', ...columnOptions],
+  zeroRuns: 'drop',
+  matches(sample) {
+    const cells = cellsOf(sample.find((line) => !/^\s*(?:;|$)/.test(line)) ?? '');
+    return cells.length === fields.length && cells.every((cell) => !Number.isNaN(Number(cell)));
+  },
+  read,
+};
+
+/** The names by which options such as `tenant=group` refer to the fields. */
+const fields = (
+  'job submit wait run allocated cpu-time memory requested requested-time requested-memory status user group ' +
+  'executable queue partition preceding-job think-time'
+).split(' ');
+
+/** The format has no nodes, so a processor is a pod that requests nothing but one core. */
+const processor = { milliCpu: 1000, memoryMib: 0 };
+const coresPerNode = 16;
+const mibPerCore = 4096;
+const processorsDefault = 1024;
+
+function read(reading: Reading): readonly Node[] | undefined {
+  const { path, options, intake, hasCluster } = reading;
+  const { ledger } = intake;
+  const sizeField = options.choice('size', ['requested', 'allocated', 'larger']) ?? 'requested';
+  const dropsOversize = options.choice('oversize', ['drop', 'keep']) !== 'keep';
+  for (const name of ['tenant', 'priority']) options.choice(name, fields);
+  if (!options.list('labels').every((name) => fields.includes(name)))
+    throw options.invalid('labels', `some of ${fields.join(', ')}`);
+  const facts = new ColumnFacts(reading);
+  const notation = { decimal: 'point' } as const;
+  const row = new CsvRow({ path, columns: fields, notation, usualDecimal: 'point', sampleCells: () => [] });
+  const header = new Map<string, number>();
+  const processors = (): number | undefined => header.get('maxprocs') ?? header.get('maxnodes');
+
+  const jobOf = (): SizedJob | string => {
+    if (row.cells.length < fields.length)
+      throw new RowError(`it has ${row.cells.length} fields, not ${fields.length}`);
+    const [submit, run, estimate] = [row.number('submit'), row.number('run'), row.number('requested-time')];
+    const [allocated, requested] = [row.number('allocated'), row.number('requested')];
+    const status = row.number('status');
+    // A job that was checkpointed or swapped out has one line for the whole, and one for each part.
+    if (status >= 2 && status <= 4) return 'it is a part of a job that has its own line';
+    if (submit < 0) return 'the submission time is unknown';
+    if (run < 0) return 'the run time is unknown';
+    const larger = Math.max(allocated, requested);
+    if (larger <= 0) return 'the processor count is unknown';
+    if (dropsOversize && larger > (processors() ?? Infinity))
+      return 'it has more processors than the machine';
+    const stated = sizeField === 'larger' ? larger : sizeField === 'requested' ? requested : allocated;
+    return {
+      name: `job-${row.text('job')}`,
+      tenant: row.text('user'),
+      submitMillis: submit * 1000,
+      podCount: stated > 0 ? stated : larger,
+      size: processor,
+      runMillis: run * 1000,
+      estimateMillis: estimate > 0 ? estimate * 1000 : undefined,
+    };
+  };
+
+  for (const line of readLines(path)) {
+    row.line++;
+    const text = line.trim();
+    if (text === '') continue;
+    if (text.startsWith(';')) {
+      const [, name, count] = /^;+\s*(MaxProcs|MaxNodes)\s*:\s*([1-9]\d*)/i.exec(text) ?? [];
+      if (name !== undefined && !header.has(name.toLowerCase()))
+        header.set(name.toLowerCase(), Number(count));
+      continue;
+    }
+    ledger.countRow();
+    row.cells = cellsOf(text);
+    try {
+      facts.add(row, jobOf());
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      ledger.reject(error.message, row.line);
+    }
+  }
+  if (hasCluster) return undefined;
+  if (processors() === undefined)
+    reading.warn(
+      `${path}: the header has no MaxProcs or MaxNodes, so ${processorsDefault} processors are assumed; add --cluster, such as 1x128c512g`,
+    );
+  return machineOf(processors() ?? processorsDefault);
+}
+
+function cellsOf(line: string): readonly string[] {
+  return line.trim().split(/\s+/);
+}
+
+/** Returns full nodes and a smaller last one, with exactly `processors` cores in all. */
+function machineOf(processors: number): readonly Node[] {
+  const length = Math.ceil(processors / coresPerNode);
+  if (length > nodesMax)
+    throw usageError(
+      `a machine of ${processors} processors has too many nodes: add --cluster with larger nodes`,
+    );
+  return Array.from({ length }, (_, i) => {
+    const cores = Math.min(coresPerNode, processors - i * coresPerNode);
+    return traceNode(nodeName(0, i), { milliCpu: cores * 1000, memoryMib: cores * mibPerCore });
+  });
+}

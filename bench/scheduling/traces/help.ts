@@ -1,0 +1,15 @@
+import { traceFormats } from './source.ts';
+
+/** The description of `--trace` for the help of every command that has the flag. */
+export const tracesHelp = `
+Generated trace:
+  synthetic[,nodes=100,jobs=3000,load=1.1,arrivals=poisson|diurnal,runs=exponential|pareto,gangs=0.1]
+Recorded traces, also in gzip or zip files. Without a prefix, the format is detected from the content:
+${traceFormats.map(({ name, about }) => `  ${`${name}:PATH`.padEnd(20)} ${about}`).join('\n')}
+Options of every trace, appended after commas:
+  skip=N, first=N                     leave out the first N jobs; use only the first N of the rest
+  window=N, resample=N                use N consecutive jobs from a random position; or N sampled jobs
+  estimates=exact|FACTOR              replace all estimates by a multiple of the run time
+  missing-estimates=exact|FACTOR|drop do that for the jobs without an estimate, or drop them
+  overruns=cut                        cut run times that exceed the estimate
+  zero-runs=keep|drop                 keep or drop the jobs whose run time is zero`;

@@ -1,0 +1,131 @@
+import { UserError } from '../../../../src/base/user-error.ts';
+import { columnKey } from './row.ts';
+
+/** A column that a format requires. A list names alternatives, of which one is enough. */
+export type RequiredColumn = string | readonly string[];
+
+/** How the lines of a file divide into cells. */
+export interface Layout {
+  /** The 1-based line of the header, or 0 if the file has none. */
+  readonly headerLine: number;
+  readonly columns: readonly string[];
+  /** A space stands for runs of white space, and '' for columns of fixed width. */
+  readonly separator: string;
+  /** Returns the cells, or undefined if the text ends inside a quoted cell. */
+  split(text: string): string[] | undefined;
+}
+
+const separators = [',', '\t', ';', '|', ' '] as const;
+/** The header may follow this many title rows and comments. */
+const titleLinesMax = 200;
+const columnsShownMax = 20;
+/** The line of dashes below the header of fixed-width output, which shows the columns' positions. */
+const ruler = /^ *-+(?: +-+)+ *$/;
+
+/** Returns the layout of the first line that names all `required` columns, or undefined if none does. */
+export function findHeader(
+  sample: readonly string[],
+  required: readonly RequiredColumn[],
+): Layout | undefined {
+  for (const layout of candidateHeaders(sample)) if (missingIn(layout, required).length === 0) return layout;
+  return undefined;
+}
+
+/** Returns the layout of a file without a header, by the separator that gives each column a cell. */
+export function headerlessLayout(sample: readonly string[], columns: readonly string[]): Layout | undefined {
+  const layouts = separators.map((separator) => ({
+    headerLine: 0,
+    columns,
+    separator,
+    split: splitter(separator),
+  }));
+  return layouts.find(({ split }) => sample.some((line) => split(line)?.length === columns.length));
+}
+
+/** Explains why no line of the file is the header. */
+export function missingHeader(
+  path: string,
+  sample: readonly string[],
+  required: readonly RequiredColumn[],
+): UserError {
+  const start = sample.find((line) => line.trim() !== '')?.trim();
+  if (start === undefined) return new UserError(`cannot use the trace ${path}: it has no rows`);
+  if (isDocument(sample)) {
+    return new UserError(
+      `cannot use the trace ${path}: it is JSON or YAML, not a table; for the output of kubectl get, use kubectl:${path}`,
+    );
+  }
+  const [best] = [...candidateHeaders(sample)]
+    .map((layout) => ({ layout, missing: missingIn(layout, required) }))
+    .toSorted(
+      (a, b) =>
+        a.missing.length - b.missing.length ||
+        Number(a.layout.separator === ' ') - Number(b.layout.separator === ' ') ||
+        b.layout.columns.length - a.layout.columns.length,
+    );
+  const missing = (best?.missing ?? required).map((column) => [column].flat().join(' or '));
+  const found = best?.layout.columns.slice(0, columnsShownMax).join(', ').slice(0, 400) ?? '';
+  return new UserError(
+    `${path} has no column ${missing.join(', ')}: check that the file matches the trace format (its columns are ${found})`,
+  );
+}
+
+/** Reports whether the file begins like JSON, or like the YAML of Kubernetes objects. */
+export function isDocument(sample: readonly string[]): boolean {
+  const start = sample.find((line) => !/^\s*(?:#|%|---|$)/.test(line)) ?? '';
+  return /^\s*(?:\{|\[\s*(?:\{|$)|(?:- )?["']?(?:apiVersion|kind|items|metadata)["']?:)/.test(start);
+}
+
+function missingIn({ columns }: Layout, required: readonly RequiredColumn[]): readonly RequiredColumn[] {
+  const keys = new Set(columns.map(columnKey));
+  return required.filter((column) => ![column].flat().some((name) => keys.has(columnKey(name))));
+}
+
+function* candidateHeaders(sample: readonly string[]): Generator<Layout> {
+  for (const [i, line] of sample.slice(0, titleLinesMax).entries()) {
+    const next = sample[i + 1] ?? '';
+    for (const separator of ruler.test(next) ? ['', ...separators] : separators) {
+      // A title is words with spaces, so white space separates columns only if the next row has as many.
+      const split = separator === '' ? fixedWidthSplitter(next) : splitter(separator);
+      const columns = split(line)?.map((name) => name.trim());
+      if (columns === undefined) continue;
+      if (separator === ' ' && split(next)?.length !== columns.length) continue;
+      if (separator !== ',' && columns.length === 1) continue;
+      yield { headerLine: i + 1, columns, separator, split };
+    }
+  }
+}
+
+function fixedWidthSplitter(dashes: string): Layout['split'] {
+  const starts = [...dashes.matchAll(/-+/g)].map(({ index }, i) => (i === 0 ? 0 : index));
+  return (line) => starts.map((start, i) => line.slice(start, starts[i + 1]));
+}
+
+function splitter(separator: string): Layout['split'] {
+  if (separator === ' ') {
+    return (line) =>
+      line.includes('"')
+        ? [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, inner]) => inner ?? word)
+        : line.trim().split(/\s+/);
+  }
+  return (line) => (line.includes('"') ? splitQuoted(line, separator) : line.split(separator));
+}
+
+/** Splits as RFC 4180 does. A quote inside an unquoted cell, as in `5" disk`, is an ordinary character. */
+function splitQuoted(text: string, separator: string): string[] | undefined {
+  const cells: string[] = [];
+  for (let at = 0; ;) {
+    while (text[at] === ' ') at++;
+    let cell = '';
+    while (text[at] === '"') {
+      const close = text.indexOf('"', at + 1);
+      if (close < 0) return undefined;
+      cell += text.slice(at + 1, text[close + 1] === '"' ? close + 1 : close);
+      at = close + 1;
+    }
+    const end = text.indexOf(separator, at);
+    cells.push(cell + text.slice(at, end < 0 ? undefined : end));
+    if (end < 0) return cells;
+    at = end + 1;
+  }
+}

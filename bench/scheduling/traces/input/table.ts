@@ -1,0 +1,96 @@
+import { UserError } from '../../../../src/base/user-error.ts';
+import type { Ledger } from '../ledger.ts';
+import { findHeader, headerlessLayout, missingHeader, type Layout, type RequiredColumn } from './layout.ts';
+import { columnKey, CsvRow, RowError, type Notation } from './row.ts';
+import { readLines, sampleLines } from './text.ts';
+
+export interface TableSpec {
+  readonly required: readonly RequiredColumn[];
+  /** The columns of a file that has no header. */
+  readonly headerless?: readonly string[];
+  /** A column whose cells may contain the separator without quotes. */
+  readonly freeText?: string;
+  readonly notation?: Notation;
+}
+
+const notData = 'title, comment or repeated header';
+const decoration = /^[\s,;|"]*$|^[\s|+:=-]*$/;
+/** A quoted cell with more lines is taken for a missing closing quote. */
+const cellLinesMax = 100;
+
+/**
+ * Streams the rows of a table with any common separator to `visit`. A row for which `visit` throws a RowError
+ * is counted as invalid.
+ * @throws UserError if a required column is missing, or a cell is ambiguous
+ */
+export function scanTable(path: string, spec: TableSpec, ledger: Ledger, visit: (row: CsvRow) => void): void {
+  const sample = sampleLines(path);
+  const layout =
+    findHeader(sample, spec.required) ?? (spec.headerless && headerlessLayout(sample, spec.headerless));
+  if (layout === undefined) throw missingHeader(path, sample, spec.required);
+  const { headerLine, columns, separator, split } = layout;
+  const row = new CsvRow({
+    path,
+    columns,
+    notation: spec.notation ?? {},
+    // Spreadsheets separate with semicolons in the regions where the comma is the decimal mark.
+    usualDecimal: separator === ';' ? undefined : 'point',
+    sampleCells: () => sample.slice(headerLine).flatMap((line) => split(line) ?? []),
+  });
+  const freeText = columns.map(columnKey).indexOf(columnKey(spec.freeText ?? '\0'));
+  let line = 0;
+  /** The lines so far of a row that has a line break in a quoted cell. */
+  let open: string[] = [];
+  for (const text of readLines(path)) {
+    line++;
+    if (open.length === 0) {
+      row.line = line;
+      if (line === headerLine || decoration.test(text)) continue;
+      if (line < headerLine) {
+        ledger.countRow();
+        ledger.drop(notData, line);
+        continue;
+      }
+    }
+    const cells = split(open.length === 0 ? text : `${open.join('\n')}\n${text}`);
+    if (cells === undefined) {
+      if (open.push(text) > cellLinesMax) break;
+      continue;
+    }
+    if (open.length > 0) open = [];
+    ledger.countRow();
+    if (isNotData(cells, layout)) {
+      ledger.drop(notData, row.line);
+      continue;
+    }
+    try {
+      row.cells = cells.length > columns.length ? withoutSurplus(cells, layout, freeText) : cells;
+      visit(row);
+    } catch (error) {
+      if (!(error instanceof RowError)) throw error;
+      if (text.trimStart().startsWith('#')) ledger.drop(notData, row.line);
+      else ledger.reject(error.message, row.line);
+    }
+  }
+  if (open.length > 0) {
+    throw new UserError(
+      `cannot use the trace ${path}: line ${row.line}: a quote opens a cell and is never closed; close or remove it`,
+    );
+  }
+}
+
+/** Recognizes a repeated header, which results from concatenating files. */
+function isNotData(cells: readonly string[], { columns }: Layout): boolean {
+  return cells[0]!.trim() === columns[0] && cells.every((cell, i) => cell.trim() === columns[i]);
+}
+
+/** @throws RowError if the surplus cells have content, because all cells may then be in the wrong column */
+function withoutSurplus(cells: string[], { columns, separator }: Layout, freeText: number): string[] {
+  const surplus = cells.length - columns.length;
+  if (freeText >= 0 && cells.length > columns.length && (cells.at(-1) !== '' || columns.at(-1) === '')) {
+    const text = cells.slice(freeText, freeText + surplus + 1).join(separator);
+    return cells.toSpliced(freeText, surplus + 1, text);
+  }
+  if (cells.slice(columns.length).every((cell) => cell.trim() === '')) return cells;
+  throw new RowError(`it has ${cells.length} cells, but the header has ${columns.length}`);
+}

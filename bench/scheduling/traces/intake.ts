@@ -1,0 +1,148 @@
+import type { Pod } from '../../../src/api/types/pod.ts';
+import type { Job } from '../replay/trace.ts';
+import { RowError } from './input/row.ts';
+import { detached } from './input/text.ts';
+import { Ledger, type Origin } from './ledger.ts';
+import { tracePod, type PodSize } from './objects.ts';
+import type { Options } from './options.ts';
+import { Selection, selectionOptions, type DraftJob } from './selection.ts';
+
+/** The options of every format. */
+export const generalOptions = [
+  ...selectionOptions,
+  'estimates',
+  'missing-estimates',
+  'overruns',
+  'zero-runs',
+];
+
+/** A job as a reader states it. */
+export interface JobRow {
+  /** Defaults to `job-N`, by the position in the order of submission. */
+  readonly name?: string | undefined;
+  readonly tenant: string;
+  readonly submitMillis: number;
+  readonly podCount: number;
+  readonly runMillis: number;
+  readonly estimateMillis?: number | undefined;
+  readonly labels?: Job['labels'] | undefined;
+  readonly leavesAtMillis?: number | undefined;
+}
+
+const podsPerJobMax = 10_000_000;
+/** The bound of each table of shared values. At the bound it is cleared, which costs only memory. */
+const sharedMax = 100_000;
+/** With the suffix of a pod's index, a name must remain a valid label value of 63 characters. */
+const nameLengthMax = 48;
+
+/** Receives the jobs of a reader, applies the general options, and makes equal values share memory. */
+export class Intake {
+  readonly ledger = new Ledger();
+  readonly selection: Selection;
+  /** The multiple of the run time that replaces every estimate. */
+  readonly #estimateFactor: number | undefined;
+  readonly #missingEstimates: number | 'keep' | 'drop';
+  readonly #cutsOverruns: boolean;
+  readonly #dropsZeroRuns: boolean;
+  readonly #pods = new Map<string, Pod>();
+  readonly #tenants = new Map<string, string>();
+  readonly #labels = new Map<string, NonNullable<Job['labels']>>();
+
+  /** @throws UserError if an option has an invalid value */
+  constructor(options: Options, zeroRuns: 'keep' | 'drop' = 'keep') {
+    this.selection = new Selection(options);
+    const estimates = factorOr(options, 'estimates', ['recorded']);
+    this.#estimateFactor = typeof estimates === 'number' ? estimates : undefined;
+    this.#missingEstimates = factorOr(options, 'missing-estimates', ['keep', 'drop']) ?? 'keep';
+    this.#cutsOverruns = options.choice('overruns', ['keep', 'cut']) === 'cut';
+    this.#dropsZeroRuns = (options.choice('zero-runs', ['keep', 'drop']) ?? zeroRuns) === 'drop';
+    if (this.#estimateFactor !== undefined && typeof this.#missingEstimates === 'number')
+      options.exclude('estimates', 'missing-estimates');
+  }
+
+  /** Returns the pod template of a size. Equal sizes give the same object. @throws RowError */
+  podOf(size: PodSize, priority = 0): Pod {
+    const { milliCpu, memoryMib, gpu } = size;
+    const gpus = gpu === undefined ? '' : `${gpu.count} ${gpu.milli} ${gpu.models.join('|')}`;
+    return this.sharedPod(`${milliCpu} ${memoryMib} ${priority} ${gpus}`, () => {
+      if (![milliCpu, memoryMib * 2 ** 20, gpu?.count ?? 0].every(Number.isSafeInteger))
+        throw new RowError('its requests are too large');
+      const pod = tracePod('job', size);
+      return priority === 0 ? pod : { ...pod, spec: { ...pod.spec, priority } };
+    });
+  }
+
+  sharedPod(key: string, create: () => Pod): Pod {
+    return shared(this.#pods, key, create);
+  }
+
+  /** Accepts or drops the job of the current row. @throws RowError if the job is invalid */
+  add(row: JobRow, pod: Pod, origin: Origin): void {
+    const { ledger } = this;
+    const { submitMillis, podCount, leavesAtMillis, labels } = row;
+    let { runMillis, estimateMillis } = row;
+    if (!(Number.isInteger(podCount) && podCount > 0 && podCount <= podsPerJobMax))
+      throw new RowError(`${podCount} is not a valid pod count`);
+    if (runMillis < 0 || (leavesAtMillis ?? Infinity) < submitMillis)
+      throw new RowError('it ends before it begins');
+    if (runMillis === 0 && this.#dropsZeroRuns) return ledger.drop('the run time is zero', origin);
+    if (estimateMillis === undefined && this.#missingEstimates === 'drop')
+      return ledger.drop('it has no estimate', origin);
+    if (this.#cutsOverruns && estimateMillis !== undefined && runMillis > estimateMillis) {
+      runMillis = estimateMillis;
+      ledger.change('the run time is cut to the estimate');
+    }
+    const factor = this.#estimateFactor ?? (estimateMillis === undefined ? this.#missingEstimates : 'keep');
+    const lifeMillis = lifetimeMillis({ runMillis, submitMillis, leavesAtMillis });
+    if (typeof factor === 'number' && lifeMillis < Infinity) {
+      estimateMillis = lifeMillis * factor;
+      ledger.change('the estimate is derived from the run time');
+    }
+    const name = row.name === undefined ? '' : validName(row.name);
+    const tenant = shared(this.#tenants, row.tenant, (copy) => copy);
+    // Two literals, because a field that is added later takes a second allocation.
+    const job: DraftJob =
+      estimateMillis === undefined
+        ? { name, tenant, submitMillis, podCount, pod, runMillis }
+        : { name, tenant, submitMillis, podCount, pod, runMillis, estimateMillis };
+    if (labels !== undefined)
+      job.labels = shared(this.#labels, JSON.stringify(labels), (text) => JSON.parse(text) as typeof labels);
+    if (leavesAtMillis !== undefined) job.leavesAtMillis = leavesAtMillis;
+    ledger.accept(origin);
+    this.selection.add(job);
+  }
+}
+
+/** Returns how long a job holds its resources if it starts at once. Infinity if it never ends. */
+export function lifetimeMillis(job: Pick<JobRow, 'runMillis' | 'submitMillis' | 'leavesAtMillis'>): number {
+  return Math.min(job.runMillis, (job.leavesAtMillis ?? Infinity) - job.submitMillis);
+}
+
+/** Parses an option whose value is `exact`, a factor, or one of `words`. */
+function factorOr<const T extends string>(
+  options: Options,
+  name: string,
+  words: readonly T[],
+): number | T | undefined {
+  const value = options.text(name);
+  if (words.includes(value as T)) return value as T;
+  if (value === 'exact') return 1;
+  return options.positive(name, `${words.join(', ')}, exact, or a multiple of the run time such as 2`);
+}
+
+function shared<T>(table: Map<string, T>, key: string, create: (key: string) => T): T {
+  let value = table.get(key);
+  if (value === undefined) {
+    if (table.size >= sharedMax) table.clear();
+    const copy = detached(key);
+    table.set(copy, (value = create(copy)));
+  }
+  return value;
+}
+
+/** Makes a name valid for pods, because a trace can also run against an API server. */
+function validName(text: string): string {
+  if (text.length <= nameLengthMax && /^[a-z\d](?:[a-z\d-]*[a-z\d])?$/.test(text)) return detached(text);
+  const name = text.toLowerCase().replaceAll(/[^a-z\d]+/g, '-');
+  return detached(name.slice(0, nameLengthMax).replaceAll(/^-|-$/g, ''));
+}
