@@ -74,7 +74,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
   private constructor(
     platform: Platform,
     machines: TestHosts,
-    { servers, timing }: ScenarioCluster,
+    { servers, timing, policy }: ScenarioCluster,
     { seed, drydock, folder, onLog, onEnded }: LiveClusterOptions,
   ) {
     super(seed);
@@ -85,7 +85,7 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       drydock,
       first: must(machines.all[0]),
       failover: timing,
-      serverFlags: ['--etcd-socket', storeSocket],
+      serverFlags: ['--etcd-socket', storeSocket, ...(policy === undefined ? [] : ['--policy', policy.text])],
       onOutput: ({ name }, text) => {
         appendFileSync(join(folder, `${name}.log`), text);
         for (const line of text.trimEnd().split('\n'))

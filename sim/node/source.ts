@@ -12,22 +12,28 @@ import { scenarioText } from '../swarm/generate-scenario.ts';
 import { generateScenario, swarmScopes, type SwarmScope } from '../swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
+import { quote } from '../../src/kubelet/runtime/shell.ts';
 import { fileReader } from './manifest-files.ts';
+import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
 
 /** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
-export type ScenarioSource =
+export type ScenarioSource = {
+  /** The value of `--policy`, which overrides the scenario's. Its paths are relative to the working directory. */
+  readonly policy?: string;
+} & (
   /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
   | { readonly type: 'file'; readonly file: string }
   /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
   | { readonly type: 'swarm'; readonly scope?: SwarmScope }
   /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
-  | { readonly type: 'application'; readonly application: Application; readonly words: string };
+  | { readonly type: 'application'; readonly application: Application; readonly words: string });
 
-/** The flags that select generated scenarios. */
+/** The flags that select generated scenarios, and the policy. */
 export interface SwarmFlags {
   readonly swarm?: boolean;
   readonly scope?: string;
+  readonly policy?: string;
 }
 
 /** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
@@ -35,7 +41,14 @@ export function selectSource(
   file: string | undefined,
   swarm: boolean | undefined,
   scope?: string,
+  policy?: string,
 ): ScenarioSource {
+  if (policy !== undefined) {
+    if (scope === 'store') {
+      throw new UserError('--policy cannot be combined with --scope store, which has no scheduler', { exitCode: 2 });
+    }
+    return { ...selectSource(file, swarm, file === undefined ? (scope ?? 'cluster') : scope), policy };
+  }
   if ((file === undefined) !== (swarm === true)) {
     throw new UserError(
       'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
@@ -57,29 +70,41 @@ export function selectSource(
 
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
-  if (source.type === 'file') return source.file;
-  if (source.type === 'application') return `test ${source.words}`;
-  return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}`;
+  const policy = source.policy === undefined ? '' : ` --policy ${quote(source.policy)}`;
+  if (source.type === 'file') return source.file + policy;
+  if (source.type === 'application') return `test ${source.words}${policy}`;
+  return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}${policy}`;
 }
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
 export function loadScenario(source: ScenarioSource, seed: number): Scenario {
+  const scenario = loadWithOwnPolicy(source, seed);
+  if (source.policy === undefined) return scenario;
+  if (scenario.cluster.agents === undefined) {
+    throw new UserError(`--policy has no effect on ${scenario.file}, whose cluster is only a store: remove it`, { exitCode: 2 });
+  }
+  const policy = readScenarioPolicy(source.policy, process.cwd());
+  return { ...scenario, cluster: { ...scenario.cluster, policy }, notices: [...scenario.notices, ...policy.notices] };
+}
+
+function loadWithOwnPolicy(source: ScenarioSource, seed: number): Scenario {
   if (source.type !== 'file')
-    return readScenario(
-      scenarioText(loadRawScenario(source, seed)),
-      `${source.type}-${seed}.yaml`,
-      process.cwd(),
-    );
+    return readScenario(scenarioText(generate(source, seed)), `${source.type}-${seed}.yaml`, process.cwd());
   const { path, isShipped } = locateScenario(source.file);
   return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
 }
 
+function generate(source: Exclude<ScenarioSource, { type: 'file' }>, seed: number): RawScenario {
+  return source.type === 'swarm' ? generateScenario(seed, source.scope) : applicationScenario(source.application, seed);
+}
+
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
-  if (source.type === 'swarm') return generateScenario(seed, source.scope);
-  if (source.type === 'application') return applicationScenario(source.application, seed);
-  loadScenario(source, seed);
-  return parseYaml(readText(locateScenario(source.file).path)) as RawScenario;
+  if (source.type === 'file') loadScenario(source, seed);
+  const raw =
+    source.type === 'file' ? (parseYaml(readText(locateScenario(source.file).path)) as RawScenario) : generate(source, seed);
+  if (source.policy === undefined) return raw;
+  return { ...raw, cluster: { ...raw.cluster, policy: rebasePolicy(source.policy, process.cwd(), baseDirectoryOf(source)) } };
 }
 
 /** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
@@ -105,7 +130,7 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
 export function readScenario(text: string, file: string, directory: string): Scenario {
-  const parsed = parseScenario(text, file, fileReader(directory));
+  const parsed = parseScenario(text, file, fileReader(directory), (policy) => readScenarioPolicy(policy, directory));
   if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
 }
@@ -121,16 +146,17 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
   );
 }
 
-/** Rewrites relative manifest paths, so that the scenario also runs from the directory `to`. */
+/** Rewrites the relative paths of manifests and the policy, so that the scenario also runs from the directory `to`. */
 export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
   const rebase = <T>(item: T): T => {
     const { file } = item as { readonly file?: unknown };
     if (typeof file !== 'string' || isAbsolute(file)) return item;
     return { ...item, file: relative(to, resolve(from, file)) || '.' };
   };
-  const { objects, timeline } = scenario;
+  const { cluster, objects, timeline } = scenario;
   return {
     ...scenario,
+    ...(cluster.policy !== undefined && { cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) } }),
     ...(objects && { objects: objects.map(rebase) }),
     ...(timeline && {
       timeline: timeline.map((step) => ('apply' in step ? { ...step, apply: rebase(step['apply']) } : step)),

@@ -14,6 +14,7 @@ import { scenarioText } from '../swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
 import { fileReader } from './manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
+import { readScenarioPolicy } from './read-policy.ts';
 import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
 
 /** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
@@ -29,11 +30,12 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
   // The page reruns the scenario, so it needs every file that parsing reads.
   const files: Record<string, ReturnType<ReadFile>> = {};
   const readFile = fileReader(baseDirectoryOf(source));
-  parseScenario(recording.scenario, 'scenario.yaml', (name) => (files[name] = readFile(name)));
+  const policy = raw.cluster.policy === undefined ? undefined : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
+  parseScenario(recording.scenario, 'scenario.yaml', (name) => (files[name] = readFile(name)), policy && (() => policy));
   const steps = (raw.timeline ?? []).map((step) =>
     stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
   );
-  return htmlOf({ recording, files, steps, worker: readScript('worker') });
+  return htmlOf({ recording, files, policy: policy?.bundle, steps, worker: readScript('worker') });
 }
 
 function htmlOf(data: PageData): string {

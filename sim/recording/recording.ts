@@ -1,3 +1,4 @@
+import type { PolicyBundle } from '../../src/scheduler/loading/bundle.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 
@@ -34,6 +35,8 @@ export interface PageData {
   readonly recording: Recording;
   /** The manifests that the scenario references, by path: a file's text, or a directory's files. */
   readonly files: Readonly<Record<string, string | readonly string[]>>;
+  /** The files of the scenario's policy, if it names one. */
+  readonly policy: PolicyBundle | undefined;
   /** One line of text per timeline step. */
   readonly steps: readonly string[];
   /** The simulator, bundled as a Web Worker script. */

@@ -1,3 +1,4 @@
+import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
@@ -15,12 +16,14 @@ export function createObservedCluster(
   scenario: Scenario,
   bus: ObservationBus,
   { raftTrace, onDecision }: SimulationOptions,
+  policy: PolicySource | undefined,
 ): Cluster {
   const requests = new RequestTracker(world);
   world.fabric.httpListener = requests;
   const observer = observeMembers(bus, requests);
   return new Cluster(world, {
     ...scenario.cluster,
+    ...(policy !== undefined && { policy }),
     grpc: needsGrpc(scenario.workload),
     facts: bus,
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),

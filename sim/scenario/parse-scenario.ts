@@ -12,7 +12,9 @@ import {
   yamlErrorMessage,
   type YamlPath,
 } from '../../src/api/manifests/yaml-positions.ts';
+import { must } from '../../src/base/assert.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
+import { UserError } from '../../src/base/user-error.ts';
 import { durationMillis } from '../actions/action.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
@@ -24,6 +26,7 @@ import { ObjectCatalog } from '../manifests/object-catalog.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
+import type { LoadScenarioPolicy, ScenarioPolicy } from './scenario-policy.ts';
 import { scenarioSchema } from './scenario-schema.ts';
 import { validateJoins } from './validate-joins.ts';
 import { validateRealMode } from './validate-real-mode.ts';
@@ -53,6 +56,7 @@ export function parseScenario(
   text: string,
   file: string,
   readFile: ReadFile,
+  loadPolicy?: LoadScenarioPolicy,
 ): Result<Scenario, readonly string[]> {
   const lines = new LineCounter();
   const document = parseDocument(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
@@ -107,7 +111,8 @@ export function parseScenario(
     report(['cluster'], ` ${problem}`);
     return failure();
   }
-  const cluster = { ...buildCluster(raw.cluster, report), behaviours: raw.behaviours ?? [] };
+  const policy = readPolicy(raw.cluster, loadPolicy, report);
+  const cluster = { ...buildCluster(raw.cluster, report), behaviours: raw.behaviours ?? [], ...(policy && { policy }) };
   const scope = scopeOf(cluster, catalog);
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
@@ -129,6 +134,7 @@ export function parseScenario(
     manifests: manifests.value,
     notices: [
       ...catalog.notices,
+      ...(policy?.notices ?? []),
       ...[...ineffectiveSettings(raw, scope)].map(
         ([path, reason]) => `${file}:${lineAt(path)}: ${formatPath(path)} has no effect: ${reason}`,
       ),
@@ -153,6 +159,25 @@ function checkWorkloads({ cluster, workload }: RawScenario, report: Report): voi
   }
   if (workload?.membership !== undefined && (cluster.spares ?? 0) === 0) {
     report(['workload', 'membership'], ' requires spare hosts for new members; set `spares: 1` in cluster');
+  }
+}
+
+function readPolicy(
+  { policy, store }: RawCluster,
+  loadPolicy: LoadScenarioPolicy | undefined,
+  report: Report,
+): ScenarioPolicy | undefined {
+  if (policy === undefined) return undefined;
+  if (store !== undefined) {
+    report(['cluster', 'policy'], ' requires a scheduler; set `servers: 3` and `agents: 2` in cluster');
+    return undefined;
+  }
+  try {
+    return must(loadPolicy, 'a scenario with a policy needs a loader')(policy);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    report(['cluster', 'policy'], `: ${error.message}`);
+    return undefined;
   }
 }
 

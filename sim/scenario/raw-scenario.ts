@@ -43,6 +43,7 @@ export type RawCluster = Readonly<
         readonly agents: number | readonly RawNodeGroup[];
         readonly timing: FailoverProfile;
         readonly release: Release;
+        readonly policy: string;
       }
   >
 >;

@@ -1,4 +1,5 @@
 import { AssertionError } from '../../src/base/assert.ts';
+import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import { ScenarioError } from '../actions/action.ts';
 import type { ServiceReport } from '../availability/service-report.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
@@ -56,6 +57,7 @@ export function outcomesOf(
 export function violationOfFailure({ host, atMillis, error }: RunFailure): Violation {
   const at = { where: host, atMillis };
   if (error instanceof AssertionError) return { checker: 'assertion', ...at, message: error.message };
+  if (error instanceof PolicyError) return { checker: 'policy', ...at, message: error.message };
   if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return { checker: 'crash', ...at, message };

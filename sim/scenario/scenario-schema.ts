@@ -59,6 +59,11 @@ const scenario = objectSchema(
         description: '`fast`, or `default` for the default timeouts of Kubernetes',
       },
       release: releaseSchema,
+      policy: {
+        type: 'string',
+        minLength: 1,
+        description: 'a scheduling policy such as easy+best-fit, or ./mine.ts relative to this file',
+      },
       tick: durationSchema,
       'backend-commit': durationSchema,
       'election-ticks': { type: 'integer', minimum: 2, maximum: 100 },

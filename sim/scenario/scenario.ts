@@ -9,6 +9,7 @@ import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import type { Workloads } from '../workloads/registry.ts';
+import type { ScenarioPolicy } from './scenario-policy.ts';
 
 /** Where a scenario can run: in simulation, or on real processes on the local machine. */
 export const modes = ['sim', 'real'] as const;
@@ -49,6 +50,8 @@ export interface ScenarioCluster {
   readonly timing: FailoverProfile;
   /** The release that all hosts start with. */
   readonly release: Release;
+  /** The scheduling policy. Defaults to `kube-default`. */
+  readonly policy?: ScenarioPolicy;
   readonly settings: StoreSettings;
   /** Whether the Raft timing is that of the `default` profile because the scenario sets no other. */
   readonly hasDefaultRaftTiming: boolean;

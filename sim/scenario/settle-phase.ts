@@ -44,10 +44,11 @@ export class SettlePhase {
   start(): void {
     this.#hasStarted = true;
     if (this.#settings.agents === undefined) return;
-    const { timing, behaviours } = this.#settings;
+    const { timing, behaviours, policy } = this.#settings;
     const model = {
       timing: timingOf[timing],
       behaviours,
+      hasOwnSchedulingRules: policy?.hasOwnRules === true,
       serviceRulesOf: (node: string) => this.#world.host(node).serviceRules,
     };
     this.#sink.emit({ type: 'settle-started', model });

@@ -20,6 +20,7 @@ import { differenceOfEvents, differenceOfReports } from './determinism.ts';
 import { createObservedCluster } from './observed-cluster.ts';
 import { outcomesOf, violationOfFailure, type SimulationReport } from './report.ts';
 import { ScenarioOperator } from './scenario-operator.ts';
+import { trackProfiles } from './scenario-policy.ts';
 import type { SimulationOptions } from './simulation-options.ts';
 
 /**
@@ -77,6 +78,7 @@ class Simulation {
   readonly world: World;
   readonly #bus: ObservationBus;
   readonly #cluster: Cluster;
+  readonly #policy: ReturnType<typeof trackProfiles> | undefined;
   readonly recorder: Recorder | undefined;
   readonly #untilMillis: number;
   readonly #probes = new Probes();
@@ -132,7 +134,8 @@ class Simulation {
       observers.push(this.recorder);
     }
     this.#bus = new ObservationBus(() => this.world.now, [...this.#checkers, ...observers]);
-    this.#cluster = createObservedCluster(this.world, scenario, this.#bus, options);
+    this.#policy = scenario.cluster.policy && trackProfiles(scenario.cluster.policy);
+    this.#cluster = createObservedCluster(this.world, scenario, this.#bus, options, this.#policy);
     this.#settlePhase = new SettlePhase(
       this.world,
       this.#cluster,
@@ -167,6 +170,7 @@ class Simulation {
     const result = await world.run({
       until: () => this.#bus.violations.length > 0 || this.#isOver() || this.#isCutShort,
     });
+    this.#policy?.dispose();
     const services = this.#conclusion?.services ?? this.#serviceClients?.finish();
     const violations = this.#violations(result);
     return {

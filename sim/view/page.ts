@@ -315,9 +315,9 @@ class Page {
       else this.#showOther(data.recording, what);
     };
     worker.onerror = ({ message }) => failed(message);
-    const { files } = this.#data;
+    const { files, policy } = this.#data;
     const { scenario } = this.#recording;
-    worker.postMessage({ id: 1, scenario, files, ...request } satisfies RunRequest);
+    worker.postMessage({ id: 1, scenario, files, policy, ...request } satisfies RunRequest);
   }
 
   #showOther(other: Recording, what: string): void {

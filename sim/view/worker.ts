@@ -1,6 +1,8 @@
 import { parseDocument } from 'yaml';
 
+import type { ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
+import { linkScenarioPolicy } from '../scenario/scenario-policy.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import type { PageData, Recording } from '../recording/recording.ts';
 import { workerEngine } from './engine.ts';
@@ -10,6 +12,7 @@ export interface RunRequest {
   readonly id: number;
   readonly scenario: string;
   readonly files: PageData['files'];
+  readonly policy: PageData['policy'];
   readonly seed: number;
   /** The indexes of the timeline steps to omit. */
   readonly without: readonly number[];
@@ -37,13 +40,14 @@ function withoutSteps(text: string, without: readonly number[]): string {
   return document.toString({ lineWidth: 0 });
 }
 
-async function run({ scenario, files, seed, without, fork }: RunRequest): Promise<Recording> {
+async function run({ scenario, files, policy, seed, without, fork }: RunRequest): Promise<Recording> {
   const text = withoutSteps(scenario, without);
-  const parsed = parseScenario(text, 'scenario.yaml', (path) => {
+  const readFile: ReadFile = (path) => {
     const found = files[path];
     if (found === undefined) throw new Error(`${path} is not embedded in the page`);
     return found;
-  });
+  };
+  const parsed = parseScenario(text, 'scenario.yaml', readFile, policy && ((name) => linkScenarioPolicy(name, policy)));
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   return await recordSimulation(parsed.value, text, {
     seed,

@@ -11,7 +11,7 @@ import type { SchedulerConfiguration } from '../../src/scheduler/config/configur
 const directory = mkdtempSync(join(tmpdir(), 'drydock-scheduler-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): SchedulerConfiguration {
+function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): Promise<SchedulerConfiguration> {
   const config = join(directory, 'config.yaml');
   writeFileSync(config, yaml);
   const explicit = new Map(Object.entries({ config, ...flags })) as ExplicitFlags<FlagName>;
@@ -24,18 +24,18 @@ function read(yaml: string, flags: Partial<Record<FlagName, string>> = {}): Sche
 const type = 'apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n';
 
 describe("a scheduler's configuration file", () => {
-  it('names the file and the field in errors', () => {
-    expect(() => read(`${type}podMaxBackoffSeconds: soon`)).toThrow(
+  it('names the file and the field in errors', async () => {
+    await expect(read(`${type}podMaxBackoffSeconds: soon`)).rejects.toThrow(
       'config.yaml: podMaxBackoffSeconds: not in valid range',
     );
-    expect(() => read('a: [')).toThrow('config.yaml is not valid YAML');
-    expect(() => read(type, { policy: 'fgd' })).toThrow('set `policy` in a profile');
+    await expect(read('a: [')).rejects.toThrow('config.yaml is not valid YAML');
+    await expect(read(type, { policy: 'fgd' })).rejects.toThrow('set `policy` in a profile');
   });
 
-  it('is overridden by flags, and inlines TLS files from relative paths', () => {
+  it('is overridden by flags, and inlines TLS files from relative paths', async () => {
     writeFileSync(join(directory, 'ca.crt'), 'the authority');
     const extender = 'extenders: [{urlPrefix: "https://a", tlsConfig: {caFile: ca.crt}}]';
-    const { extenders, leaderElection, kubeconfig } = read(`${type}${extender}`, {
+    const { extenders, leaderElection, kubeconfig } = await read(`${type}${extender}`, {
       'leader-elect': 'false',
       'leader-elect-lease-duration': '30s',
       kubeconfig: 'mine',

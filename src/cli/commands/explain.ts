@@ -103,7 +103,7 @@ async function computeDecision(name: string, options: ExplainOptions): Promise<D
     userAgent: 'drydock-explain',
     logger: new ConsoleLogger({ level: 'warn' }),
   });
-  const { profiles } = readConfigurationOrPolicy(config, policy);
+  const { profiles } = await readConfigurationOrPolicy(config, policy);
   try {
     const pod = await client.resource(pods).get(name, namespace);
     const { schedulerName = 'default-scheduler' } = pod.spec;

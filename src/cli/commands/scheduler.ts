@@ -38,7 +38,9 @@ Examples:
   A second scheduler in a cluster, for pods with \`schedulerName: packing\`:
     drydock scheduler --kubeconfig .drydock/kubeconfig --config packing.yaml
   Replace the default scheduler with a built-in policy, and log each decision:
-    drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl`,
+    drydock scheduler --kubeconfig .drydock/kubeconfig --policy best-fit --decision-log decisions.jsonl
+  Backfill jobs, and place them with your own policy:
+    drydock scheduler --kubeconfig .drydock/kubeconfig --policy easy+./mine.ts`,
     );
   configureComponentCommand(command, flagSet, runScheduler);
 }
@@ -47,9 +49,9 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   const warnings: string[] = [];
   const flags = flagSet.values(explicit, (warning) => warnings.push(warning));
   const logger = componentLogger(flags);
-  const configuration = readSchedulerConfiguration(flags, explicit);
+  const configuration = await readSchedulerConfiguration(flags, explicit);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
-  const { profiles, backoff, extenders, kubeconfig, leaderElection } = configuration;
+  const { profiles, policy, backoff, extenders, kubeconfig, leaderElection } = configuration;
   const { isEnabled, timing, namespace, name } = leaderElection;
   const { platform, client } = connect({
     flag: 'kubeconfig',
@@ -70,6 +72,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
       client,
       identity: hostname(),
       profiles,
+      policy,
       backoff,
       leaderElection: timing,
       lease: isEnabled ? { namespace, name } : 'none',

@@ -7,6 +7,7 @@ import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { openServer, type ServerOptions } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
 import { writeUnit } from '../../host/systemd.ts';
+import { addStoredPolicyOption } from '../flags/policy-option.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 
 /**
@@ -85,6 +86,7 @@ Examples:
         await runUntilSignal((signal) => runServer(directory, config, startOptions, signal));
       },
     );
+  addStoredPolicyOption(command);
   command.enablePositionalOptions();
   addServerRemoveCommand(command);
 }

@@ -1,8 +1,10 @@
 import type { Command } from 'commander';
 
+import { addStoredPolicyOption } from './policy-option.ts';
+
 /** Adds the flags that define a local cluster. `drydock up` and `drydock init` share them. */
 export function addPlanOptions(command: Command): Command {
-  return command
+  command
     .option(
       '--data-dir <dir>',
       'data directory of the cluster; an existing cluster in it is resumed',
@@ -20,4 +22,5 @@ export function addPlanOptions(command: Command): Command {
       'N of the first of 32 consecutive CIDRs 127.N.0.0/16 used for Service and pod addresses',
       '96',
     );
+  return addStoredPolicyOption(command);
 }

@@ -7,7 +7,8 @@ import {
   type ExtenderConfiguration,
   type SchedulerConfiguration,
 } from '../../scheduler/config/configuration.ts';
-import { ConfigurationError } from '../../scheduler/framework.ts';
+import { ConfigurationError, type PolicySource } from '../../scheduler/framework.ts';
+import { policies } from '../../scheduler/policies/registry.ts';
 import { UserError } from '../../base/user-error.ts';
 import { durationMillis, type FlagValues, type ExplicitFlags } from './flag-set.ts';
 import { electionTiming } from './kube-command.ts';
@@ -15,13 +16,18 @@ import type { FlagName } from './scheduler-flag-table.ts';
 import { usageError } from '../../host/options.ts';
 import { readTextFile } from '../../host/files/input-file.ts';
 
+/** A configuration, and the source of its only profile if that is a policy with state. */
+export interface SchedulerSetup extends SchedulerConfiguration {
+  readonly policy?: PolicySource;
+}
+
 /** Builds the scheduler configuration from `--config` or `--policy` and the other flags. @throws UserError */
-export function readSchedulerConfiguration(
+export async function readSchedulerConfiguration(
   flags: FlagValues<FlagName>,
   explicit: ExplicitFlags<FlagName>,
-): SchedulerConfiguration {
+): Promise<SchedulerSetup> {
   const [config, policy] = [flags.config, flags.policy].map((value) => value?.toString());
-  return withFlags(readConfigurationOrPolicy(config, policy), flags, explicit);
+  return withFlags(await readConfigurationOrPolicy(config, policy), flags, explicit);
 }
 
 /**
@@ -30,18 +36,14 @@ export function readSchedulerConfiguration(
  *
  * @throws UserError with a message of the form `FILE: FIELD: problem`
  */
-export function readConfigurationOrPolicy(
+export async function readConfigurationOrPolicy(
   config: string | undefined,
   policy: string | undefined,
-): SchedulerConfiguration {
-  const type = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration' };
-  if (config === undefined) {
-    const profile = policy === undefined ? {} : { policy };
-    return parseConfiguration(`--policy ${policy}`, { ...type, profiles: [profile] });
-  }
+): Promise<SchedulerSetup> {
+  if (config === undefined) return readPolicy(policy);
   if (policy !== undefined)
     throw usageError(
-      '--policy and --config are mutually exclusive: set `policy` in a profile of the file instead',
+      '--policy and --config are mutually exclusive: set `policy` in a profile of the file, or combine them as in --policy easy+FILE',
     );
   let value: unknown;
   try {
@@ -53,6 +55,23 @@ export function readConfigurationOrPolicy(
   const configuration = parseConfiguration(config, value);
   const extenders = configuration.extenders.map((each) => withTlsFiles(each, dirname(resolve(config))));
   return { ...configuration, extenders };
+}
+
+async function readPolicy(text: string | undefined): Promise<SchedulerSetup> {
+  const type = { apiVersion: 'kubescheduler.config.k8s.io/v1', kind: 'KubeSchedulerConfiguration' };
+  if (text === undefined) return parseSchedulerConfiguration(type);
+  // A built-in placement policy samples nodes and breaks ties as kube-scheduler does. Recordings depend on that.
+  if (policies.some(({ name }) => name === text)) {
+    return parseSchedulerConfiguration({ ...type, profiles: [{ policy: text }] });
+  }
+  const { loadPolicy } = await import('../../host/policies/load-policy.ts');
+  const warnings: string[] = [];
+  const policy = await loadPolicy(text, { warn: (line) => warnings.push(line) });
+  const profile = policy.create();
+  profile.dispose?.();
+  const defaults = parseSchedulerConfiguration(type);
+  const profiles = new Map([['default-scheduler', profile]]);
+  return { ...defaults, profiles, backoff: profile.backoff ?? defaults.backoff, warnings, policy };
 }
 
 function parseConfiguration(source: string, value: unknown): SchedulerConfiguration {
@@ -82,10 +101,10 @@ function withTlsFiles(extender: ExtenderConfiguration, directory: string): Exten
 
 /** Overrides the file with the flags that were set explicitly (options.go: ApplyLeaderElectionTo). */
 function withFlags(
-  configuration: SchedulerConfiguration,
+  configuration: SchedulerSetup,
   flags: FlagValues<FlagName>,
   explicit: ExplicitFlags<FlagName>,
-): SchedulerConfiguration {
+): SchedulerSetup {
   const { leaderElection: election } = configuration;
   const text = (flag: FlagName, fallback: string): string =>
     explicit.has(flag) ? String(flags[flag]) : fallback;

@@ -6,6 +6,7 @@ import {
   servingFlags,
 } from './component-flag-table.ts';
 import { count, duration, list, text, toggle } from './flag.ts';
+import { policySyntaxHelp } from './policy-option.ts';
 
 const configuration = [
   text('config', undefined, 'KubeSchedulerConfiguration file; flags override its values'),
@@ -15,7 +16,7 @@ const configuration = [
     "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
   ),
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
-  text('policy', undefined, 'scheduling policy, one of those in `drydock policy list` (drydock only)'),
+  text('policy', undefined, `scheduling policy: ${policySyntaxHelp} (drydock only)`),
   text('write-config-to', undefined, 'write the configuration to this file and exit', {
     unsupported: 'not supported; omitted fields have the same defaults as in kube-scheduler',
   }),

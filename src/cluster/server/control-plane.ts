@@ -13,6 +13,7 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
+import type { PolicySource } from '../../scheduler/framework.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
@@ -52,6 +53,8 @@ export interface ControlPlaneAdapters extends JoinServiceAdapters {
     | undefined;
   /** The console's files, response compression, and the version to report. */
   readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'>;
+  /** The scheduling policy. Defaults to `kube-default`. */
+  readonly policy?: PolicySource | undefined;
   /** Wraps a component's API client, so that the caller can observe it. */
   readonly observeClient?: (client: ApiClient, component: ServerComponent) => ApiClient;
   /** Returns the function that receives the scheduler's decisions. Called once this process owns the data directory. */
@@ -171,6 +174,7 @@ async function runComponents(
     identities,
     observeClient = (client) => client,
     openDecisionLog,
+    policy,
     rootCa,
     tokenKeys,
   }: ControlPlaneAdapters,
@@ -186,6 +190,7 @@ async function runComponents(
   const onDecision = openDecisionLog();
   const scheduler = new Scheduler(platform, {
     ...candidateOf('kube-scheduler'),
+    policy,
     ...(onDecision !== undefined && { onDecision }),
   });
   const controllerManager = new ControllerManager(platform, {

@@ -42,6 +42,7 @@ export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
     servers: { type: 'integer', enum: [1, 3, 5] },
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
     loopbackBlock: { type: 'integer', minimum: 1, maximum: 223 },
+    policy: { ...text, nullable: true },
   },
   required: ['token', 'servers', 'basePort', 'loopbackBlock'],
 };
@@ -62,6 +63,7 @@ export const serverConfigSchema: JSONSchemaType<StoredServer<ServerConfig>> = {
     failover,
     pkiDirectory: text,
     volumesDirectory: { ...text, nullable: true },
+    policy: { ...text, nullable: true },
   },
   required: [
     'name',

@@ -181,7 +181,7 @@ function parsePart(piece: string, text: string): TextPart {
 }
 
 /** Splits a command at spaces outside quotes. Returns undefined if a quote is not closed. */
-function splitWords(command: string): string[] | undefined {
+export function splitWords(command: string): string[] | undefined {
   const quoted = /'([^']*)'|"([^"]*)"/g;
   if (/['"]/.test(command.replace(quoted, ''))) return undefined;
   const words = command.match(/(?:'[^']*'|"[^"]*"|[^\s'"])+/g) ?? [];

@@ -1,7 +1,7 @@
 /** Reads and compiles the files of a policy. */
 
 import { readFileSync, statSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, isAbsolute, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import { transform } from 'sucrase';
@@ -27,11 +27,7 @@ export function policyFiles(text: string, directory = process.cwd()): string[] {
   return readPolicyBundle(text, directory).parts.flatMap((part) => {
     if (part.type === 'module') return Object.keys(part.modules);
     if (part.type === 'configuration') return [part.path];
-    const words = part.type === 'command' ? part.words : [];
-    return words
-      .filter((word) => isFileArgument(word, directory))
-      .map((word) => resolve(directory, word))
-      .filter(isFile);
+    return part.type === 'command' ? part.words.filter((word) => isAbsolute(word) && isFile(word)) : [];
   });
 }
 
@@ -41,7 +37,8 @@ function readPart(part: TextPart, directory: string): BundlePart {
   if (part.type === 'command') {
     const missing = part.words.find((word) => /^[^-].*\.py$/.test(word) && !isFile(resolve(directory, word)));
     if (missing !== undefined) throw new Error(`${resolve(directory, missing)} does not exist`);
-    return { type: 'command', ...common, words: part.words, directory };
+    const words = part.words.map((word) => (isFileArgument(word, directory) ? resolve(directory, word) : word));
+ return { type: 'command', ...common, words };
   }
   const path = resolve(directory, part.path);
   if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, path, modules: readModules(path) };

@@ -18,7 +18,7 @@ import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
 const decisionLogMegabytesMax = 16;
 
-interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'tokenKeys'> {
+interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'tokenKeys' | 'policy'> {
   readonly platform: Platform;
   readonly directory: string;
   readonly config: ServerConfig;
@@ -36,6 +36,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
   const adapters: ControlPlaneAdapters = {
     identities: host.identities,
     tokenKeys: host.tokenKeys,
+    policy: host.policy,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
     apiServer: { files: consoleFiles(), compress: gzipIfLarge },

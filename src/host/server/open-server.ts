@@ -7,7 +7,7 @@ import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { serverUser, serviceCidrDefault, type ServerMember } from '../../cluster/settings.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
-import { readConfig } from '../files/config-file.ts';
+import { readConfig, writeConfig } from '../files/config-file.ts';
 import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../options.ts';
@@ -45,6 +45,8 @@ export interface ServerOptions {
   readonly serviceCidr?: string;
   readonly clusterCidr?: string;
   readonly failover?: FailoverProfile;
+  /** With absolute paths. It replaces the stored policy. */
+  readonly policy?: string;
 }
 
 const clusterCidrDefault = '10.244.0.0/16';
@@ -59,10 +61,14 @@ export async function openServer(
   directory: string,
   options: ServerOptions,
 ): Promise<{ readonly config: ServerConfig; readonly isNew: boolean }> {
+  const { policy } = options;
   const stored = readServerConfig(directory);
   if (stored !== undefined) {
     rejectConflictingFlags(directory, stored, options);
-    return { config: stored, isNew: false };
+    if (policy === undefined || policy === stored.policy) return { config: stored, isNew: false };
+    const config = { ...stored, policy };
+    writeConfig(join(directory, serverConfigFile), config);
+    return { config, isNew: false };
   }
   if (existsSync(join(directory, 'etcd'))) {
     throw new UserError(
@@ -81,6 +87,7 @@ export async function openServer(
     apiServers: [{ host, port }],
     bindHost: options.bindAddress ?? (host.includes(':') ? '::' : '0.0.0.0'),
     pkiDirectory: join(directory, 'pki'),
+    ...(policy !== undefined && { policy }),
   };
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, self, local), isNew: true };

@@ -11,6 +11,7 @@ import type { ServerCertificates } from '../../cluster/certificates/server-certi
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
 import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { PolicySource } from '../../scheduler/framework.ts';
 import { createComponentPlatform } from '../component.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
@@ -88,6 +89,7 @@ async function prepareServer(
   };
   await checkPortsFree([api, peer], 'change it in server.json');
   rejectLostLog(directory, name);
+  const policy = config.policy === undefined ? undefined : await loadStoredPolicy(config.policy, platform);
   let store: StoreWorker | undefined;
   const saveSnapshot = (path: string): Promise<void> =>
     must(store, 'the API server starts after the store').administration.saveSnapshot(path);
@@ -103,11 +105,21 @@ async function prepareServer(
     },
     async loadControlPlane() {
       const { prepareControlPlane } = await import('./control-plane.ts');
-      return prepareControlPlane({ platform, directory, config, saveSnapshot, ...credentials });
+      return prepareControlPlane({ platform, directory, config, saveSnapshot, policy, ...credentials });
     },
     // `drydock up` issues its servers' certificates itself. Only its servers have no `bindHost`.
     certificates: config.bindHost === undefined ? undefined : serverCertificateFiles(directory, config),
   };
+}
+
+async function loadStoredPolicy(text: string, { logger }: Platform): Promise<PolicySource> {
+  const { loadPolicy } = await import('../policies/load-policy.ts');
+  try {
+    return await loadPolicy(text, { warn: (line) => logger.warn(line) });
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    throw new UserError(`${error.message}; correct the policy, or start with --policy kube-default`, { cause: error });
+  }
 }
 
 function serverCertificateFiles(directory: string, config: ServerConfig): ServerCertificates {

@@ -31,6 +31,8 @@ export interface PlanOptions {
   readonly agents: string;
   readonly basePort: string;
   readonly loopbackBlock: string;
+  /** With absolute paths. Defaults to the policy of the last start. */
+  readonly policy?: string;
 }
 
 /**
@@ -61,7 +63,8 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
     );
   }
   const token = saved?.token ?? randomBytes(16).toString('hex');
-  return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents });
+  const policy = options.policy ?? saved?.policy;
+  return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents, policy });
 }
 
 /**
@@ -70,9 +73,11 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
  * @throws UserError, DiskError
  */
 export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
-  if (readSavedPlan(dataDirectory) === undefined) {
+  const policy = plan.servers[0]?.policy;
+  const stored = readSavedPlan(dataDirectory);
+  if (stored === undefined || stored.policy !== policy) {
     const { token, servers, basePort, loopbackBlock } = plan;
-    const saved: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock };
+    const saved: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock, ...(policy !== undefined && { policy }) };
     writeConfig(join(dataDirectory, 'cluster.json'), saved);
   }
   for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);

@@ -7,6 +7,8 @@ import { serverUser, type AgentSettings, type ServerSettings } from '../../clust
 export interface ServerConfig extends ServerSettings {
   /** The directory with ca.crt, host.crt and host.key. */
   readonly pkiDirectory: string;
+  /** The value of `--policy`, with absolute paths. */
+  readonly policy?: string;
 }
 
 /** The content of an agent's agent.json. */
@@ -22,6 +24,8 @@ export interface SavedPlan {
   readonly servers: number;
   readonly basePort: number;
   readonly loopbackBlock: number;
+  /** The value of `--policy`, with absolute paths. */
+  readonly policy?: string;
 }
 
 /** The layout of a cluster that runs on this host's loopback interface. */
@@ -53,8 +57,9 @@ export function planCluster(options: {
   loopbackBlock: number;
   servers: number;
   agents: number;
+  policy?: string | undefined;
 }): ClusterPlan {
-  const { dataDirectory, token, basePort, loopbackBlock } = options;
+  const { dataDirectory, token, basePort, loopbackBlock, policy } = options;
   const names = Array.from({ length: options.servers }, (_, i) => `server-${i + 1}`);
   const apiAddresses = names.map((_, i) => ({ host, port: basePort + i }));
   const members = names.map((name, i) => ({
@@ -78,6 +83,7 @@ export function planCluster(options: {
       failover: 'fast',
       pkiDirectory: join(dataDirectory, name, 'pki'),
       volumesDirectory: join(dataDirectory, 'volumes'),
+      ...(policy !== undefined && { policy }),
     })),
     agents: Array.from({ length: options.agents }, (_, i) => ({
       nodeName: `agent-${i + 1}`,

@@ -252,7 +252,10 @@ function lookUpPolicy(
   const policy = policies.find((each) => each.name === name);
   if (policy !== undefined) return policy;
   const names = policies.map((each) => each.name).join(', ');
-  throw new ConfigurationError(`${field}.policy`, `unknown policy ${name}: expected one of ${names}`);
+  throw new ConfigurationError(
+    `${field}.policy`,
+    `unknown policy ${name}: expected one of ${names}; for a queue policy or a file, use --policy, as in --policy easy+FILE`,
+  );
 }
 
 function samplingOf(

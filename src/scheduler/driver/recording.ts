@@ -1,5 +1,6 @@
 import { must } from '../../base/assert.ts';
 import { SchedulerCore, type CoreOptions, type Input } from '../core.ts';
+import type { PolicySource, Profile } from '../framework.ts';
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
 export type RecordedLine = TermStart | Input | Choice;
@@ -27,17 +28,23 @@ export interface ReplayedChoice {
   readonly second: Choice | undefined;
 }
 
+export interface ReplayerOptions extends Omit<CoreOptions, 'seed' | 'onDecision'> {
+  /** The policy of `default-scheduler`, in place of `profiles`. Each recorded term creates it with fresh state. */
+  readonly policy?: PolicySource | undefined;
+}
+
 /**
  * Replays a recording through a new core. With the same options it reproduces the decisions. With other
  * options it shows what would have been decided at each point of the same history.
  */
 export class RecordingReplayer {
-  readonly #options: Omit<CoreOptions, 'seed' | 'onDecision'>;
+  readonly #options: ReplayerOptions;
   #core: SchedulerCore | undefined;
+  #profile: Profile | undefined;
   #choices: Choice[] = [];
   #awaitsExtenders = false;
 
-  constructor(options: Omit<CoreOptions, 'seed' | 'onDecision'>) {
+  constructor(options: ReplayerOptions) {
     this.#options = options;
   }
 
@@ -48,7 +55,10 @@ export class RecordingReplayer {
       this.#awaitsExtenders = false;
       const onDecision: CoreOptions['onDecision'] = ({ pod, node }) =>
         void this.#choices.push({ type: 'chosen', pod, node });
-      this.#core = new SchedulerCore({ ...this.#options, seed: line.seed, onDecision });
+      this.#profile?.dispose?.();
+      this.#profile = this.#options.policy?.create();
+      const profiles = this.#profile === undefined ? this.#options.profiles : new Map([['default-scheduler', this.#profile]]);
+      this.#core = new SchedulerCore({ ...this.#options, profiles, seed: line.seed, onDecision });
       return undefined;
     }
     // A different policy may not have called the extenders where the recorded one did.

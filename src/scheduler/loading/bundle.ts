@@ -18,7 +18,8 @@ export type BundlePart = {
   | ({ readonly type: 'module' } & ModuleGraph)
   /** `value` is a KubeSchedulerConfiguration that has not been validated. */
   | { readonly type: 'configuration'; readonly path: string; readonly value: unknown }
-  | ({ readonly type: 'command' } & PolicyCommand)
+  /** A policy in another process. The words that name files are absolute paths. */
+  | { readonly type: 'command'; readonly words: readonly string[] }
 );
 
 /** A policy file and the files that it imports. */
@@ -32,10 +33,4 @@ export interface CompiledModule {
   readonly code: string;
   /** The path of each relative import that exists, by specifier. */
   readonly imports: Readonly<Record<string, string>>;
-}
-
-/** The command of a policy that runs in another process. */
-export interface PolicyCommand {
-  readonly words: readonly string[];
-  readonly directory: string;
 }

@@ -85,6 +85,9 @@ function factoryOf(policy: string, part: BundlePart, host: PolicyHost): () => Po
       return builtInFactory(part);
     case 'module': {
       const evaluator = new ModuleEvaluator(part, host.requireBuiltIn);
+      if (host.evaluated === undefined && evaluator.hasTopLevelAwait()) {
+        throw new Error('a top-level `await` is not supported in a simulation: remove it');
+      }
       const code = Object.values(part.modules)
         .map((module) => module.code)
         .join('\n');
@@ -170,6 +173,9 @@ function configuredProfile({ path, value }: PartOf<'configuration'>, warn: Polic
       throw new ConfigurationError('profiles', 'a policy uses one profile: name it default-scheduler');
     }
     for (const warning of warnings) warn?.(`${path}: ${warning}`);
+    for (const field of ['leaderElection', 'clientConnection']) {
+      if (Object.hasOwn(value as object, field)) warn?.(`${path}: ${field} has no effect in a policy`);
+    }
     if (profiles.size > 1) warn?.(`${path}: only the profile default-scheduler is used`);
     return { ...profile, backoff };
   } catch (error) {

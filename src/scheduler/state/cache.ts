@@ -36,7 +36,7 @@ export class SchedulerCache {
   readonly #objects = new MutableClusterObjects();
   readonly #nodesWithImage = new Map<string, number>();
   /** Reset to undefined when a node is added or removed, or its labels or taints change. */
-  #snapshot: NodeSnapshot | undefined;
+  #snapshot: (NodeSnapshot & { nowMillis: number }) | undefined;
   /** The pod indexes of the current snapshot. */
   #indexes = new PodIndexes();
   /** Each pod's nominated node, by pod uid. */
@@ -44,6 +44,13 @@ export class SchedulerCache {
   readonly #freeSlots: number[] = [];
   #slotCount = 0;
   #generation = 0;
+  #nowMillis = 0;
+
+  /** Sets the time that plugins read from the snapshot. */
+  setTime(nowMillis: number): void {
+    this.#nowMillis = nowMillis;
+    if (this.#snapshot !== undefined) this.#snapshot.nowMillis = nowMillis;
+  }
 
   setNode(node: Node): void {
     const info = this.#infoOf(node.metadata.name);
@@ -179,6 +186,7 @@ export class SchedulerCache {
     const indexes = new PodIndexes();
     this.#indexes = indexes;
     const snapshot: NodeSnapshot = {
+      nowMillis: this.#nowMillis,
       nodes,
       node: (name) => this.node(name),
       isRoomMade: () => this.#nominations.size > 0,

@@ -5,6 +5,8 @@ import type { NodeView } from './node-view.ts';
 
 /** A read-only view of all nodes. It does not change during a cycle. */
 export interface NodeSnapshot {
+  /** The scheduler's clock. The passing of time alone does not retry a pod that a plugin rejected. */
+  readonly nowMillis: number;
   /** The nodes in name order. */
   readonly nodes: readonly NodeView[];
   node(name: string): NodeView | undefined;

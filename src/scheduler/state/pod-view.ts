@@ -5,6 +5,7 @@ import { mustParseQuantity } from '../../api/formats/quantity.ts';
 import { claimsOf } from '../../api/storage/binding.ts';
 import type { Toleration } from '../../api/types/node.ts';
 import type { Affinity, Pod, PodSpec, TopologySpreadConstraint } from '../../api/types/pod.ts';
+import { jobAnnotations } from '../jobs/annotations.ts';
 import { amountsOf, type Amounts, type CpuAndMemory } from './amounts.ts';
 import { disksOf, type Disk } from './disks.ts';
 import { assignedDevices, gpuRequestOf, type GpuRequest } from './gpus.ts';
@@ -62,6 +63,10 @@ export interface PodView {
   readonly uid: string;
   readonly name: string;
   readonly createdAtMillis: number;
+  /** The owner of the pod's job. Defaults to the namespace. */
+  readonly tenant: string;
+  /** The run time that the user stated, or Infinity if there is none. */
+  readonly estimateMillis: number;
   /** The pod's `status.startTime`, or undefined if it has not started. */
   readonly startedAtMillis: number | undefined;
   /** The node that the pod is bound to. */
@@ -94,11 +99,14 @@ export class PodViews {
   #viewOf(pod: Pod): PodView {
     const { metadata, spec, status } = pod;
     const namespace = metadata.namespace ?? '';
+    const estimateSeconds = Number(metadata.annotations?.[jobAnnotations.estimate]);
     return {
       key: `${namespace}/${metadata.name}`,
       uid: metadata.uid,
       name: metadata.name,
       createdAtMillis: Date.parse(metadata.creationTimestamp),
+      tenant: metadata.annotations?.[jobAnnotations.tenant] ?? namespace,
+      estimateMillis: estimateSeconds > 0 ? estimateSeconds * 1000 : Infinity,
       startedAtMillis: status?.startTime === undefined ? undefined : Date.parse(status.startTime),
       nodeName: spec.nodeName === '' ? undefined : spec.nodeName,
       devices: assignedDevices(metadata),

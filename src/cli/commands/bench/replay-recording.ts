@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { replayRecording, type RecordingComparison } from '../../../../bench/scheduling/replay/recording.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { readRecording } from '../../../host/files/recording-file.ts';
+import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { readConfigurationOrPolicy } from '../../flags/scheduler-configuration-file.ts';
 
 interface ReplayRecordingOptions {
@@ -21,7 +22,7 @@ export function addReplayRecordingCommand(bench: Command): void {
     )
     .argument('<recording>', 'file written by `drydock scheduler --recording`')
     .option('--config <file>', 'KubeSchedulerConfiguration whose profiles make the decisions')
-    .option('--policy <name>', 'built-in policy that makes the decisions')
+    .option('--policy <policy>', `policy that makes the decisions: ${policySyntaxHelp}`)
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -37,7 +38,7 @@ Examples:
     .action(async (path: string, { config, policy, json }: ReplayRecordingOptions) => {
       const comparison = await replayRecording(
         readRecording(path),
-        readConfigurationOrPolicy(config, policy),
+        await readConfigurationOrPolicy(config, policy),
       );
       if (comparison.decisions === 0) throw new UserError(`${path}: the recording contains no decisions`);
       process.stdout.write(`${json === true ? JSON.stringify(comparison, null, 2) : render(comparison)}\n`);

@@ -36,7 +36,7 @@ Examples:
     .action(async (file: string | undefined, options: HistoryOptions) => {
       const seed = parseSeed(options.seed);
       const text = await exportHistory(
-        loadScenario(selectSource(file, options.swarm, options.scope), seed),
+        loadScenario(selectSource(file, options.swarm, options.scope, options.policy), seed),
         seed,
         options.format,
       );

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
 import { integerOption } from '../../../host/options.ts';
+import { policySyntaxHelp } from '../../flags/policy-option.ts';
 
 /** Adds the argument and the flags that select a scenario. */
 export function addScenarioArguments(command: Command): Command {
@@ -13,7 +14,8 @@ export function addScenarioArguments(command: Command): Command {
     .option(
       '--scope <scope>',
       'with --swarm, generate only this kind of scenario: store or cluster (default: both)',
-    );
+    )
+    .option('--policy <policy>', `scheduling policy, in place of the scenario's: ${policySyntaxHelp}`);
 }
 
 /** @throws UserError (exit code 2) */

@@ -112,7 +112,7 @@ Exit codes:
   2  the scenario or a flag is invalid`,
     )
     .action(async (file: string | undefined, options: SimOptions) => {
-      const source = selectSource(file, options.swarm, options.scope);
+      const source = selectSource(file, options.swarm, options.scope, options.policy);
       if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
       else await runOne(source, options);
     });

@@ -4,7 +4,6 @@ import { dirname } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
-import { applicationScenario } from '../../../../sim/application/application-scenario.ts';
 import { faultKinds } from '../../../../sim/application/application.ts';
 import { junitText } from '../../../../sim/application/junit.ts';
 import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
@@ -12,11 +11,12 @@ import { TestSummary, type TestReport } from '../../../../sim/application/test-r
 import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
 import { renderTest } from '../../../../sim/node/application-text.ts';
 import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
-import { loadScenario, rebaseManifests, sourceText } from '../../../../sim/node/source.ts';
+import { loadRawScenario, loadScenario, rebaseManifests, sourceText, type ScenarioSource } from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
 import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { invocation } from '../../../host/program.ts';
+import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import {
   argumentsText,
@@ -28,6 +28,7 @@ import {
 } from './test-options.ts';
 
 interface TestOptions extends ScenarioFlags {
+  readonly policy?: string;
   readonly seed?: string;
   readonly seeds?: string;
   readonly jobs?: string;
@@ -75,6 +76,7 @@ export function addTestCommand(sim: Command): void {
       '--wait <time>',
       `simulated time in which the application must start, and recover from a fault (default: ${waitDefault})`,
     )
+    .option('--policy <policy>', `scheduling policy: ${policySyntaxHelp} (default: kube-default)`)
     .option('--zones <n>', 'number of zones (default: 3, or as many as the pods need)')
     .option(
       '--nodes <n>',
@@ -159,14 +161,21 @@ async function test(
   });
   if (!planned.ok) throw usageError(planned.error);
   const plan = { ...planned.value, notices: [...notices, ...planned.value.notices] };
+  const source: ScenarioSource = {
+    type: 'application',
+    application: plan.application,
+    words: argumentsText(input.paths, options),
+    ...(options.policy !== undefined && { policy: options.policy }),
+  };
+  // Report an invalid scenario or policy before any thread starts.
+  loadScenario(source, seeds.from);
   if (isExport) {
-    exportScenario(plan, seeds.from, options.save);
+    exportScenario(source, seeds.from, options.save);
     return false;
   }
   // Write the file now, so that a wrong path is reported before the runs.
   if (options.junit !== undefined) writeOutput('--junit', options.junit, '');
-  const words = argumentsText(input.paths, options);
-  const report = await run(plan, words, { seeds, jobs, failFast: options.failFast === true });
+  const report = await run(plan, source, { seeds, jobs, failFast: options.failFast === true });
   if (options.junit !== undefined) writeOutput('--junit', options.junit, junitText(report));
   const json = JSON.stringify(report, null, 2);
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report));
@@ -181,13 +190,10 @@ async function test(
 
 async function run(
   plan: TestPlan,
-  words: string,
+  source: ScenarioSource,
   options: { readonly seeds: Seeds; readonly jobs: number; readonly failFast: boolean },
 ): Promise<TestReport> {
-  const source = { type: 'application', application: plan.application, words } as const;
   const summary = new TestSummary(plan, (seed) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`);
-  // Report an invalid scenario before any thread starts.
-  loadScenario(source, options.seeds.from);
   const stop = new AbortController();
   await sweep({
     ...options,
@@ -204,8 +210,8 @@ async function run(
   return summary.report();
 }
 
-function exportScenario({ application }: TestPlan, seed: number, file: string | undefined): void {
-  const scenario = rebaseManifests(applicationScenario(application, seed), '.', dirname(file ?? '.'));
+function exportScenario(source: ScenarioSource, seed: number, file: string | undefined): void {
+  const scenario = rebaseManifests(loadRawScenario(source, seed), '.', dirname(file ?? '.'));
   const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
   if (file === undefined) process.stdout.write(text);
   else writeOutput('--save', file, text);
