@@ -47,6 +47,8 @@ export class Intake {
   readonly #pods = new Map<string, Pod>();
   readonly #tenants = new Map<string, string>();
   readonly #labels = new Map<string, NonNullable<Job['labels']>>();
+  /** Consecutive jobs often have one size, which then needs no look-up. */
+  #last: { readonly size: PodSize; readonly priority: number; readonly pod: Pod } | undefined;
 
   /** @throws UserError if an option has an invalid value */
   constructor(options: Options, zeroRuns: 'keep' | 'drop' = 'keep') {
@@ -63,13 +65,17 @@ export class Intake {
   /** Returns the pod template of a size. Equal sizes give the same object. @throws RowError */
   podOf(size: PodSize, priority = 0): Pod {
     const { milliCpu, memoryMib, gpu } = size;
+    const last = this.#last;
+    if (last?.priority === priority && isSameSize(last.size, size)) return last.pod;
     const gpus = gpu === undefined ? '' : `${gpu.count} ${gpu.milli} ${gpu.models.join('|')}`;
-    return this.sharedPod(`${milliCpu} ${memoryMib} ${priority} ${gpus}`, () => {
+    const pod = this.sharedPod(`${milliCpu} ${memoryMib} ${priority} ${gpus}`, () => {
       if (![milliCpu, memoryMib * 2 ** 20, gpu?.count ?? 0].every(Number.isSafeInteger))
         throw new RowError('its requests are too large');
-      const pod = tracePod('job', size);
-      return priority === 0 ? pod : { ...pod, spec: { ...pod.spec, priority } };
+      const created = tracePod('job', size);
+      return priority === 0 ? created : { ...created, spec: { ...created.spec, priority } };
     });
+    this.#last = { size, priority, pod };
+    return pod;
   }
 
   sharedPod(key: string, create: () => Pod): Pod {
@@ -116,6 +122,16 @@ export class Intake {
 /** Returns how long a job holds its resources if it starts at once. Infinity if it never ends. */
 export function lifetimeMillis(job: Pick<JobRow, 'runMillis' | 'submitMillis' | 'leavesAtMillis'>): number {
   return Math.min(job.runMillis, (job.leavesAtMillis ?? Infinity) - job.submitMillis);
+}
+
+function isSameSize(a: PodSize, b: PodSize): boolean {
+  return (
+    a.milliCpu === b.milliCpu &&
+    a.memoryMib === b.memoryMib &&
+    a.gpu?.count === b.gpu?.count &&
+    a.gpu?.milli === b.gpu?.milli &&
+    a.gpu?.models === b.gpu?.models
+  );
 }
 
 /** Parses an option whose value is `exact`, a factor, or one of `words`. */

@@ -108,12 +108,10 @@ function notationOf(options: Options, defaults: Notation = {}): Notation {
   };
 }
 
+const anyModel: readonly string[] = [];
+
 /** Returns the request for a number of GPUs. A number below 1 is a share of one GPU. */
-export function gpuRequest(
-  gpus: number,
-  ledger: Ledger,
-  models: readonly string[] = [],
-): GpuRequest | undefined {
+export function gpuRequest(gpus: number, ledger: Ledger, models = anyModel): GpuRequest | undefined {
   if (gpus === 0) return undefined;
   if (gpus < 1) return { count: 1, milli: Math.max(1, Math.round(gpus * 1000)), models };
   if (!Number.isInteger(gpus)) ledger.change('the GPUs of each pod are rounded up to a whole number');

@@ -37,9 +37,10 @@ export function readTraceSource(source: TraceSource, seed: number, warn: (line: 
   const intake = new Intake(options, format?.zeroRuns);
   const given = cluster === undefined ? undefined : parseCluster(cluster);
   let recorded: readonly Node[] | void;
-  if (format === undefined)
-    recorded = generateInto(intake, parseSyntheticOptions(options, given, load), seed);
-  else recorded = format.read({ path, options, intake, hasCluster: given !== undefined, warn });
+  if (format === undefined) {
+    const settings = parseSyntheticOptions(options, given, load);
+    recorded = generateInto(intake, settings, seed, options.has('load') ? warn : undefined);
+  } else recorded = format.read({ path, options, intake, hasCluster: given !== undefined, warn });
   const counts = intake.ledger.close(path);
   const nodes = given ?? recorded;
   if (nodes === undefined)

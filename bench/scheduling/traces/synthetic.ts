@@ -105,9 +105,15 @@ export function syntheticTrace(options: SyntheticOptions, seed: number): Trace {
 
 /**
  * Passes generated jobs to the intake, and returns the nodes. There are three node types, some nodes with
- * taints, and small, medium and large pods, some with node selectors.
+ * taints, and small, medium and large pods, some with node selectors. `warn` is called if the trace is too
+ * short to offer `load`.
  */
-export function generateInto(intake: Intake, options: SyntheticOptions, seed: number): readonly Node[] {
+export function generateInto(
+  intake: Intake,
+  options: SyntheticOptions,
+  seed: number,
+  warn?: (line: string) => void,
+): readonly Node[] {
   const random = new RandomStream(`scheduling workload ${seed}`);
   const nodes = options.cluster ?? Array.from({ length: options.nodes }, (_, i) => generateNode(i, random));
   const templates = new PodTemplates(options.cluster !== undefined);
@@ -149,6 +155,11 @@ export function generateInto(intake: Intake, options: SyntheticOptions, seed: nu
     intake.ledger.countRow();
     intake.add(job, templates.all[templateIndexes[i]!]!.pod, undefined);
   }
+  const remedy = 'add jobs, or use --load in place of load=';
+  if (options.jobs < jobsAtOnce)
+    warn?.(`synthetic: all jobs together request less than load=${options.load}; ${remedy}`);
+  else if (options.arrivals === 'diurnal' && submitMillis < dayMillis / 2)
+    warn?.(`synthetic: load=${options.load} is the mean of a day, but the trace ends before noon; ${remedy}`);
   return nodes;
 }
 

@@ -21,7 +21,8 @@ export const philly: TraceFormat = {
   read(reading) {
     readJobTable(reading, { required: phillyColumns }, (row) => {
       const { podCount, size } = podsFor(row, 'num_gpus', reading.intake.ledger);
-      const [submitMillis, runMillis] = [row.timeMillis('timestamp'), row.durationMillis('duration')];
+      const submitMillis = row.timeMillis('timestamp');
+      const runMillis = row.durationMillis('duration');
       return { tenant: row.text('cluster'), submitMillis, podCount, size, runMillis };
     });
     return parseCluster('300x32c256g8gpu');

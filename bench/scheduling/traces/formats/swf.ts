@@ -1,6 +1,7 @@
 import type { Node } from '../../../../src/api/types/node.ts';
 import { nodeName } from '../cluster.ts';
 import type { Reading, TraceFormat } from '../format.ts';
+import { digitsIn } from '../input/numbers.ts';
 import { CsvRow, RowError } from '../input/row.ts';
 import { readLines } from '../input/text.ts';
 import { ColumnFacts, columnOptions, type SizedJob } from '../job-table.ts';
@@ -29,6 +30,17 @@ const fields = (
   'executable queue partition preceding-job think-time'
 ).split(' ');
 
+const at = {
+  job: 0,
+  submit: 1,
+  run: 3,
+  allocated: 4,
+  requested: 7,
+  estimate: 8,
+  status: 10,
+  user: 11,
+} as const;
+
 /** The format has no nodes, so a processor is a pod that requests nothing but one core. */
 const processor = { milliCpu: 1000, memoryMib: 0 };
 const coresPerNode = 16;
@@ -49,12 +61,15 @@ function read(reading: Reading): readonly Node[] | undefined {
   const header = new Map<string, number>();
   const processors = (): number | undefined => header.get('maxprocs') ?? header.get('maxnodes');
 
+  const values = new Float64Array(fields.length);
+  const needsCells = facts.columns.length > 0;
   const jobOf = (): SizedJob | string => {
-    if (row.cells.length < fields.length)
-      throw new RowError(`it has ${row.cells.length} fields, not ${fields.length}`);
-    const [submit, run, estimate] = [row.number('submit'), row.number('run'), row.number('requested-time')];
-    const [allocated, requested] = [row.number('allocated'), row.number('requested')];
-    const status = row.number('status');
+    const submit = values[at.submit]!;
+    const run = values[at.run]!;
+    const estimate = values[at.estimate]!;
+    const allocated = values[at.allocated]!;
+    const requested = values[at.requested]!;
+    const status = values[at.status]!;
     // A job that was checkpointed or swapped out has one line for the whole, and one for each part.
     if (status >= 2 && status <= 4) return 'it is a part of a job that has its own line';
     if (submit < 0) return 'the submission time is unknown';
@@ -65,8 +80,8 @@ function read(reading: Reading): readonly Node[] | undefined {
       return 'it has more processors than the machine';
     const stated = sizeField === 'larger' ? larger : sizeField === 'requested' ? requested : allocated;
     return {
-      name: `job-${row.text('job')}`,
-      tenant: row.text('user'),
+      name: `job-${values[at.job]!}`,
+      tenant: `${values[at.user]!}`,
       submitMillis: submit * 1000,
       podCount: stated > 0 ? stated : larger,
       size: processor,
@@ -86,8 +101,10 @@ function read(reading: Reading): readonly Node[] | undefined {
       continue;
     }
     ledger.countRow();
-    row.cells = cellsOf(text);
     try {
+      const isPlain = scanIntegers(text, values);
+      if (!isPlain || needsCells) row.cells = cellsOf(text);
+      if (!isPlain) parseCells(row, values);
       facts.add(row, jobOf());
     } catch (error) {
       if (!(error instanceof RowError)) throw error;
@@ -100,6 +117,28 @@ function read(reading: Reading): readonly Node[] | undefined {
       `${path}: the header has no MaxProcs or MaxNodes, so ${processorsDefault} processors are assumed; add --cluster, such as 1x128c512g`,
     );
   return machineOf(processors() ?? processorsDefault);
+}
+
+/** The fast path for a line of integers and spaces, which allocates nothing. Returns false for any other. */
+function scanIntegers(line: string, values: Float64Array): boolean {
+  let from = 0;
+  for (let i = 0; i < values.length; i++) {
+    while (line.charCodeAt(from) === 32) from++;
+    const space = line.indexOf(' ', from);
+    const to = space < 0 ? line.length : space;
+    const value = line.charCodeAt(from) === 45 ? -digitsIn(line, from + 1, to) : digitsIn(line, from, to);
+    if (Number.isNaN(value)) return false;
+    values[i] = value;
+    from = to;
+  }
+  return true;
+}
+
+/** @throws RowError */
+function parseCells(row: CsvRow, values: Float64Array): void {
+  if (row.cells.length < fields.length)
+    throw new RowError(`it has ${row.cells.length} fields, not ${fields.length}`);
+  for (const [i, field] of fields.entries()) values[i] = row.number(field);
 }
 
 function cellsOf(line: string): readonly string[] {

@@ -1,3 +1,5 @@
+import { digitsIn } from './numbers.ts';
+
 export type DateOrder = 'dmy' | 'mdy';
 
 /** A date and time as written. */
@@ -10,6 +12,8 @@ export interface WrittenTime {
 
 const clock = /(?:^|[T\s_,-]+)(\d\d?):(\d\d)(?::(\d\d)(?:[.,](\d+))?)?(?:\s*([AP])M)?/i;
 const zone = /^\s*(?:Z|UTC|GMT)?(?:([+-])(\d\d?):?(\d\d)?(?: [A-Z]{3,4})?)?(?:\s+(\d{4}))?$/i;
+/** The most common notation, which has a fast path. */
+const iso = /^\d{4}-\d\d-\d\d[T ](?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d$/;
 const yearFirst = /^(\d{4})[-/.](\d\d?)[-/.](\d\d?)$/;
 const yearLast = /^(\d\d?)([-/.]) ?(\d\d?)\2 ?(\d{4}|\d\d)$/;
 const dayThenName = /^(?:[a-z]+,? )?(\d\d?)\.?[ -]([a-z]{3,})\.?[ -](\d{4}|\d\d)$/i;
@@ -23,6 +27,11 @@ const months = 'january february march april may june july august september octo
  * `orderFor` is called only for a date such as `01/02/2024`.
  */
 export function parseDate(text: string, orderFor: (text: string) => DateOrder): WrittenTime | undefined {
+  if (iso.test(text)) {
+    const day = dayMillis(digitsIn(text, 0, 4), digitsIn(text, 5, 7), digitsIn(text, 8, 10));
+    const seconds = (digitsIn(text, 11, 13) * 60 + digitsIn(text, 14, 16)) * 60 + digitsIn(text, 17, 19);
+    return day === undefined ? undefined : { wallMillis: day + seconds * 1000, offsetMillis: undefined };
+  }
   const time = clock.exec(text);
   if (time === null) {
     const wallMillis = parseDay(text, orderFor);
@@ -74,12 +83,15 @@ function monthOf(name: string): number {
   return months.findIndex((month) => month.startsWith(name.toLowerCase())) + 1;
 }
 
-function dayMillis(yearText: string, month: number, dayText: string): number | undefined {
-  const [written, day] = [Number(yearText), Number(dayText)];
+function dayMillis(yearText: string | number, month: number, dayText: string | number): number | undefined {
+  const written = Number(yearText);
+  const day = Number(dayText);
   // Years of two digits are 1969 to 2068, as in POSIX.
-  const year = yearText.length === 4 ? written : written + (written < 69 ? 2000 : 1900);
+  const year = written >= 100 ? written : written + (written < 69 ? 2000 : 1900);
   const millis = Date.UTC(year, month - 1, day);
-  return month >= 1 && month <= 12 && day >= 1 && millis < Date.UTC(year, month, 1) ? millis : undefined;
+  return month >= 1 && month <= 12 && day >= 1 && (day <= 28 || millis < Date.UTC(year, month, 1))
+    ? millis
+    : undefined;
 }
 
 /** Offsets change only at multiples of a quarter of an hour. */

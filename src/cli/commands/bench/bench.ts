@@ -5,6 +5,7 @@ import { addFgdCommand } from './fgd.ts';
 import { addPerfCommand } from './perf.ts';
 import { addPodsCommand } from './pods.ts';
 import { addCompareCommand, addReplayCommand } from './replay.ts';
+import { addTraceCommand } from './trace.ts';
 import { addWhatIfCommand } from './whatif.ts';
 
 /** Adds `drydock bench` and its subcommands. */
@@ -13,6 +14,7 @@ export function addBenchCommand(program: Command): void {
   addReplayCommand(bench);
   addCompareCommand(bench);
   addWhatIfCommand(bench);
+  addTraceCommand(bench);
   addReplayRecordingCommand(bench);
   addFgdCommand(bench);
   addPerfCommand(bench);
