@@ -2,7 +2,7 @@
  * scheduler/ selects a node for each pod, as kube-scheduler does. Informers feed the core (core.ts), a state
  * machine made of the cache (state/), the queue (queue.ts) and the scheduling cycles (cycle/), which call a
  * profile's plugins (plugins/registry.ts). This file drives the core and applies its decisions through the
- * API.
+ * API. A queue policy (jobs/) runs in front of the core, and decides which jobs' pods it receives.
  *
  * The core is a pure function of its inputs, including the time. Only this file, driver/ and extenders/
  * perform I/O. `drydock bench` compares policies by replaying workloads through the same core.
@@ -40,13 +40,9 @@ import { createInformer } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import {
-  internalErrorMessage,
-  SchedulerCore,
-  type Action,
-  type CoreOptions,
-  type UntimedInput,
-} from './core.ts';
+import { internalErrorMessage, type Action, type CoreOptions, type UntimedInput } from './core.ts';
+import { createCore, type ClusterCore, type SchedulerAction } from './create-core.ts';
+import type { AdmissionSettings } from './jobs/admission/job-admission.ts';
 import type { ExtenderConfiguration } from './config/configuration.ts';
 import type { ExtenderResults } from './extenders/extender-results.ts';
 import { Extenders, needsExtenders } from './extenders/extenders.ts';
@@ -55,12 +51,17 @@ import { createObjectInformers } from './driver/object-informers.ts';
 import type { PodView } from './state/pod-view.ts';
 import { PodWriter } from './driver/pod-writer.ts';
 import { defaultPolicy } from './policies/registry.ts';
-import type { RecordedLine } from './driver/recording.ts';
+import { recordingVersion, type RecordedLine } from './driver/recording.ts';
 import type { AttemptResult, SchedulerMetrics } from './driver/scheduler-metrics.ts';
 
-export interface SchedulerOptions extends Partial<Pick<CoreOptions, 'profiles' | 'backoff' | 'onDecision'>> {
+export interface SchedulerOptions
+  extends
+    Partial<Pick<CoreOptions, 'profiles' | 'backoff' | 'onDecision'>>,
+    Pick<AdmissionSettings, 'timeScale' | 'preemption'> {
   readonly client: ApiClient;
-  /** The policy of `default-scheduler`, in place of `profiles`. Each leadership term creates it with fresh state. */
+  /** The name under which `policy` serves. Defaults to `default-scheduler`. */
+  readonly schedulerName?: string | undefined;
+  /** Replaces `profiles`. Each leadership term creates it with fresh state. */
   readonly policy?: PolicySource | undefined;
   /** Identifies this candidate in leader election. */
   readonly identity: string;
@@ -129,7 +130,9 @@ export class Scheduler {
         profile = this.#options.policy?.create();
         const options = {
           ...this.#options,
-          ...(profile !== undefined && { profiles: new Map([['default-scheduler', profile]]) }),
+          ...(profile !== undefined && {
+            profiles: new Map([[this.#options.schedulerName ?? 'default-scheduler', profile]]),
+          }),
         };
         await new SchedulingTerm(this.#platform, options, term.signal, fencingToken).run();
       } finally {
@@ -148,7 +151,7 @@ class SchedulingTerm {
   readonly #options: SchedulerOptions;
   readonly #profiles: ReadonlyMap<string, Profile>;
   readonly #signal: AbortSignal;
-  readonly #core: SchedulerCore;
+  readonly #core: ClusterCore;
   readonly #recorder: EventRecorder;
   /** A fenced client, which sends nothing after the term ends. */
   readonly #client: ApiClient;
@@ -171,9 +174,15 @@ class SchedulingTerm {
     this.#signal = signal;
     this.#profiles = options.profiles ?? defaultProfiles;
     this.#extenders = new Extenders(platform, options.extenders ?? []);
-    const { record, onDecision, extenders } = options;
+    const { record, onDecision, extenders, timeScale, preemption } = options;
     const seed = platform.random.integer(2 ** 32);
-    record?.({ type: 'begun', seed });
+    const wallOffsetMillis = platform.clock.wallMillis() - platform.clock.monotonicMillis();
+    record?.({
+      type: 'begun',
+      version: recordingVersion,
+      seed,
+      admission: { timeScale, preemption, wallOffsetMillis },
+    });
     const handleDecision: CoreOptions['onDecision'] = (decision) => {
       try {
         onDecision?.(decision);
@@ -183,8 +192,10 @@ class SchedulingTerm {
       }
       record?.({ type: 'chosen', pod: decision.pod, node: decision.node });
     };
-    this.#core = new SchedulerCore({
+    this.#core = createCore({
       ...options,
+      wallOffsetMillis,
+      warn: (problem) => platform.logger.warn('queue policy lacks valid input', { problem }),
       ...((record ?? onDecision) !== undefined && { onDecision: handleDecision }),
       ...(extenders !== undefined && {
         needsExtenders: ({ shape }) => needsExtenders(extenders, shape),
@@ -274,7 +285,7 @@ class SchedulingTerm {
     });
   }
 
-  #step(event: UntimedInput): readonly Action[] {
+  #step(event: UntimedInput): readonly SchedulerAction[] {
     const input = { ...event, atMillis: this.#platform.clock.monotonicMillis() };
     this.#options.record?.(input);
     return this.#core.step(input);
@@ -288,7 +299,7 @@ class SchedulingTerm {
     }
   }
 
-  #perform(action: Action): void {
+  #perform(action: SchedulerAction): void {
     switch (action.type) {
       case 'bind':
         return this.#track(this.#bind(action.pod, action.node));
@@ -297,6 +308,8 @@ class SchedulingTerm {
         return this.#track(this.#writer.reportUnschedulable(action));
       case 'evict':
         return this.#track(this.#evict(action));
+      case 'preempt':
+        return this.#track(this.#writer.preempt(action));
       case 'hold':
         return;
       case 'ask':

@@ -2,7 +2,7 @@ import { createReadStream, createWriteStream, openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import type { Logger } from '../../platform/logger.ts';
-import type { RecordedLine } from '../../scheduler/driver/recording.ts';
+import { recordingVersion, type RecordedLine } from '../../scheduler/driver/recording.ts';
 import { UserError } from '../../base/user-error.ts';
 
 /**
@@ -51,6 +51,8 @@ export async function* readRecording(path: string): AsyncGenerator<RecordedLine>
       number++;
       if (invalidLine !== undefined) break;
       const line = parseLine(text);
+      if (line?.type === 'begun' && (line.version ?? 1) > recordingVersion)
+        throw new Error(`its format version ${line.version} is from a newer release: upgrade drydock`);
       if (line === undefined || (number === 1 && line.type !== 'begun')) invalidLine = number;
       else yield line;
     }

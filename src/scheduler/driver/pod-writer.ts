@@ -10,6 +10,8 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Action } from '../core.ts';
+import type { JobPreemption } from '../jobs/admission/leaving-pods.ts';
+import { jobAnnotations } from '../jobs/annotations.ts';
 import type { PodView } from '../state/pod-view.ts';
 
 export interface PodWriterOptions {
@@ -63,23 +65,45 @@ export class PodWriter {
 
   /** Deletes a victim to make room for a pod of higher priority. */
   async evict(victim: PodView, preemptor: PodView, node: string): Promise<void> {
-    const { name, uid, shape } = victim;
-    const condition: Condition = {
-      type: 'DisruptionTarget',
-      status: 'True',
-      reason: 'PreemptionByScheduler',
-      message: `${preemptor.shape.schedulerName}: preempting to accommodate a higher priority pod`,
-    };
-    // Set the condition first. Without it, the terminated pod would count as an ordinary failure.
-    if (!(await this.#patchStatus(victim, { conditions: [condition] }))) return;
-    const deletion = this.#options.client.resource(pods).delete(name, { namespace: shape.namespace, uid });
-    if (!(await this.#tryRequest(victim, deletion))) return;
+    const message = `${preemptor.shape.schedulerName}: preempting to accommodate a higher priority pod`;
+    if (!(await this.#deleteVictim(victim, message))) return;
     this.#recordEvent(
       victim,
       preemptor,
       'Normal',
       'Preempted',
       `Preempted by pod ${preemptor.uid} on node ${node}`,
+    );
+  }
+
+  /** Deletes a pod of a job that a queue policy has preempted. */
+  async preempt({ victim, policy, cost }: JobPreemption): Promise<void> {
+    const annotations = {
+      [jobAnnotations.preemptedProgress]: cost.progress,
+      [jobAnnotations.preemptedOverhead]: `${cost.overheadMillis / 1000}`,
+    };
+    const message = `${victim.shape.schedulerName}: preempted by queue policy ${policy}`;
+    if (!(await this.#deleteVictim(victim, message, annotations))) return;
+    this.#recordEvent(victim, victim, 'Normal', 'Preempted', `Preempted by queue policy ${policy}`);
+  }
+
+  async #deleteVictim(
+    victim: PodView,
+    message: string,
+    annotations?: Record<string, string>,
+  ): Promise<boolean> {
+    const { name, uid, shape } = victim;
+    const condition: Condition = {
+      type: 'DisruptionTarget',
+      status: 'True',
+      reason: 'PreemptionByScheduler',
+      message,
+    };
+    // Set the condition first. Without it, the terminated pod would count as an ordinary failure.
+    if (!(await this.#patchStatus(victim, { conditions: [condition] }, annotations))) return false;
+    return this.#tryRequest(
+      victim,
+      this.#options.client.resource(pods).delete(name, { namespace: shape.namespace, uid }),
     );
   }
 
@@ -97,9 +121,9 @@ export class PodWriter {
     this.#options.recorder.record(eventSubject(pod), type, reason, message, scheduledPod.shape.schedulerName);
   }
 
-  #patchStatus(pod: PodView, status: unknown): Promise<boolean> {
+  #patchStatus(pod: PodView, status: unknown, annotations?: Record<string, string>): Promise<boolean> {
     const { name, uid, shape } = pod;
-    const patch = { metadata: { uid }, status };
+    const patch = { metadata: { uid, ...(annotations && { annotations }) }, status };
     const options = { type: 'strategic', namespace: shape.namespace, subresource: 'status' } as const;
     return this.#tryRequest(pod, this.#options.client.resource(pods).patch(name, patch, options));
   }

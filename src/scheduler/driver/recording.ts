@@ -1,6 +1,11 @@
 import { must } from '../../base/assert.ts';
-import { SchedulerCore, type CoreOptions, type Input } from '../core.ts';
+import type { CoreOptions, Input } from '../core.ts';
+import { createCore, type ClusterCore } from '../create-core.ts';
 import type { PolicySource, Profile } from '../framework.ts';
+import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
+
+/** Version 2 added `version` and `admission` to TermStart. */
+export const recordingVersion = 2;
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
 export type RecordedLine = TermStart | Input | Choice;
@@ -8,7 +13,10 @@ export type RecordedLine = TermStart | Input | Choice;
 /** Marks the start of a leadership term, with an empty core. */
 export interface TermStart {
   readonly type: 'begun';
+  /** Absent in version 1. */
+  readonly version?: number;
   readonly seed: number;
+  readonly admission?: AdmissionSettings;
 }
 
 /** The decision for one pod. */
@@ -39,7 +47,7 @@ export interface ReplayerOptions extends Omit<CoreOptions, 'seed' | 'onDecision'
  */
 export class RecordingReplayer {
   readonly #options: ReplayerOptions;
-  #core: SchedulerCore | undefined;
+  #core: ClusterCore | undefined;
   #profile: Profile | undefined;
   #choices: Choice[] = [];
   #awaitsExtenders = false;
@@ -57,8 +65,11 @@ export class RecordingReplayer {
         void this.#choices.push({ type: 'chosen', pod, node });
       this.#profile?.dispose?.();
       this.#profile = this.#options.policy?.create();
-      const profiles = this.#profile === undefined ? this.#options.profiles : new Map([['default-scheduler', this.#profile]]);
-      this.#core = new SchedulerCore({ ...this.#options, profiles, seed: line.seed, onDecision });
+      const profiles =
+        this.#profile === undefined
+          ? this.#options.profiles
+          : new Map([['default-scheduler', this.#profile]]);
+      this.#core = createCore({ ...this.#options, ...line.admission, profiles, seed: line.seed, onDecision });
       return undefined;
     }
     // A different policy may not have called the extenders where the recorded one did.

@@ -56,6 +56,10 @@ export class JobCluster {
     return this.#cache.snapshot();
   }
 
+  setTime(nowMillis: number): void {
+    this.#cache.setTime(nowMillis);
+  }
+
   setNode(node: Node): void {
     this.#cache.setNode(node);
     this.#changed();

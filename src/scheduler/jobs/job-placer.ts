@@ -164,6 +164,17 @@ export class JobPlacer {
     );
   }
 
+  /** Returns the reason why `fitsEmptyCluster` is false. */
+  whyUnfit(job: JobSpec): string {
+    const snapshot = this.#cluster.snapshot();
+    for (const pod of job.pods ?? [job.pod]) {
+      if (this.#cycle.feasible(pod, snapshot).length > 0) continue;
+      const decision = this.#cycle.decide(pod, snapshot);
+      if (decision.type === 'unschedulable') return decision.message;
+    }
+    return `the nodes have no room for ${job.podCount} such pods`;
+  }
+
   #emptyRoomOf(shape: PodShape): EmptyRoom {
     if (this.#emptyRoomVersion !== this.#cluster.version) {
       this.#emptyRoomVersion = this.#cluster.version;
@@ -276,10 +287,11 @@ export class JobPlacer {
 }
 
 /** Returns the job's pod with this index, as an unbound pod with the given uid. */
-export function podOf({ name: job, pod, pods, podCount }: JobSpec, index: number, uid: string): PodView {
+export function podOf(spec: JobSpec, index: number, uid: string): PodView {
+  const { name: job, pod, pods, podCount, tenant, estimateMillis = Infinity } = spec;
   if (pods !== undefined) return { ...pods[index]!, uid, nodeName: undefined, nominatedNode: undefined };
   const name = podCount === 1 ? job : `${job}-${index}`;
-  return { ...pod, uid, name, key: `${pod.shape.namespace}/${name}` };
+  return { ...pod, uid, name, key: `${pod.shape.namespace}/${name}`, tenant, estimateMillis };
 }
 
 function podCountsOf({ pod, pods, podCount }: JobSpec): ReadonlyMap<PodShape, number> {

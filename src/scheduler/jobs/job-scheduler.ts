@@ -153,6 +153,11 @@ export class JobScheduler {
     return this.#parked.has(must(this.#jobs.get(spec)));
   }
 
+  /** Returns the reason why a parked job cannot run, for its user. */
+  whyUnfit(spec: JobSpec): string {
+    return this.#placer.whyUnfit(spec);
+  }
+
   /** Returns the time of the policy's timer. */
   nextWakeMillis(): number | undefined {
     return this.#wakeMillis === Infinity ? undefined : this.#wakeMillis;
@@ -161,6 +166,7 @@ export class JobScheduler {
   /** Runs a pass if anything has changed or the timer is due. Preemptions come first in the result. */
   decide(nowMillis: number): readonly JobDecision[] {
     this.#context.nowMillis = nowMillis;
+    this.cluster.setTime(nowMillis);
     const hasClusterChanged = this.#clusterVersion !== this.cluster.version;
     if (hasClusterChanged) this.#updateParked();
     const hasEvents = this.#submitted.length + this.#ended.length + this.#requeued.length > 0;

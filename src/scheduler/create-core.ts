@@ -1,0 +1,17 @@
+import { SchedulerCore, type Action, type Input } from './core.ts';
+import { JobAdmission, type AdmissionOptions } from './jobs/admission/job-admission.ts';
+import type { JobPreemption } from './jobs/admission/leaving-pods.ts';
+
+export type SchedulerAction = Action | JobPreemption;
+
+/** The state machine that a cluster's scheduler drives. */
+export interface ClusterCore extends Pick<SchedulerCore, 'nextWakeMillis' | 'pendingCounts'> {
+  step(input: Input): readonly SchedulerAction[];
+}
+
+/** Returns the scheduler core, behind the queue policy if a profile has one. */
+export function createCore(options: AdmissionOptions): ClusterCore {
+  for (const [schedulerName, { queue }] of options.profiles)
+    if (queue !== undefined) return new JobAdmission(schedulerName, options);
+  return new SchedulerCore(options);
+}

@@ -1,0 +1,474 @@
+import { must } from '../../../base/assert.ts';
+import { compareStrings } from '../../../base/order.ts';
+import { isPodTerminal } from '../../../api/pods/state.ts';
+import type { Pod } from '../../../api/types/pod.ts';
+import { SchedulerCore, type Action, type CoreOptions, type Input } from '../../core.ts';
+import type { Profile } from '../../framework.ts';
+import type { QueueCounts } from '../../queue.ts';
+import { PodViews, type PodView } from '../../state/pod-view.ts';
+import { isCustomPlugin } from '../job-placer.ts';
+import { JobScheduler, type JobDecision } from '../job-scheduler.ts';
+import type { JobSpec } from '../job.ts';
+import { JobProgress, restartFromZero } from '../progress.ts';
+import type { PreemptionCost } from '../queue-policy.ts';
+import { roomOn } from '../room.ts';
+import { LeavingPods, type JobPreemption } from './leaving-pods.ts';
+import { isSystemPod, jobFactsOf, pinned } from './pod-facts.ts';
+import { PodGroups, type Member, type PodJob, type Slot } from './pod-groups.ts';
+
+/** The settings of a queue policy on a cluster. They are plain JSON, so that a recording can hold them. */
+export interface AdmissionSettings {
+  /** The policy's clock runs this many times as fast as the scheduler's. Defaults to 1. */
+  readonly timeScale?: number | undefined;
+  /** The cost of a preemption for which the policy states none. */
+  readonly preemption?: PreemptionCost | undefined;
+  /** The wall-clock time at `atMillis` 0. Without it, the timestamps of pods are not used. */
+  readonly wallOffsetMillis?: number | undefined;
+}
+
+export interface AdmissionOptions extends CoreOptions, AdmissionSettings {
+  readonly warn?: ((line: string) => void) | undefined;
+}
+
+/** A started job returns to the queue if its pods are not bound within this time. */
+const startMillisMax = 120_000;
+/** The shorter limit after the core has rejected one of its pods. */
+const rejectedMillisMax = 5000;
+/** A preempted job is cancelled if its pods do not come back within this time. */
+const returnMillisMax = 120_000;
+/** A start that failed costs the job nothing. */
+const freeOfCost: PreemptionCost = { progress: 'keep', overheadMillis: 0 };
+
+/**
+ * Runs a queue policy on a cluster, in front of the scheduler core and with the same inputs. It groups pods into
+ * jobs and holds them back from the core. When the policy starts a job, its pods are released, each pinned to its
+ * node, once the victims on those nodes have left. The core then reserves and binds them as a gang.
+ *
+ * The job scheduler keeps its own model of the nodes. Each bound pod is in it exactly once: through the placement
+ * of its job, or else as a foreign pod. Only leaving pods are not.
+ */
+export class JobAdmission {
+  readonly #options: AdmissionOptions;
+  readonly #schedulerName: string;
+  readonly #policyName: string;
+  readonly #core: SchedulerCore;
+  readonly #scheduler: JobScheduler;
+  readonly #views = new PodViews();
+  readonly #groups = new PodGroups();
+  readonly #leaving = new LeavingPods();
+  readonly #jobOf = new Map<JobSpec, PodJob>();
+  /** The started jobs with pods that have not been released, in the order of their starts. */
+  readonly #starting = new Set<PodJob>();
+  /** The times at which jobs stop waiting for their bindings or for their pods. */
+  readonly #deadlines = new Map<PodJob, number>();
+  /** The jobs whose pods may need a new message about why they wait. */
+  readonly #unreported = new Set<PodJob>();
+  /** The scheduler's time. It is undefined before the first `decide`, while the existing pods are listed. */
+  #decidedMillis: number | undefined;
+  #nowMillis = 0;
+
+  /** The policy manages the pods of `schedulerName`, whose profile must have a queue policy. */
+  constructor(schedulerName: string, options: AdmissionOptions) {
+    const { profiles, seed, preemption, warn } = options;
+    const profile = must(profiles.get(schedulerName));
+    this.#options = options;
+    this.#schedulerName = schedulerName;
+    this.#policyName = profile.name;
+    this.#scheduler = new JobScheduler({ profile, seed, preemption, warn });
+    this.#core = new SchedulerCore({
+      ...options,
+      profiles: new Map([...profiles, [schedulerName, forBinding(profile)]]),
+    });
+  }
+
+  /** Pods that the policy holds count as gated. */
+  pendingCounts(): QueueCounts {
+    const counts = this.#core.pendingCounts();
+    let held = 0;
+    for (const { stage, view } of this.#groups.members())
+      if (stage === 'held' && view.nodeName === undefined) held++;
+    return { ...counts, gated: counts.gated + held };
+  }
+
+  nextWakeMillis(): number | undefined {
+    const timer = (this.#scheduler.nextWakeMillis() ?? Infinity) / (this.#options.timeScale ?? 1);
+    let next = Math.min(this.#core.nextWakeMillis() ?? Infinity, this.#leaving.nextWakeMillis());
+    // Rounding up makes sure that the timer is due at that time.
+    next = Math.min(next, Math.floor(timer) + 1);
+    for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
+    return next === Infinity ? undefined : next;
+  }
+
+  /** @throws PolicyError if the policy fails, after which this object must be discarded */
+  step(input: Input): readonly (Action | JobPreemption)[] {
+    const { cluster } = this.#scheduler;
+    this.#nowMillis = input.atMillis;
+    switch (input.type) {
+      case 'pod':
+      case 'pod-gone':
+        this.#onPod(input.pod, input.type === 'pod-gone' || isPodTerminal(input.pod));
+        return [];
+      case 'decide':
+        return this.#decide();
+      case 'node':
+        cluster.setNode(input.node);
+        break;
+      case 'node-gone':
+        cluster.removeNode(input.name);
+        break;
+      case 'object':
+        cluster.setObject(input.kind, input.name, input.value);
+        break;
+      case 'binding-failed':
+        return this.#onBindingFailed(input);
+      default:
+        break;
+    }
+    return this.#stepCore(input);
+  }
+
+  #onPod(pod: Pod, isGone: boolean): void {
+    const view = this.#views.of(pod);
+    const { uid, nodeName, shape } = view;
+    const { cluster } = this.#scheduler;
+    const member = this.#groups.get(uid);
+    const isManaged = shape.schedulerName === this.#schedulerName && !isSystemPod(view);
+    if (isGone || view.terminating || nodeName !== undefined || !isManaged) this.#send(pod, isGone);
+    if (isGone || (isManaged && view.terminating)) {
+      if (member?.job !== undefined) member.job.hasSucceeded = pod.status?.phase === 'Succeeded';
+      if (member !== undefined) this.#groups.remove(member);
+      cluster.removeForeignPod(uid);
+      if (isGone) this.#leaving.remove(uid);
+      else if (nodeName !== undefined || this.#leaving.has(uid))
+        this.#leaving.addTerminating(uid, nodeName ?? '');
+    } else if (!isManaged) {
+      if (nodeName !== undefined) cluster.setForeignPod(view);
+    } else if (member !== undefined) {
+      this.#onMemberUpdate(member, pod, view);
+    } else if (!this.#leaving.has(uid) && shape.schedulingGates.length === 0) {
+      this.#groups.add(pod, view, this.#decidedMillis === undefined ? undefined : this.#nowMillis);
+      if (nodeName !== undefined) cluster.setForeignPod(view);
+    }
+  }
+
+  #onMemberUpdate(member: Member, pod: Pod, view: PodView): void {
+    const { job, slot, view: before } = member;
+    member.pod = pod;
+    member.view = view;
+    if (view.nodeName !== undefined && slot?.node !== view.nodeName)
+      this.#scheduler.cluster.setForeignPod(view);
+    if (job === undefined) return;
+    const isBoundElsewhere = view.nodeName !== undefined && slot?.node !== view.nodeName;
+    const hasNewRequirements = slot === undefined && before.shape !== view.shape;
+    if (isBoundElsewhere || hasNewRequirements) this.#withdraw(job, 'cancelled');
+    if (job.spec === undefined || before.nodeName !== view.nodeName) this.#groups.markChanged(job);
+  }
+
+  #onBindingFailed(input: Extract<Input, { type: 'binding-failed' }>): readonly Action[] {
+    const member = this.#groups.get(input.uid);
+    if (member?.stage === 'binding') member.stage = 'released';
+    // The pod counted as foreign from the start of its binding.
+    if (member?.view.nodeName === undefined) this.#scheduler.cluster.removeForeignPod(input.uid);
+    return this.#stepCore(input);
+  }
+
+  #decide(): readonly (Action | JobPreemption)[] {
+    const now = this.#nowMillis;
+    this.#decidedMillis = now;
+    for (;;) {
+      // The core goes first, so that system pods are placed even if the policy fails.
+      const actions = this.#stepCore({ type: 'decide', atMillis: now });
+      if (actions.length > 0) return actions;
+      for (const [job, deadline] of this.#deadlines) if (deadline <= now) this.#onDeadline(job);
+      if (this.#reconcile() || this.#releaseNext()) continue;
+      const decisions = this.#scheduler.decide(this.#policyMillis(now));
+      for (const decision of decisions) this.#apply(decision);
+      if (decisions.length > 0) continue;
+      const deletions = this.#leaving.takeDeletions(now);
+      return deletions.length > 0 ? deletions : this.#reportNext();
+    }
+  }
+
+  #stepCore(input: Input): readonly Action[] {
+    const actions = this.#core.step(input);
+    for (const action of actions) {
+      if (action.type !== 'bind' && action.type !== 'reject') continue;
+      const member = this.#groups.get(action.pod.uid);
+      if (action.type === 'reject') {
+        if (member?.job?.slots !== undefined) this.#setDeadline(member.job, rejectedMillisMax);
+        continue;
+      }
+      if (member !== undefined) member.stage = 'binding';
+      if (member?.slot === undefined && !this.#leaving.has(action.pod.uid))
+        this.#scheduler.cluster.setForeignPod({ ...action.pod, nodeName: action.node });
+    }
+    return actions;
+  }
+
+  /** Brings the job scheduler up to date with the pods. Reports whether any job had changed. */
+  #reconcile(): boolean {
+    // A job without pods ends first, so that an unrelated pod of its group does not inherit its place.
+    const emptied = this.#groups.takeChanged();
+    for (const job of emptied) {
+      if (job.members.size === 0 && !job.awaitsPods) this.#remove(job);
+      else this.#groups.markChanged(job);
+    }
+    this.#groups.assignSpare();
+    const changed = this.#groups
+      .takeChanged()
+      .map((job) => ({ job, submitMillis: this.#submitMillisOf(job) }));
+    changed.sort((a, b) => a.submitMillis - b.submitMillis || compareOldJobs(a.job, b.job));
+    for (const { job, submitMillis } of changed) {
+      if (job.members.size >= job.podCount) job.awaitsPods = false;
+      if (job.slots !== undefined) this.#fillSlots(job);
+      else this.#reconcileWaiting(job, submitMillis);
+    }
+    return emptied.length + changed.length > 0;
+  }
+
+  #reconcileWaiting(job: PodJob, submitMillis: number): void {
+    const members = [...job.members];
+    const unbound = members.filter(({ view }) => view.nodeName === undefined);
+    if (unbound.length < members.length) {
+      this.#withdraw(job, 'cancelled');
+      if (unbound.length === 0) return this.#adopt(job, submitMillis);
+      // An earlier scheduler bound a part of the gang. The core completes it, and then it is adopted.
+      for (const member of unbound) if (member.stage === 'held') this.#release(member, member.pod);
+      return;
+    }
+    this.#unreported.add(job);
+    if (job.awaitsPods) return;
+    this.#deadlines.delete(job);
+    if (members.length < job.podCount) return this.#withdraw(job, 'cancelled');
+    if (job.spec === undefined && members.every(({ stage }) => stage === 'held'))
+      this.#scheduler.submit(this.#createSpec(job, submitMillis), this.#policyMillis(this.#nowMillis));
+  }
+
+  #adopt(job: PodJob, submitMillis: number): void {
+    const members = [...job.members];
+    const pods = members.map(({ view }) => view);
+    if (pods.some(({ nodeName }) => this.#scheduler.snapshot().node(must(nodeName)) === undefined)) return;
+    job.slots = members.map(
+      (member) => (member.slot = { node: must(member.view.nodeName), planned: member.view, member }),
+    );
+    for (const { uid } of pods) this.#scheduler.cluster.removeForeignPod(uid);
+    const startMillis = this.#fromWallMillis(pods[0]!.startedAtMillis) ?? this.#nowMillis;
+    this.#scheduler.adopt(this.#createSpec(job, submitMillis), pods, this.#policyMillis(startMillis));
+    this.#groups.markChanged(job);
+  }
+
+  #createSpec(job: PodJob, submitMillis: number): JobSpec {
+    const members = [...job.members];
+    const { pod, view } = members[0]!;
+    const { tenant, estimateMillis, runMillis, attainedMillis, problem } = jobFactsOf(pod);
+    if (problem !== undefined) this.#options.warn?.(`pod ${view.key}: ${problem}`);
+    job.spec = {
+      name: job.name,
+      tenant,
+      submitMillis: this.#policyMillis(submitMillis),
+      podCount: members.length,
+      pod: view,
+      pods: members.map((member) => member.view),
+      estimateMillis,
+      progress: new JobProgress(runMillis, attainedMillis),
+    };
+    this.#jobOf.set(job.spec, job);
+    return job.spec;
+  }
+
+  #submitMillisOf({ members: [first] }: PodJob): number {
+    if (first === undefined) return this.#nowMillis;
+    const { pod, view, seenMillis } = first;
+    const stated = this.#fromWallMillis(jobFactsOf(pod).submitMillis);
+    return stated ?? seenMillis ?? this.#fromWallMillis(view.createdAtMillis) ?? this.#nowMillis;
+  }
+
+  #apply(decision: JobDecision): void {
+    const job = this.#jobOf.get(decision.job);
+    if (job === undefined) return;
+    if (decision.type === 'preempt') this.#stop(job, decision.cost);
+    if (decision.type !== 'start') return;
+    const planned = must(decision.job.pods);
+    job.slots = decision.allocations.map(({ node }, i) => ({
+      node: node.name,
+      planned: planned[i]!,
+      member: undefined,
+    }));
+    this.#groups.markChanged(job);
+  }
+
+  /** Gives each member of a started job a node. */
+  #fillSlots(job: PodJob): void {
+    const free = new Map<string, Slot>();
+    for (const slot of must(job.slots)) if (slot.member === undefined) free.set(slot.planned.name, slot);
+    const unplaced = [...job.members].filter(({ slot }) => slot === undefined);
+    // A gang that was adopted with pods missing has no slots for them.
+    if (unplaced.length > free.size || unplaced.some(({ view }) => view.nodeName !== undefined))
+      return this.#withdraw(job, 'cancelled');
+    const take = (member: Member, slot: Slot | undefined): void => {
+      if (slot === undefined) return;
+      free.delete(slot.planned.name);
+      slot.member = member;
+      member.slot = slot;
+      this.#starting.add(job);
+    };
+    for (const member of unplaced) take(member, free.get(member.view.name));
+    for (const member of unplaced.filter(({ slot }) => slot === undefined)) {
+      const slots = [...free.values()];
+      take(member, slots.find(({ planned }) => haveSameRequests(planned, member.view)) ?? slots[0]);
+    }
+    if (job.awaitsPods) return;
+    if ([...job.members].some(({ view }) => view.nodeName === undefined))
+      this.#setDeadline(job, startMillisMax);
+    else this.#deadlines.delete(job);
+  }
+
+  /** Releases the pods of the first started job that waits for no pod to arrive or leave. */
+  #releaseNext(): boolean {
+    for (const job of this.#starting) {
+      const held = [...job.members].filter(
+        ({ stage, view }) => stage === 'held' && view.nodeName === undefined,
+      );
+      if (job.awaitsPods || this.#waitsForVictims(held)) continue;
+      this.#starting.delete(job);
+      for (const member of held)
+        this.#release(member, pinned(member.pod, member.view, must(member.slot).node, held.length));
+      return true;
+    }
+    return false;
+  }
+
+  #waitsForVictims(members: readonly Member[]): boolean {
+    const counts = new Map<string, number>();
+    return members.some(({ slot, view }) => {
+      const name = must(slot).node;
+      const node = this.#leaving.isAnyOn(name) ? this.#core.snapshot().node(name) : undefined;
+      counts.set(name, (counts.get(name) ?? 0) + 1);
+      return node !== undefined && roomOn(node, view.shape) < must(counts.get(name));
+    });
+  }
+
+  #release(member: Member, pod: Pod): void {
+    member.stage = 'released';
+    member.reported = undefined;
+    this.#send(pod, false);
+  }
+
+  /** Takes the job's pods off their nodes. The job scheduler has already returned the job to its queue. */
+  #stop(job: PodJob, cost: PreemptionCost): void {
+    for (const member of job.members) {
+      const { view, slot, stage } = member;
+      if (view.nodeName === undefined && stage !== 'binding') continue;
+      this.#leaving.addVictim(view, must(slot).node, { policy: this.#policyName, cost });
+      this.#groups.remove(member);
+      job.awaitsPods = job.group.isReplaceable;
+    }
+    this.#clearSlots(job);
+    if (job.awaitsPods) this.#setDeadline(job, returnMillisMax);
+  }
+
+  #clearSlots(job: PodJob): void {
+    for (const member of job.members) {
+      const { view, stage, slot } = member;
+      const nodeName = view.nodeName ?? (stage === 'binding' ? slot?.node : undefined);
+      member.slot = undefined;
+      if (nodeName !== undefined) this.#scheduler.cluster.setForeignPod({ ...view, nodeName });
+      else if (stage === 'released') {
+        member.stage = 'held';
+        this.#send(member.pod, true);
+      }
+    }
+    job.slots = undefined;
+    this.#starting.delete(job);
+    if (!job.awaitsPods) this.#deadlines.delete(job);
+    this.#groups.markChanged(job);
+  }
+
+  #onDeadline(job: PodJob): void {
+    this.#deadlines.delete(job);
+    if (job.awaitsPods) return this.#withdraw(job, 'cancelled');
+    const hasBoundPods = [...job.members].some(({ view }) => view.nodeName !== undefined);
+    const cost = hasBoundPods ? restartFromZero : freeOfCost;
+    this.#scheduler.requeue(must(job.spec), this.#policyMillis(this.#nowMillis), cost);
+    this.#stop(job, cost);
+  }
+
+  /** Removes the job from the job scheduler. If it still has pods, it is submitted or adopted again. */
+  #withdraw(job: PodJob, state: 'completed' | 'cancelled'): void {
+    if (job.spec === undefined) return;
+    this.#scheduler.end(job.spec, state, this.#policyMillis(this.#nowMillis));
+    this.#jobOf.delete(job.spec);
+    job.spec = undefined;
+    job.awaitsPods = false;
+    this.#clearSlots(job);
+  }
+
+  #remove(job: PodJob): void {
+    this.#withdraw(job, job.hasSucceeded ? 'completed' : 'cancelled');
+    this.#groups.removeJob(job);
+    this.#unreported.delete(job);
+  }
+
+  /** Returns the messages for the waiting pods of one job, so that the driver can bound its requests. */
+  #reportNext(): readonly Action[] {
+    for (const job of this.#unreported) {
+      this.#unreported.delete(job);
+      if (job.slots !== undefined) continue;
+      const message = this.#whyWaiting(job);
+      const members = [...job.members].filter(
+        ({ stage, reported }) => stage === 'held' && reported !== message,
+      );
+      for (const member of members) member.reported = message;
+      if (members.length > 0)
+        return members.map(({ view }) => ({ type: 'reject', pod: view, message, nominatedNode: undefined }));
+    }
+    return [];
+  }
+
+  #whyWaiting({ name, spec, members, podCount }: PodJob): string {
+    if (spec === undefined || members.size < podCount)
+      return `job ${name} waits until it has ${podCount} pods`;
+    if (!this.#scheduler.isParked(spec))
+      return `job ${name} waits in the queue of policy ${this.#policyName}`;
+    return `job ${name} would not fit even if no other job ran: ${this.#scheduler.whyUnfit(spec)}`;
+  }
+
+  #setDeadline(job: PodJob, afterMillis: number): void {
+    this.#deadlines.set(job, Math.min(this.#deadlines.get(job) ?? Infinity, this.#nowMillis + afterMillis));
+  }
+
+  #send(pod: Pod, isGone: boolean): void {
+    this.#core.step({ type: isGone ? 'pod-gone' : 'pod', pod, atMillis: this.#nowMillis });
+  }
+
+  #policyMillis(millis: number): number {
+    return millis * (this.#options.timeScale ?? 1);
+  }
+
+  /** Converts a timestamp of the API to the scheduler's time. A time in the future counts as now. */
+  #fromWallMillis(wallMillis: number | undefined): number | undefined {
+    const millis = (wallMillis ?? NaN) - (this.#options.wallOffsetMillis ?? NaN);
+    return Number.isNaN(millis) ? undefined : Math.min(millis, this.#nowMillis);
+  }
+}
+
+/** Orders the jobs that existed before this scheduler by name, because their timestamps have whole seconds. */
+function compareOldJobs({ members: [a] }: PodJob, { members: [b] }: PodJob): number {
+  const keyOf = (member: Member | undefined): string =>
+    member?.seenMillis === undefined ? (member?.view.key ?? '') : '';
+  return compareStrings(keyOf(a), keyOf(b));
+}
+
+function haveSameRequests({ shape: a }: PodView, { shape: b }: PodView): boolean {
+  return JSON.stringify([a.requests, a.gpu]) === JSON.stringify([b.requests, b.gpu]);
+}
+
+/** Returns the profile for the core. Custom plugins have taken part in the job's placement, and may keep state. */
+function forBinding({ queue: _queue, ...profile }: Profile): Profile {
+  const plugins = profile.plugins.map(({ plugin, weight }) => {
+    if (!isCustomPlugin(plugin)) return { plugin, weight };
+    const devices = plugin.devices?.bind(plugin);
+    return { plugin: { name: plugin.name, ...(devices && { devices }) }, weight: 0 };
+  });
+  return { ...profile, plugins };
+}
