@@ -5,6 +5,7 @@ import { createRequire, isBuiltin } from 'node:module';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { linkPolicy, loadError, type PolicyHost } from '../../scheduler/loading/link-policy.ts';
 import { ModuleEvaluator, type ModuleExports } from '../../scheduler/loading/modules.ts';
+import { startCommand } from './external-policy.ts';
 import { readPolicyBundle } from './read-bundle.ts';
 
 interface LoadOptions {
@@ -14,9 +15,10 @@ interface LoadOptions {
   readonly warn?: (line: string) => void;
 }
 
-/** Gives policies the modules of Node.js. */
+/** Gives policies the modules of Node.js, and child processes. */
 export const nodePolicyHost: PolicyHost = {
   requireBuiltIn: (specifier): unknown => (isBuiltin(specifier) ? createRequire('/')(specifier) : undefined),
+  startCommand,
 };
 
 const printWarning = (line: string): void => void process.stderr.write(`warning: ${line}\n`);

@@ -14,6 +14,8 @@ export interface PolicyPart {
   readonly plugin?: Plugin;
   /** A built-in placement policy, or the profile of a configuration file. */
   readonly profile?: Profile;
+  /** Whether the part keeps a queue of its own, on which another part's `order` would have no effect. */
+  readonly sortsJobs?: true;
   readonly dispose?: () => void;
 }
 
@@ -36,7 +38,7 @@ export function combineParts(name: string, parts: readonly PolicyPart[]): Profil
   return { ...placement, name, ...(queues.length > 0 && { queue: mergeQueues(queues) }) };
 }
 
-function hooksOf({ queue, plugin, profile }: PolicyPart): ReadonlySet<string> {
+function hooksOf({ queue, plugin, profile, sortsJobs }: PolicyPart): ReadonlySet<string> {
   const choosesDevices = profile?.plugins.some((entry) => entry.plugin.devices !== undefined) === true;
   return new Set([
     ...queueMembers.filter((name) => name !== 'clairvoyant' && queue?.[name] !== undefined),
@@ -44,6 +46,7 @@ function hooksOf({ queue, plugin, profile }: PolicyPart): ReadonlySet<string> {
       .filter((name) => plugin?.[name] !== undefined)
       .map((name) => (name === 'preScore' ? 'score' : name)),
     ...(profile === undefined ? [] : ['score']),
+    ...(sortsJobs === true ? ['order'] : []),
     ...(choosesDevices ? ['devices'] : []),
   ]);
 }

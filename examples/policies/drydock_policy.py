@@ -1,0 +1,142 @@
+"""A client for version 1 of drydock's policy protocol. It needs only the standard library.
+
+Write a function that receives a Cluster in each scheduling pass, and pass it to serve(). Jobs, nodes and sizes are
+dictionaries with the fields of the protocol. Times are in milliseconds, and None means unknown or endless.
+"""
+
+import json
+import os
+import sys
+import traceback
+
+
+class Cluster:
+    """The jobs and free resources of a cluster, and the actions of the current pass."""
+
+    def __init__(self, reader, writer, **hello):
+        """Performs the handshake. `hello` holds optional fields of that message, such as `parameters`."""
+        self._reader, self._writer = reader, writer
+        #: The waiting and the running jobs by name, in the order in which they entered that state.
+        self.pending, self.running = {}, {}
+        #: The changes since the last pass.
+        self.submitted, self.ended, self.requeued = [], [], []
+        self.now_millis = 0
+        self.capacity = self.free = None
+        self._seen_at_millis = {}
+        self._wake_at_millis = None
+        self.send(type="hello", version=1, **hello)
+        init = self._receive()
+        self.parameters = {} if init is None else init["parameters"]
+
+    def passes(self):
+        """Yields once for each pass, until the run is over. The next iteration ends the pass."""
+        while (message := self._receive()) is not None:
+            self.now_millis, self.capacity, self.free = message["nowMillis"], message["capacity"], message["free"]
+            self.ended = message["ended"]
+            for job in self.ended:
+                self._forget(job["name"])
+            self.submitted = [self._update(job) for job in message["submitted"]]
+            self.requeued = [self._update(job) for job in message["requeued"]]
+            self._wake_at_millis = None
+            yield self
+            self.send(type="done", wakeAtMillis=self._wake_at_millis)
+
+    def may_fit(self, job):
+        """Whether the free resources, summed over all nodes, suffice for the job. It sends no request."""
+        return all(amount <= self.free[name] for name, amount in job["size"].items())
+
+    def attained_millis(self, job):
+        """The time for which the job has run until now."""
+        elapsed = self.now_millis - self._seen_at_millis[job["name"]] if job["state"] == "running" else 0
+        return job["attainedMillis"] + elapsed
+
+    def start(self, job, placement=None):
+        """Starts a pending job, and returns whether it fits. `placement` is a list of {"node", "podCount"}."""
+        return self.may_fit(job) and self._act(type="start", job=job["name"], placement=placement)["started"]
+
+    def preempt(self, job, progress=None, overhead_millis=None):
+        """Stops a running job. `progress` is "keep" or "restart"."""
+        cost = {"progress": progress, "overheadMillis": overhead_millis}
+        self._act(type="preempt", job=job["name"], cost={k: v for k, v in cost.items() if v is not None})
+
+    def charge(self, job, millis):
+        """Adds work to a running job."""
+        self._act(type="charge", job=job["name"], millis=millis)
+
+    def wake_at(self, millis):
+        """Requests a pass at a later time. The earliest request of a pass replaces the timer."""
+        self._wake_at_millis = millis if self._wake_at_millis is None else min(millis, self._wake_at_millis)
+
+    def find_placement(self, job):
+        """The nodes on which a pending job would start now, or None if it does not fit."""
+        return self._request(type="findPlacement", job=job["name"])["placement"] if self.may_fit(job) else None
+
+    def candidates(self, job):
+        """The nodes with room for at least one of the job's pods, as {"node", "room"}."""
+        return self._request(type="candidates", job=job["name"])["candidates"]
+
+    def eligible(self, job):
+        """The candidates if no job ran."""
+        return self._request(type="eligible", job=job["name"])["candidates"]
+
+    def nodes(self):
+        return self._request(type="nodes")["nodes"]
+
+    def send(self, **message):
+        self._writer.write(json.dumps(message, allow_nan=False) + "\n")
+        self._writer.flush()
+
+    def _receive(self):
+        line = self._reader.readline()
+        return json.loads(line) if line else None
+
+    def _request(self, **message):
+        self.send(**message)
+        result = self._receive()
+        if result is None:
+            raise EOFError("drydock ended the run")
+        return result
+
+    def _act(self, **message):
+        result = self._request(**message)
+        self.free = result["free"]
+        self._update(result["job"])
+        return result
+
+    def _update(self, fields):
+        """Stores the job's new fields in its existing dictionary, so that references to it stay valid."""
+        name = fields["name"]
+        job = self.pending.get(name) or self.running.get(name) or {}
+        if job.get("state") != fields["state"]:
+            self._forget(name)
+            (self.running if fields["state"] == "running" else self.pending)[name] = job
+        job.update({"startMillis": None, **fields})
+        self._seen_at_millis[name] = self.now_millis
+        return job
+
+    def _forget(self, name):
+        for jobs in (self.pending, self.running, self._seen_at_millis):
+            jobs.pop(name, None)
+
+
+def serve(schedule, **hello):
+    """Calls schedule(cluster) in each pass, until the run is over.
+
+    `hello` may hold `parameters` (their defaults), `clairvoyant`, `preemption` and `timeoutMillis`. From this call on,
+    standard output goes to standard error, so that print() cannot corrupt the protocol.
+    """
+    writer = os.fdopen(os.dup(1), "w", encoding="utf-8")
+    os.dup2(2, 1)
+    sys.stdout.reconfigure(line_buffering=True)
+    sys.stdin.reconfigure(encoding="utf-8")
+    cluster = Cluster(sys.stdin, writer, **hello)
+    try:
+        for _ in cluster.passes():
+            schedule(cluster)
+    except EOFError:
+        # drydock has rejected a request, and reports why.
+        pass
+    except Exception as error:
+        traceback.print_exc()
+        cluster.send(type="error", message=f"{type(error).__name__}: {error}")
+        sys.exit(1)
