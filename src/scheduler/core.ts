@@ -161,7 +161,7 @@ export class SchedulerCore {
           }
         },
       },
-      backoff,
+      backoff ?? [...profiles.values()][0]?.backoff,
     );
   }
 
@@ -191,7 +191,13 @@ export class SchedulerCore {
   /** Returns the next time at which `decide` may have work, in the absence of other inputs. */
   nextWakeMillis(): number | undefined {
     if (this.#attempt !== undefined) return undefined;
-    let next = this.#queue.nextWakeMillis() ?? Infinity;
+    const next = Math.min(this.#queue.nextWakeMillis() ?? Infinity, this.nextPermitMillis() ?? Infinity);
+    return next === Infinity ? undefined : next;
+  }
+
+  /** Returns the next time at which a pod's wait at Permit times out. */
+  nextPermitMillis(): number | undefined {
+    let next = Infinity;
     for (const { permitWait } of this.#placed.values())
       next = Math.min(next, permitWait?.untilMillis ?? Infinity);
     return next === Infinity ? undefined : next;
@@ -203,6 +209,7 @@ export class SchedulerCore {
    */
   step(input: Input): readonly Action[] {
     const now = input.atMillis;
+    this.#cache.setTime(now);
     switch (input.type) {
       case 'node':
         this.#cache.setNode(input.node);
@@ -218,10 +225,11 @@ export class SchedulerCore {
         }
         return [];
       case 'pod':
-        this.#onPodUpdate(input.pod, now);
+        if (isPodTerminal(input.pod)) this.deletePod(this.#views.of(input.pod), now);
+        else this.updatePod(this.#views.of(input.pod), now);
         return [];
       case 'pod-gone':
-        this.#onPodDelete(this.#views.of(input.pod), now);
+        this.deletePod(this.#views.of(input.pod), now);
         return [];
       case 'decide':
         return this.#runCycle(() => this.#decide(now), now);
@@ -286,10 +294,9 @@ export class SchedulerCore {
     return actions;
   }
 
-  #onPodUpdate(pod: Pod, now: number): void {
-    const view = this.#views.of(pod);
+  /** Like the input `pod`, for a driver that has no Pod objects. The pod must not have terminated. */
+  updatePod(view: PodView, now: number): void {
     const { uid, nodeName } = view;
-    if (isPodTerminal(pod)) return this.#onPodDelete(view, now);
     if (nodeName !== undefined) {
       const assumedOn = this.#cache.nodeOf(uid);
       this.#queue.remove(uid);
@@ -326,7 +333,8 @@ export class SchedulerCore {
     this.#cache.nominate(pod, undefined);
   }
 
-  #onPodDelete(pod: PodView, now: number): void {
+  /** Like the input `pod-gone`. */
+  deletePod(pod: PodView, now: number): void {
     this.#removePending(pod);
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;

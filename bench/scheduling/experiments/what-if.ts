@@ -1,7 +1,6 @@
 import { UserError } from '../../../src/base/user-error.ts';
-import type { UntimedInput } from '../../../src/scheduler/core.ts';
 import { loadPolicy } from '../load-policy.ts';
-import type { ReplayReport } from '../replay/replay.ts';
+import type { ReplayChange, ReplayReport } from '../replay/replay.ts';
 import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
 import { parseCluster } from '../traces/cluster.ts';
 
@@ -36,11 +35,14 @@ export async function runWhatIf(
   const before = await run({});
   const nodes = before.trace.nodes.map(({ metadata }) => metadata.name);
   const profile = whatIf.swap === undefined ? {} : { profile: await loadPolicy(whatIf.swap) };
-  const change = { atDecision: whatIf.atDecision, events: nodeEvents(whatIf, nodes), ...profile };
+  const change = { atDecision: whatIf.atDecision, ...nodeChanges(whatIf, nodes), ...profile };
   return { before, after: await run({ change }) };
 }
 
-function nodeEvents({ remove, add }: WhatIf, nodes: readonly string[]): readonly UntimedInput[] {
+function nodeChanges(
+  { remove, add }: WhatIf,
+  nodes: readonly string[],
+): Pick<ReplayChange, 'addedNodes' | 'removedNodes'> {
   const removed = (remove?.split(',') ?? []).flatMap((pattern) => {
     const found = nodes.filter((name) =>
       pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
@@ -53,11 +55,9 @@ function nodeEvents({ remove, add }: WhatIf, nodes: readonly string[]): readonly
     return found;
   });
   const added = add === undefined ? [] : parseCluster(add);
-  return [
-    ...removed.map((name): UntimedInput => ({ type: 'node-gone', name })),
-    ...added.map(({ metadata, ...node }): UntimedInput => {
-      const name = `added-${metadata.name}`;
-      return { type: 'node', node: { ...node, metadata: { ...metadata, name, uid: name } } };
-    }),
-  ];
+  const addedNodes = added.map(({ metadata, ...node }) => {
+    const name = `added-${metadata.name}`;
+    return { ...node, metadata: { ...metadata, name, uid: name } };
+  });
+  return { addedNodes, removedNodes: [...new Set(removed)] };
 }

@@ -1,33 +1,47 @@
 import { createHash } from 'node:crypto';
 
-/** One scheduling decision. `node` is null if the pod is unschedulable. */
+/** One scheduling decision. `node` is null if the job does not run. */
 export interface LoggedDecision {
   /** The position in the run: milliseconds in a replay, or the arrival's index in an experiment. */
   readonly at: number;
+  /** The job or pod, as `namespace/name`. */
   readonly pod: string;
+  /** The node of the job's first pod. */
   readonly node: string | null;
-  /** The indices of the node's GPUs that the pod was assigned. */
-  readonly devices: readonly number[];
+  /** The indices of the GPUs that the job was assigned on that node. Not written if empty. */
+  readonly devices?: readonly number[];
+  /** The number of pods on each node, if the job has several pods. */
+  readonly nodes?: Readonly<Record<string, number>> | undefined;
+  /** Why the job waits or was stopped. */
+  readonly reason?: string;
 }
+
+/** Lines are hashed in chunks of this many characters, because each call of the hash has a fixed cost. */
+const chunkLength = 16_384;
 
 /** Hashes every decision of a run in order. Two runs with equal hashes made the same decisions. */
 export class DecisionLog {
   readonly #hash = createHash('sha256');
-  readonly #write: (line: string) => void;
+  readonly #write: ((line: string) => void) | undefined;
+  #unhashed = '';
 
   /** `write` receives each line, including its line break. */
-  constructor(write: (line: string) => void = () => {}) {
+  constructor(write?: (line: string) => void) {
     this.#write = write;
   }
 
-  add({ at, pod, node, devices }: LoggedDecision): void {
-    const line = `${JSON.stringify({ at, pod, node, ...(devices.length > 0 ? { devices } : {}) })}\n`;
-    this.#hash.update(line);
-    this.#write(line);
+  add({ at, pod, node, devices, nodes, reason }: LoggedDecision): void {
+    const fields = { at, pod, node, devices: devices?.length === 0 ? undefined : devices, nodes, reason };
+    const line = `${JSON.stringify(fields)}\n`;
+    this.#write?.(line);
+    this.#unhashed += line;
+    if (this.#unhashed.length < chunkLength) return;
+    this.#hash.update(this.#unhashed);
+    this.#unhashed = '';
   }
 
   /** Returns the SHA-256 hash in hexadecimal. No decision can be added afterwards. */
   end(): string {
-    return this.#hash.digest('hex');
+    return this.#hash.update(this.#unhashed).digest('hex');
   }
 }

@@ -1,4 +1,6 @@
+import type { Node } from '../../../src/api/types/node.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
+import type { Trace } from './trace.ts';
 
 /** The faults that are injected during a replay. */
 export interface Faults {
@@ -27,12 +29,33 @@ export const defaultFaults: Faults = {
 const dayMillis = 86_400_000;
 
 export interface Outage {
+  /** The node that is down, or undefined if the scheduler has no leader. */
+  readonly node?: Node;
   readonly fromMillis: number;
   readonly toMillis: number;
 }
 
+/** Returns the outages of a seed between the trace's first submission and its last, in the trace's time. */
+export function planOutages({ nodes, jobs }: Trace, faults: Faults, seed: number): readonly Outage[] {
+  const firstMillis = jobs[0]?.submitMillis ?? 0;
+  const spanMillis = (jobs.at(-1)?.submitMillis ?? 0) - firstMillis;
+  const outagesOf = (name: string, perDay: number, durationMillis: number): readonly Outage[] =>
+    generateOutages(`${seed} ${name}`, perDay, durationMillis, spanMillis).map(
+      ({ fromMillis, toMillis }) => ({
+        fromMillis: firstMillis + fromMillis,
+        toMillis: firstMillis + toMillis,
+      }),
+    );
+  const ofNodes = nodes.flatMap((node) =>
+    outagesOf(`node ${node.metadata.name}`, faults.nodeFailuresPerDay, faults.nodeDownMillis).map(
+      (outage) => ({ ...outage, node }),
+    ),
+  );
+  return [...ofNodes, ...outagesOf('leader', faults.leaderLossesPerDay, faults.leaderLossMillis)];
+}
+
 /** Generates random, ordered, non-overlapping outages of one component. `stream` seeds the generator. */
-export function generateOutages(
+function generateOutages(
   stream: string,
   perDay: number,
   durationMillis: number,

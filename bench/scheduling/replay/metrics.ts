@@ -22,7 +22,12 @@ export interface JobRecord {
   readonly restarts: number;
   /** Every run of the job. Absent if it has none, or only one from `startMillis` to `endMillis`. */
   readonly runs?: readonly JobRun[];
+  /** Absent if the job completed, or has no run time and ran until it left. */
+  readonly unfinished?: UnfinishedReason;
 }
+
+/** Why a job did not complete. All but `left` describe the job at the end of the run. */
+export type UnfinishedReason = 'fits-no-node' | 'held' | 'left' | 'running';
 
 /** A period in which a job ran without interruption. */
 export interface JobRun {
@@ -48,6 +53,8 @@ export interface Metric {
   readonly unit: string;
   readonly about: string;
   readonly better: 'more' | 'less';
+  /** The jobs that the metric describes, if not all. */
+  readonly covers?: 'started' | 'completed';
   /** Returns undefined if the metric does not apply, such as a mean over no jobs. */
   of(outcome: ReplayOutcome): number | undefined;
 }
@@ -72,13 +79,9 @@ export const metrics: readonly Metric[] = [
     'less',
     'energyKwh',
   ),
-  startedJobsMetric('wait', 's', 'mean time from submission to start', waitOf, meanOf),
-  startedJobsMetric(
-    'wait-p99',
-    's',
-    '99th percentile of the time from submission to start',
-    waitOf,
-    (values) => quantile(values, 0.99),
+  startedJobsMetric('wait', 's', 'mean time that a job was pending, also after preemptions', waitOf, meanOf),
+  startedJobsMetric('wait-p99', 's', '99th percentile of the time that a job was pending', waitOf, (values) =>
+    quantile(values, 0.99),
   ),
   completedJobsMetric('jct', 's', 'mean job completion time, from submission to end', completionOf, meanOf),
   completedJobsMetric('jct-p99', 's', '99th percentile of the job completion time', completionOf, (values) =>
@@ -96,8 +99,9 @@ export const metrics: readonly Metric[] = [
     unit: 'h',
     about: 'time from the first submission to the last completion',
     better: 'less',
+    covers: 'completed',
     of: ({ jobs }) => {
-      const ends = jobs.flatMap(({ endMillis }) => endMillis ?? []);
+      const ends = jobs.filter(hasEnded).map(({ endMillis }) => endMillis);
       return ends.length === 0 ? undefined : (largest(ends) - jobs[0]!.submitMillis) / 3.6e6;
     },
   },
@@ -106,6 +110,7 @@ export const metrics: readonly Metric[] = [
     unit: '0 to 1',
     about: 'Jain’s fairness index over each tenant’s reciprocal mean slowdown',
     better: 'more',
+    covers: 'completed',
     of: ({ jobs }) => {
       const byTenant = new Map<string, number[]>();
       for (const job of jobs.filter(hasEnded)) {
@@ -125,8 +130,8 @@ export const metrics: readonly Metric[] = [
     about: 'jobs that waited longer than --late-after or never started',
     better: 'less',
     of: ({ jobs, lateAfterMillis }) =>
-      (100 * jobs.filter((job) => !hasStarted(job) || waitOf(job) * 1000 > lateAfterMillis).length) /
-      jobs.length,
+      (100 * jobs.filter((job) => !hasStarted(job) || job.waitMillis > lateAfterMillis).length) /
+      Math.max(1, jobs.length),
   },
   {
     name: 'not-started',
@@ -134,6 +139,13 @@ export const metrics: readonly Metric[] = [
     about: 'jobs that left before starting or were still pending at the end',
     better: 'less',
     of: ({ jobs }) => jobs.filter((job) => !hasStarted(job)).length,
+  },
+  {
+    name: 'unfinished',
+    unit: 'jobs',
+    about: 'jobs that did not complete, which jct, slowdown, makespan and fairness exclude',
+    better: 'less',
+    of: ({ jobs }) => jobs.filter((job) => job.unfinished !== undefined).length,
   },
   {
     name: 'preemptions',
@@ -145,7 +157,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'wasted',
     unit: 'pod hours',
-    about: 'work discarded by restarts',
+    about: 'work discarded by restarts, and the overhead of preemptions',
     better: 'less',
     of: ({ wastedPodMillis }) => wastedPodMillis / 3.6e6,
   },
@@ -162,8 +174,8 @@ function hasEnded(job: JobRecord): job is Ended {
   return hasStarted(job) && job.endMillis !== null;
 }
 
-function waitOf({ submitMillis, startMillis }: Started): number {
-  return (startMillis - submitMillis) / 1000;
+function waitOf({ waitMillis }: Started): number {
+  return waitMillis / 1000;
 }
 
 function completionOf({ submitMillis, endMillis }: Ended): number {
@@ -171,7 +183,7 @@ function completionOf({ submitMillis, endMillis }: Ended): number {
 }
 
 function slowdownOf(job: Ended): number {
-  const run = Math.max(job.endMillis - job.startMillis, shortRunMillis) / 1000;
+  const run = Math.max(job.runMillis ?? 0, shortRunMillis) / 1000;
   return Math.max(1, completionOf(job) / run);
 }
 
@@ -196,7 +208,7 @@ function startedJobsMetric(
     const values = jobs.filter(hasStarted).map(valueOf);
     return values.length === 0 ? undefined : sum(values);
   };
-  return { name, unit, about, better: 'less', of };
+  return { name, unit, about, better: 'less', covers: 'started', of };
 }
 
 function completedJobsMetric(
@@ -210,7 +222,7 @@ function completedJobsMetric(
     const values = jobs.filter(hasEnded).map(valueOf);
     return values.length === 0 ? undefined : sum(values);
   };
-  return { name, unit, about, better: 'less', of };
+  return { name, unit, about, better: 'less', covers: 'completed', of };
 }
 
 function largest(values: readonly number[]): number {

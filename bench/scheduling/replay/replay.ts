@@ -1,264 +1,170 @@
-import { must } from '../../../src/base/assert.ts';
 import { Heap } from '../../../src/base/heap.ts';
-import { formatTime } from '../../../src/api/formats/time.ts';
-import type { Pod } from '../../../src/api/types/pod.ts';
-import { SchedulerCore, type Action, type UntimedInput } from '../../../src/scheduler/core.ts';
+import type { Node } from '../../../src/api/types/node.ts';
 import type { DecisionRecord } from '../../../src/scheduler/cycle/decision-record.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
-import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
-import { PodViews, type PodView } from '../../../src/scheduler/state/pod-view.ts';
+import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
+import { JobProgress, restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
+import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
-import { typicalPodsOf } from '../../../src/scheduler/policies/typical-pods.ts';
-import { DecisionLog } from './decision-log.ts';
-import { generateOutages, type Faults } from './faults.ts';
-import { UtilizationTracker, type UtilizationMeans, type Sample } from './utilization.ts';
-import { metrics, type JobRecord } from './metrics.ts';
-import type { Job, Trace } from './trace.ts';
+import { planOutages, type Faults } from './faults.ts';
+import { PodQueueScheduler } from './pod-queue-scheduler.ts';
+import { QueuePolicyScheduler } from './queue-policy-scheduler.ts';
+import type { Placed, ReplayDecision, ReplayScheduler } from './replay-scheduler.ts';
+import { RunRecorder, type RecorderOptions, type ReplayReport } from './run-recorder.ts';
+import { speedOn, type SpeedModel } from './speed-model.ts';
+import { StallGuard } from './stall-guard.ts';
+import type { Trace } from './trace.ts';
 
-export interface ReplayOptions {
+export type { ReplayReport };
+
+export interface ReplayOptions extends RecorderOptions {
   readonly profile: Profile;
   /** Seeds random tie-breaks and faults. */
   readonly seed: number;
   readonly faults?: Faults | undefined;
-  /** A change to the cluster or the policy, applied before the decision with index `atDecision`. */
-  readonly change?: {
-    readonly atDecision: number;
-    readonly events?: readonly UntimedInput[];
-    readonly profile?: Profile;
-  };
-  /** A job that waits longer than this is late. Defaults to five minutes. */
-  readonly lateAfterMillis?: number;
-  /** Receives the decision log, one line at a time. */
-  readonly write?: (line: string) => void;
-  /** Receives an explanation of each decision, which slows the replay down. */
+  /** The cost of a preemption for which the policy states none. Defaults to a restart without overhead. */
+  readonly preemption?: PreemptionCost | undefined;
+  /** Makes run times depend on the nodes. By default they are those of the trace. */
+  readonly speedModel?: SpeedModel | undefined;
+  readonly change?: ReplayChange | undefined;
+  /** Receives an explanation of each decision of a placement policy, which slows the replay down. */
   readonly onDecision?: (record: DecisionRecord) => void;
   /** Called periodically with the number of submitted jobs and the total. */
   readonly onProgress?: (done: number, total: number) => void;
 }
 
-/**
- * The result of replaying a trace with one policy. Every field except `decisionsPerSecond` is deterministic.
- */
-export interface ReplayReport {
-  readonly policy: string;
-  readonly seed: number;
-  /** Whether the policy may read the true run times of jobs. */
-  readonly clairvoyant: boolean;
-  /** By name (see metrics.ts). Metrics that do not apply are absent. */
-  readonly metrics: Readonly<Record<string, number>>;
-  readonly jobs: readonly JobRecord[];
-  readonly samples: readonly Sample[];
-  readonly decisions: number;
-  /** The wall-clock throughput of the scheduler core, including its queue and cache. */
-  readonly decisionsPerSecond: number;
-  /** The SHA-256 hash of every decision in order: the pod, the time and the node. */
-  readonly decisionHash: string;
+/** A change to the cluster or the policy, applied as soon as `atDecision` decisions have been made. */
+export interface ReplayChange {
+  readonly atDecision: number;
+  readonly addedNodes?: readonly Node[];
+  /** The jobs on these nodes restart. */
+  readonly removedNodes?: readonly string[];
+  /** Must have a queue policy if and only if the replay's profile has one. */
+  readonly profile?: Profile | undefined;
 }
 
-const samplesMax = 400;
 const jobsPerProgress = 100;
-const lateAfterMillisDefault = 300_000;
-/** Pods that are still pending this long after the last change are considered unschedulable. */
-const quietMillisMax = 600_000;
 
-/** Replays a trace through the real scheduler core in simulated time, without an API server. */
+/** Replays a trace through the real scheduler in simulated time, without an API server. @throws PolicyError */
 export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
   return new Replay(trace, options).run();
 }
 
-/** The state of a job between its submission and its end. */
-interface JobState {
-  readonly job: Job;
-  attempt: number;
-  restarts: number;
-  /** The pods of the current attempt, by UID. */
-  pods: Map<string, { readonly pod: Pod; view: PodView | undefined; node: string | undefined }>;
-  placedCount: number;
-  startMillis: number | null;
-  endMillis: number | null;
-  isOver: boolean;
+/** A job between its submission and its end. */
+interface ActiveJob extends JobSpec {
+  /** The position in the trace. */
+  readonly index: number;
+  /** The position of the job's latest start or preemption among all of them. */
+  sequence: number;
+  /** Undefined unless the job runs. With watch lag, the scheduler may think otherwise. */
+  allocations: readonly Placed[] | undefined;
+  /** The completion of the current run. The heap may also hold outdated ones. */
+  completion: Completion | undefined;
 }
 
-interface TimedEvent {
+interface Timed {
   readonly atMillis: number;
   readonly sequence: number;
+}
+
+interface Completion extends Timed {
+  readonly job: ActiveJob;
+}
+
+interface TimedEvent extends Timed {
   readonly fire: () => void;
 }
 
+function isEarlier(a: Timed, b: Timed): boolean {
+  return a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence);
+}
+
+/**
+ * The event loop. At each instant it delivers completions in the order of their starts, then faults and
+ * departures, then submissions. Only then does the scheduler decide.
+ */
 class Replay {
   readonly #trace: Trace;
   readonly #options: ReplayOptions;
-  readonly #core: SchedulerCore;
-  readonly #utilization: UtilizationTracker;
-  readonly #log: DecisionLog;
-  readonly #runs: readonly JobState[];
-  readonly #byPod = new Map<string, JobState>();
-  readonly #events = new Heap<TimedEvent>(
-    (a, b) => a.atMillis < b.atMillis || (a.atMillis === b.atMillis && a.sequence < b.sequence),
-  );
+  readonly #recorder: RunRecorder;
+  readonly #scheduler: ReplayScheduler;
+  readonly #guard = new StallGuard();
+  readonly #active = new Set<ActiveJob>();
+  readonly #completions = new Heap<Completion>(isEarlier);
+  readonly #events = new Heap<TimedEvent>(isEarlier);
   readonly #downNodes = new Set<string>();
-  readonly #samples: Sample[] = [];
+  readonly #removedNodes = new Set<string>();
+  readonly #lagMillis: number;
+  #change: ReplayChange | undefined;
+  #policy: string;
   #sequence = 0;
   #nowMillis: number;
   #submitted = 0;
-  /** The means over the period in which jobs were submitted. */
-  #means: UtilizationMeans | undefined;
-  #nextSampleMillis: number;
   #isLeaderless = false;
-  #overCount = 0;
-  #pendingPods = 0;
-  #decisions = 0;
-  #coreMillis = 0;
-  #preemptions = 0;
-  #wastedPodMillis = 0;
 
   constructor(trace: Trace, options: ReplayOptions) {
-    const { seed, onDecision } = options;
+    const { seed, onDecision, warn, speedModel, preemption = restartFromZero } = options;
     this.#trace = trace;
     this.#options = options;
-    this.#log = new DecisionLog(options.write);
+    this.#recorder = new RunRecorder(trace, options);
+    this.#lagMillis = options.faults?.watchLagMillis ?? 0;
+    this.#change = options.change;
+    this.#policy = options.profile.name;
     this.#nowMillis = trace.jobs[0]?.submitMillis ?? 0;
-    this.#nextSampleMillis = this.#nowMillis;
-    const views = new PodViews();
-    const typicalPods = typicalPodsOf(trace.jobs.map(({ pod }) => views.of(pod).shape));
-    const profile = expecting(options.profile, typicalPods);
-    this.#core = new SchedulerCore({
-      profiles: new Map([['default-scheduler', profile]]),
-      seed,
-      ...(onDecision === undefined ? {} : { onDecision }),
-    });
-    for (const node of trace.nodes) this.#send({ type: 'node', node });
-    this.#utilization = new UtilizationTracker(this.#core.snapshot(), typicalPods, this.#nowMillis);
-    this.#runs = trace.jobs.map((job) => ({
-      job,
-      attempt: 0,
-      restarts: 0,
-      pods: new Map(),
-      placedCount: 0,
-      startMillis: null,
-      endMillis: null,
-      isOver: false,
-    }));
+    const profile = this.#tune(options.profile);
+    const speedOf =
+      speedModel && ((job: JobSpec, allocations: readonly Placed[]) => speedOn(speedModel, job, allocations));
+    const common = { profile, seed, preemption, speedOf };
+    this.#scheduler =
+      profile.queue === undefined
+        ? new PodQueueScheduler({ ...common, ...(onDecision && { onDecision }) })
+        : new QueuePolicyScheduler({ ...common, warn });
+    for (const node of trace.nodes) this.#scheduler.setNode(node, this.#nowMillis);
+    this.#planFaults();
   }
 
   run(): ReplayReport {
     const { jobs } = this.#trace;
-    const lastMillis = jobs.at(-1)?.submitMillis ?? 0;
-    const firstMillis = this.#nowMillis;
-    const sampleMillis = Math.max(1, (lastMillis - firstMillis) / samplesMax);
-    this.#planFaults(firstMillis, lastMillis);
-    let quietSinceMillis = firstMillis;
-    for (;;) {
-      const next = Math.min(
-        jobs[this.#submitted]?.submitMillis ?? Infinity,
+    const { profile, seed, onProgress, change } = this.#options;
+    while (this.#submitted < jobs.length || this.#active.size > 0) {
+      const eventMillis = Math.min(
+        this.#nextCompletionMillis(),
         this.#events.peek()?.atMillis ?? Infinity,
-        this.#isLeaderless ? Infinity : (this.#core.nextWakeMillis() ?? Infinity),
+        jobs[this.#submitted]?.submitMillis ?? Infinity,
       );
-      const isChanging = this.#submitted < jobs.length || this.#events.size > 0;
-      if (isChanging) quietSinceMillis = next;
-      else if (next > quietSinceMillis + quietMillisMax) break;
-      for (; this.#nextSampleMillis <= next && this.#nextSampleMillis <= lastMillis;) {
-        this.#samples.push(this.#utilization.sample(this.#nextSampleMillis));
-        this.#nextSampleMillis += sampleMillis;
-      }
-      this.#nowMillis = Math.max(this.#nowMillis, next);
-      while ((this.#events.peek()?.atMillis ?? Infinity) <= this.#nowMillis) this.#events.pop().fire();
-      while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= this.#nowMillis) this.#submit();
+      const wakeMillis = this.#isLeaderless ? Infinity : (this.#scheduler.nextWakeMillis() ?? Infinity);
+      const isIdle = eventMillis === Infinity;
+      if (isIdle && (wakeMillis === Infinity || !this.#guard.toleratesIdleWake(this.#active.size))) break;
+      if (wakeMillis < eventMillis) this.#guard.woke(this.#policy);
+      const now = (this.#nowMillis = Math.max(this.#nowMillis, Math.min(eventMillis, wakeMillis)));
+      while (this.#nextCompletionMillis() <= now) this.#end(this.#completions.pop().job, 'completed');
+      while ((this.#events.peek()?.atMillis ?? Infinity) <= now) this.#events.pop().fire();
+      while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= now) this.#submit();
       if (!this.#isLeaderless) this.#decideAll();
-      this.#utilization.pending.set(this.#pendingPods, this.#nowMillis);
-      if (this.#submitted === jobs.length) this.#means ??= this.#utilization.means(this.#nowMillis);
-      if (this.#overCount === jobs.length) break;
     }
-    this.#options.onProgress?.(jobs.length, jobs.length);
-    return this.#report();
+    for (const { index, progress } of this.#active) this.#recorder.wasted(index, progress.wastedMillis);
+    onProgress?.(jobs.length, jobs.length);
+    const clairvoyant = [profile, change?.profile].some((each) => each?.queue?.clairvoyant === true);
+    return this.#recorder.report({ policy: profile.name, seed, clairvoyant });
   }
 
-  #report(): ReplayReport {
-    const { profile, seed, lateAfterMillis = lateAfterMillisDefault } = this.#options;
-    const views = new PodViews();
-    const jobs = this.#runs.map(({ job, startMillis, endMillis, restarts }): JobRecord => {
-      const { name, tenant, podCount, submitMillis } = job;
-      const { requests, gpu } = views.of(job.pod).shape;
-      return {
-        name,
-        tenant,
-        podCount,
-        cpus: (podCount * requests.milliCpu) / 1000,
-        gpus: gpu === undefined ? 0 : (podCount * gpu.count * gpu.milli) / 1000,
-        submitMillis,
-        runMillis: job.runMillis === Infinity ? null : job.runMillis,
-        waitMillis: (startMillis ?? this.#nowMillis) - submitMillis,
-        startMillis,
-        endMillis,
-        restarts,
-      };
-    });
-    const outcome = {
-      jobs,
-      means: this.#means ?? this.#utilization.means(this.#nowMillis),
-      preemptions: this.#preemptions,
-      wastedPodMillis: this.#wastedPodMillis,
-      lateAfterMillis,
-    };
-    const values = metrics.flatMap((metric): [string, number][] => {
-      const value = metric.of(outcome);
-      return value === undefined ? [] : [[metric.name, value]];
-    });
-    return {
-      policy: profile.name,
-      seed,
-      clairvoyant: profile.queue?.clairvoyant === true,
-      metrics: Object.fromEntries(values),
-      jobs,
-      samples: this.#samples,
-      decisions: this.#decisions,
-      decisionsPerSecond: (this.#decisions * 1000) / this.#coreMillis,
-      decisionHash: this.#log.end(),
-    };
+  /** Returns the profile with its plugins tuned for the trace's pods. */
+  #tune(profile: Profile): Profile {
+    const isTunable = profile.plugins.some(({ plugin }) => plugin.expecting !== undefined);
+    return isTunable ? expecting(profile, this.#recorder.typicalPods()) : profile;
   }
 
-  #planFaults(firstMillis: number, lastMillis: number): void {
+  #planFaults(): void {
     const { faults, seed } = this.#options;
     if (faults === undefined) return;
-    const spanMillis = lastMillis - firstMillis;
-    const plan = (
-      outage: { fromMillis: number; toMillis: number },
-      begin: () => void,
-      end: () => void,
-    ): void => {
-      this.#at(firstMillis + outage.fromMillis, begin);
-      this.#at(firstMillis + outage.toMillis, end);
-    };
-    const { nodeFailuresPerDay, nodeDownMillis, leaderLossesPerDay, leaderLossMillis } = faults;
-    for (const node of this.#trace.nodes) {
-      const { name } = node.metadata;
-      for (const outage of generateOutages(
-        `${seed} node ${name}`,
-        nodeFailuresPerDay,
-        nodeDownMillis,
-        spanMillis,
-      )) {
-        plan(
-          outage,
-          () => this.#nodeFailed(name),
-          () => {
-            this.#downNodes.delete(name);
-            this.#sendDelayed({ type: 'node', node });
-          },
-        );
+    for (const { node, fromMillis, toMillis } of planOutages(this.#trace, faults, seed)) {
+      if (node === undefined) {
+        this.#at(fromMillis, () => (this.#isLeaderless = true));
+        this.#at(toMillis, () => (this.#isLeaderless = false));
+      } else {
+        this.#at(fromMillis, () => this.#failNode(node.metadata.name));
+        this.#at(toMillis, () => this.#restoreNode(node));
       }
-    }
-    for (const outage of generateOutages(
-      `${seed} leader`,
-      leaderLossesPerDay,
-      leaderLossMillis,
-      spanMillis,
-    )) {
-      plan(
-        outage,
-        () => (this.#isLeaderless = true),
-        () => (this.#isLeaderless = false),
-      );
     }
   }
 
@@ -266,152 +172,141 @@ class Replay {
     this.#events.push({ atMillis, sequence: this.#sequence++, fire });
   }
 
+  /** Reports a change to the scheduler, after the watch lag. */
+  #notify(deliver: () => void): void {
+    if (this.#lagMillis === 0) deliver();
+    else this.#at(this.#nowMillis + this.#lagMillis, deliver);
+  }
+
+  #nextCompletionMillis(): number {
+    for (let next = this.#completions.peek(); next !== undefined; next = this.#completions.peek()) {
+      if (next.job.completion === next) return next.atMillis;
+      this.#completions.pop();
+    }
+    return Infinity;
+  }
+
   #submit(): void {
-    const run = this.#runs[this.#submitted]!;
-    if (this.#submitted % jobsPerProgress === 0)
-      this.#options.onProgress?.(this.#submitted, this.#runs.length);
-    this.#submitted++;
-    this.#startAttempt(run);
-    const { leavesAtMillis } = run.job;
-    if (leavesAtMillis !== undefined) this.#at(leavesAtMillis, () => this.#end(run, false));
+    const { jobs } = this.#trace;
+    const index = this.#submitted++;
+    if (index % jobsPerProgress === 0) this.#options.onProgress?.(index, jobs.length);
+    const { name, tenant, submitMillis, podCount, estimateMillis, labels, runMillis, leavesAtMillis } =
+      jobs[index]!;
+    const job: ActiveJob = {
+      name,
+      tenant,
+      submitMillis,
+      podCount,
+      pod: { ...this.#recorder.podOf(index), tenant, estimateMillis: estimateMillis ?? Infinity },
+      estimateMillis,
+      labels,
+      progress: new JobProgress(runMillis),
+      index,
+      sequence: 0,
+      allocations: undefined,
+      completion: undefined,
+    };
+    this.#active.add(job);
+    this.#guard.progressed();
+    this.#recorder.submitted(index, this.#nowMillis);
+    this.#notify(() => this.#scheduler.submit(job, this.#nowMillis));
+    if (leavesAtMillis !== undefined) this.#at(leavesAtMillis, () => this.#end(job, 'left'));
   }
 
-  /** Starts a new attempt by creating the job's pods as pending. */
-  #startAttempt(run: JobState): void {
-    const { job } = run;
-    const { name, podCount, pod } = job;
-    run.attempt++;
-    run.placedCount = 0;
-    run.pods = new Map();
-    const creationTimestamp = formatTime(this.#nowMillis);
-    const labels =
-      podCount > 1 ? { ...pod.metadata.labels, ...gangLabels(name, podCount) } : pod.metadata.labels;
-    for (let i = 0; i < podCount; i++) {
-      const podName = podCount > 1 ? `${name}-${i}` : name;
-      const uid = `${podName}/${run.attempt}`;
-      const metadata = { ...pod.metadata, name: podName, uid, creationTimestamp, ...(labels && { labels }) };
-      const created = { ...pod, metadata };
-      run.pods.set(uid, { pod: created, view: undefined, node: undefined });
-      this.#byPod.set(uid, run);
-      this.#pendingPods++;
-      this.#sendDelayed({ type: 'pod', pod: created });
-    }
+  #end(job: ActiveJob, how: 'completed' | 'left'): void {
+    if (!this.#active.delete(job)) return;
+    job.allocations = job.completion = undefined;
+    this.#guard.progressed();
+    this.#recorder.wasted(job.index, job.progress.wastedMillis);
+    this.#recorder.ended(job.index, how, this.#nowMillis);
+    this.#notify(() => this.#scheduler.end(job, how === 'left' ? 'cancelled' : how, this.#nowMillis));
   }
 
-  /** Deletes all pods of the job. */
-  #deletePods(run: JobState): void {
-    for (const [uid, { pod, view, node }] of run.pods) {
-      this.#byPod.delete(uid);
-      this.#sendDelayed({ type: 'pod-gone', pod });
-      if (view === undefined || node === undefined) this.#pendingPods--;
-      else
-        this.#utilization.recordPodChange(
-          view.shape,
-          this.#core.snapshot().node(node),
-          node,
-          -1,
-          this.#nowMillis,
-        );
-    }
-    run.pods.clear();
-  }
-
-  #end(run: JobState, isDone: boolean): void {
-    if (run.isOver) return;
-    run.isOver = true;
-    this.#overCount++;
-    if (isDone) run.endMillis = this.#nowMillis;
-    this.#deletePods(run);
-  }
-
-  /** Restarts a job after an eviction or a node failure. */
-  #restart(run: JobState): void {
-    if (run.startMillis !== null)
-      this.#wastedPodMillis += run.job.podCount * (this.#nowMillis - run.startMillis);
-    this.#deletePods(run);
-    run.restarts++;
-    run.startMillis = null;
-    this.#startAttempt(run);
-  }
-
-  #nodeFailed(name: string): void {
+  #failNode(name: string): void {
     this.#downNodes.add(name);
-    const affected = new Set<JobState>();
-    for (const [uid, run] of this.#byPod) if (run.pods.get(uid)?.node === name) affected.add(run);
-    for (const run of affected) this.#restart(run);
-    this.#sendDelayed({ type: 'node-gone', name });
+    for (const job of this.#active) {
+      if (job.allocations?.some(({ node }) => node.name === name) !== true) continue;
+      this.#interrupt(job, 'lost a node');
+      this.#requeue(job);
+    }
+    this.#notify(() => this.#scheduler.removeNode(name, this.#nowMillis));
   }
 
-  #sendDelayed(event: UntimedInput): void {
-    const lagMillis = this.#options.faults?.watchLagMillis ?? 0;
-    if (lagMillis === 0) this.#send(event);
-    else this.#at(this.#nowMillis + lagMillis, () => this.#send(event));
+  #restoreNode(node: Node): void {
+    if (this.#removedNodes.has(node.metadata.name)) return;
+    this.#downNodes.delete(node.metadata.name);
+    this.#notify(() => this.#scheduler.setNode(node, this.#nowMillis));
   }
 
-  #send(event: UntimedInput): readonly Action[] {
-    const startedMillis = performance.now();
-    const actions = this.#core.step({ ...event, atMillis: this.#nowMillis });
-    this.#coreMillis += performance.now() - startedMillis;
-    return actions;
+  #interrupt(job: ActiveJob, reason: 'preempted' | 'lost a node'): void {
+    job.allocations = job.completion = undefined;
+    this.#recorder.interrupted(job.index, reason, this.#nowMillis);
+  }
+
+  #requeue(job: ActiveJob): void {
+    const { sequence } = job;
+    this.#notify(() => {
+      // The scheduler may have preempted the job in the meantime.
+      if (job.sequence === sequence) this.#scheduler.requeue(job, this.#nowMillis);
+    });
   }
 
   #decideAll(): void {
-    const { change } = this.#options;
     for (;;) {
-      if (change?.atDecision === this.#decisions) {
-        if (change.profile !== undefined)
-          this.#core.useProfiles(new Map([['default-scheduler', change.profile]]));
-        for (const event of change.events ?? []) this.#send(event);
-      }
-      const actions = this.#send({ type: 'decide' });
-      if (actions.length === 0) return;
-      this.#decisions++;
-      for (const action of actions) this.#applyAction(action);
+      if (this.#change !== undefined && this.#recorder.decisions >= this.#change.atDecision)
+        this.#applyChange(this.#change);
+      const decisions = this.#scheduler.decide(this.#nowMillis);
+      if (decisions.length === 0) return;
+      for (const decision of decisions) this.#apply(decision);
     }
   }
 
-  #applyAction(action: Action): void {
-    const { key: pod, uid } = action.type === 'evict' ? action.preemptor : action.pod;
-    switch (action.type) {
-      case 'bind': {
-        const { node, pod: view } = action;
-        this.#log.add({ at: this.#nowMillis, pod, node, devices: view.devices });
-        this.#bind(uid, view, node);
-        return;
-      }
-      case 'reject':
-        this.#log.add({ at: this.#nowMillis, pod, node: null, devices: [] });
-        return;
-      case 'evict':
-        this.#preemptions += action.victims.length;
-        for (const run of new Set(action.victims.map((victim) => this.#byPod.get(victim.uid))))
-          if (run !== undefined) this.#restart(run);
-        return;
-      default:
-        return;
+  #applyChange({ profile, addedNodes = [], removedNodes = [] }: ReplayChange): void {
+    this.#change = undefined;
+    if (profile !== undefined) {
+      this.#policy = profile.name;
+      this.#scheduler.useProfile(this.#tune(profile));
+    }
+    for (const name of removedNodes) {
+      this.#removedNodes.add(name);
+      this.#failNode(name);
+      this.#recorder.nodeRemoved(name, this.#nowMillis);
+    }
+    for (const node of addedNodes) {
+      this.#recorder.nodeAdded(node, this.#nowMillis);
+      this.#restoreNode(node);
     }
   }
 
-  #bind(uid: string, view: PodView, node: string): void {
-    const run = this.#byPod.get(uid);
-    // The scheduler decided on stale state: the pod or the node no longer exists.
-    if (run === undefined || this.#downNodes.has(node)) {
-      this.#send({ type: 'binding-failed', uid });
-      return;
+  #apply(decision: ReplayDecision): void {
+    const job = decision.job as ActiveJob;
+    if (decision.type === 'start' || decision.type === 'preempt') job.sequence = this.#sequence++;
+    // With watch lag, the scheduler may decide about a job that has ended, or a node that is down.
+    if (!this.#active.has(job)) return;
+    switch (decision.type) {
+      case 'start': {
+        const { allocations } = decision;
+        if (this.#downNodes.size > 0 && allocations.some(({ node }) => this.#downNodes.has(node.name)))
+          return this.#requeue(job);
+        job.allocations = allocations;
+        this.#recorder.started(job.index, allocations, this.#nowMillis);
+        return this.#planCompletion(job);
+      }
+      case 'preempt':
+        this.#guard.preempted(this.#policy);
+        if (job.allocations !== undefined) this.#interrupt(job, 'preempted');
+        return;
+      case 'charge':
+        if (job.allocations !== undefined) this.#planCompletion(job);
+        return;
+      case 'wait':
+        return this.#recorder.waiting(job.index, decision.reason, this.#nowMillis);
     }
-    const placed = must(run.pods.get(uid));
-    placed.view = view;
-    placed.node = node;
-    this.#pendingPods--;
-    this.#send({ type: 'bound', uid });
-    this.#send({ type: 'pod', pod: { ...placed.pod, spec: { ...placed.pod.spec, nodeName: node } } });
-    this.#utilization.recordPodChange(view.shape, this.#core.snapshot().node(node), node, 1, this.#nowMillis);
-    if (++run.placedCount < run.job.podCount) return;
-    run.startMillis = this.#nowMillis;
-    const { attempt } = run;
-    if (run.job.runMillis === Infinity) return;
-    this.#at(this.#nowMillis + run.job.runMillis, () => {
-      if (run.attempt === attempt) this.#end(run, true);
-    });
+  }
+
+  #planCompletion(job: ActiveJob): void {
+    if (job.progress.endMillis === Infinity) return;
+    job.completion = { atMillis: job.progress.endMillis, sequence: job.sequence, job };
+    this.#completions.push(job.completion);
   }
 }

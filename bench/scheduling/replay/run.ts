@@ -1,9 +1,10 @@
+import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
-import type { DecisionRecord } from '../../../src/scheduler/cycle/decision-record.ts';
-import { loadPolicy } from '../load-policy.ts';
+import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { readTraceSource, type TraceSource } from '../traces/registry.ts';
 import { defaultFaults } from './faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from './replay.ts';
+import type { SpeedModel } from './speed-model.ts';
 import type { Trace } from './trace.ts';
 
 /** The complete input of one replay. It is plain data, so that it can be sent to a worker thread. */
@@ -15,31 +16,51 @@ export interface RunPlan {
   readonly seed: number;
   readonly withFaults: boolean;
   readonly lateAfterMillis?: number | undefined;
+  readonly preemption?: PreemptionCost | undefined;
+  readonly speedModel?: SpeedModel | undefined;
 }
 
-export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | 'change'> {
-  readonly onDecision?: (record: DecisionRecord) => void;
+export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | 'onDecision' | 'change'> {
   readonly warn: (line: string) => void;
 }
 
 /** The most recently read trace, cached for consecutive replays with the same source and seed. */
-let last: { readonly key: string; readonly trace: Trace } | undefined;
+let last: { readonly key: string; readonly trace: Trace; readonly warnings: readonly string[] } | undefined;
 
-/** Runs the replay that the plan describes. @throws UserError if the trace or the policy cannot be loaded */
-export async function runPlan(
-  { trace: source, policy, tieBreak, seed, withFaults, lateAfterMillis }: RunPlan,
-  { warn, ...hooks }: RunHooks,
-): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
+/**
+ * Loads the plan's trace and creates its policy. The caller disposes of `options.profile`.
+ *
+ * @throws UserError if the trace or the policy cannot be loaded
+ */
+export async function preparePlan(
+  { trace: source, policy, tieBreak, seed, withFaults, lateAfterMillis, preemption, speedModel }: RunPlan,
+  warn: RunHooks['warn'],
+): Promise<{ readonly trace: Trace; readonly options: ReplayOptions }> {
   const key = JSON.stringify([source, seed]);
-  if (last?.key !== key) last = { key, trace: readTraceSource(source, seed, warn) };
-  const { trace } = last;
-  const profile = await loadPolicy(policy);
-  const report = replay(trace, {
-    ...hooks,
-    profile: tieBreak === undefined ? profile : { ...profile, tieBreak },
-    seed,
-    ...(withFaults && { faults: defaultFaults }),
-    ...(lateAfterMillis !== undefined && { lateAfterMillis }),
-  });
-  return { report, trace };
+  const policySource = await loadPolicy(policy, { warn });
+  if (last?.key !== key) {
+    // Release the previous trace before reading the next, because both may be large.
+    last = undefined;
+    const warnings: string[] = [];
+    last = { key, trace: readTraceSource(source, seed, (line) => warnings.push(line)), warnings };
+  }
+  const { trace, warnings } = last;
+  for (const line of warnings) warn(line);
+  const loaded = policySource.create();
+  const profile = tieBreak === undefined ? loaded : { ...loaded, tieBreak };
+  const faults = withFaults ? defaultFaults : undefined;
+  return { trace, options: { profile, seed, faults, lateAfterMillis, preemption, speedModel, warn } };
+}
+
+/** Runs the replay that the plan describes. @throws UserError, PolicyError */
+export async function runPlan(
+  plan: RunPlan,
+  hooks: RunHooks,
+): Promise<{ readonly report: ReplayReport; readonly trace: Trace }> {
+  const { trace, options } = await preparePlan(plan, hooks.warn);
+  try {
+    return { report: replay(trace, { ...options, ...hooks }), trace };
+  } finally {
+    options.profile.dispose?.();
+  }
 }

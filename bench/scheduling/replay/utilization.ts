@@ -1,10 +1,12 @@
-import { totalMilliLeft } from '../../../src/scheduler/state/gpus.ts';
-import { nodeFragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
-import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
-import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
+import { must } from '../../../src/base/assert.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import { fragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
 import type { TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
+import type { Amounts } from '../../../src/scheduler/state/amounts.ts';
+import { tightestDevices, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
+import { NodeInfo } from '../../../src/scheduler/state/node-view.ts';
+import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
 import { TimeWeighted } from './time-weighted.ts';
-import type { NodeSnapshot } from '../../../src/scheduler/state/node-snapshot.ts';
 
 /**
  * The power of a node that has pods, at zero and at full CPU allocation. A node without pods counts as off.
@@ -28,88 +30,159 @@ export interface UtilizationMeans extends Omit<Sample, 'atMillis'> {
   readonly energyKwh: number;
 }
 
+/** Pods of one job on one node. */
+export interface NodeShare {
+  readonly node: { readonly name: string };
+  readonly podCount: number;
+  /** Indexes of the node's GPUs that the pods use. If empty, the tightest fit is assumed. */
+  readonly devices: readonly number[];
+}
+
+interface NodeUsage {
+  readonly allocatable: Amounts;
+  readonly gpus: { readonly model: string; readonly milliLeft: number[] };
+  milliCpu: number;
+  podCount: number;
+  fragmentedMilli: number;
+}
+
+const gaugeNames = [
+  'cpu',
+  'memory',
+  'gpu',
+  'fragmented',
+  'pending',
+  'nodesOn',
+  'cpuCapacity',
+  'memoryCapacity',
+  'gpuCapacity',
+  'nodes',
+] as const;
+type GaugeName = (typeof gaugeNames)[number];
+
 /**
  * Tracks the cluster's utilization exactly, by updating after every change. It counts requests, not actual
  * usage.
  */
 export class UtilizationTracker {
-  readonly cpu: TimeWeighted;
-  readonly memory: TimeWeighted;
-  readonly gpu: TimeWeighted;
-  readonly fragmented: TimeWeighted;
-  readonly pending: TimeWeighted;
-  readonly nodesOn: TimeWeighted;
-  readonly #typicalPods: readonly TypicalPod[];
-  readonly #fragmentation = new Map<string, number>();
-  readonly #podsOn = new Map<string, number>();
-  #milliCpu = 0;
-  #memoryBytes = 0;
-  #gpuMilli = 0;
+  readonly #gauges: Readonly<Record<GaugeName, TimeWeighted>>;
+  readonly #nodes = new Map<string, NodeUsage>();
+  readonly #typicalPods: () => readonly TypicalPod[];
+  readonly #fromMillis: number;
 
-  constructor(snapshot: NodeSnapshot, typicalPods: readonly TypicalPod[], fromMillis: number) {
-    const gauge = (): TimeWeighted => new TimeWeighted(fromMillis);
-    [this.cpu, this.memory, this.gpu] = [gauge(), gauge(), gauge()];
-    [this.fragmented, this.pending, this.nodesOn] = [gauge(), gauge(), gauge()];
+  constructor(typicalPods: () => readonly TypicalPod[], fromMillis: number) {
+    const gauges = gaugeNames.map((name) => [name, new TimeWeighted(fromMillis)] as const);
+    this.#gauges = Object.fromEntries(gauges) as Record<GaugeName, TimeWeighted>;
     this.#typicalPods = typicalPods;
-    for (const node of snapshot.nodes) {
-      this.#milliCpu += node.allocatable.milliCpu;
-      this.#memoryBytes += node.allocatable.memoryBytes;
-      this.#gpuMilli += totalMilliLeft(node.gpus);
-    }
-    for (const node of snapshot.nodes) this.#updateFragmentation(node, fromMillis);
+    this.#fromMillis = fromMillis;
   }
 
-  /** Records that a pod was added to a node (`by` is 1) or removed from it (`by` is -1). */
-  recordPodChange(
-    { requests, gpu }: PodShape,
-    node: NodeView | undefined,
-    nodeName: string,
-    by: 1 | -1,
-    atMillis: number,
-  ): void {
-    this.cpu.add(by * requests.milliCpu, atMillis);
-    this.memory.add(by * requests.memoryBytes, atMillis);
-    if (gpu !== undefined) this.gpu.add(by * gpu.count * gpu.milli, atMillis);
-    const pods = (this.#podsOn.get(nodeName) ?? 0) + by;
-    this.#podsOn.set(nodeName, pods);
-    if (pods === 0 || (pods === 1 && by === 1)) this.nodesOn.add(by, atMillis);
-    if (node !== undefined) this.#updateFragmentation(node, atMillis);
+  addNode(node: Node, atMillis: number): void {
+    const info = new NodeInfo(node.metadata.name, 0);
+    info.setNode(node);
+    const { allocatable, gpus } = info;
+    const usage = { allocatable, gpus, milliCpu: 0, podCount: 0, fragmentedMilli: 0 };
+    this.#nodes.set(info.name, usage);
+    this.#countCapacity(usage, 1, atMillis);
+    this.#updateFragmentation(usage, atMillis);
+  }
+
+  /** Removes a node that has no pods. */
+  removeNode(name: string, atMillis: number): void {
+    const usage = must(this.#nodes.get(name));
+    this.#nodes.delete(name);
+    this.#countCapacity(usage, -1, atMillis);
+    this.#gauges.fragmented.add(-usage.fragmentedMilli, atMillis);
+  }
+
+  capacity(): { readonly cpus: number; readonly gpus: number } {
+    const { cpuCapacity, gpuCapacity } = this.#gauges;
+    return { cpus: cpuCapacity.value / 1000, gpus: gpuCapacity.value / wholeGpuMilli };
+  }
+
+  addPending(podCount: number, atMillis: number): void {
+    this.#gauges.pending.add(podCount, atMillis);
+  }
+
+  /** Adds pods to their node. Returns the share to pass to `release`. */
+  allocate(shape: PodShape, share: NodeShare, atMillis: number): NodeShare {
+    const { gpu } = shape;
+    if (gpu !== undefined && share.devices.length === 0) {
+      const { gpus } = must(this.#nodes.get(share.node.name));
+      share = { ...share, devices: tightestDevices({ ...gpu, count: gpu.count * share.podCount }, gpus) };
+    }
+    this.#count(shape, share, 1, atMillis);
+    return share;
+  }
+
+  release(shape: PodShape, share: NodeShare, atMillis: number): void {
+    this.#count(shape, share, -1, atMillis);
   }
 
   sample(atMillis: number): Sample {
-    const percent = (amount: number, of: number): number => (of === 0 ? 0 : (100 * amount) / of);
+    const { cpu, memory, gpu, fragmented, pending, cpuCapacity, memoryCapacity, gpuCapacity } = this.#gauges;
     return {
       atMillis,
-      cpuPercent: percent(this.cpu.value, this.#milliCpu),
-      memoryPercent: percent(this.memory.value, this.#memoryBytes),
-      gpuPercent: percent(this.gpu.value, this.#gpuMilli),
-      fragmentedPercent: percent(this.fragmented.value, this.#gpuMilli),
-      pendingPods: this.pending.value,
+      cpuPercent: 100 * ratio(cpu.value, cpuCapacity.value),
+      memoryPercent: 100 * ratio(memory.value, memoryCapacity.value),
+      gpuPercent: 100 * ratio(gpu.value, gpuCapacity.value),
+      fragmentedPercent: 100 * ratio(fragmented.value, gpuCapacity.value),
+      pendingPods: pending.value,
     };
   }
 
   /** Returns the time-weighted means up to `atMillis`. */
   means(atMillis: number): UtilizationMeans {
-    const percent = (gauge: TimeWeighted, of: number): number =>
-      of === 0 ? 0 : (100 * gauge.mean(atMillis)) / of;
-    const perNode = this.#milliCpu / Math.max(1, this.#fragmentation.size);
-    const wattMillis =
-      idleWatts * this.nodesOn.area(atMillis) + ((busyWatts - idleWatts) * this.cpu.area(atMillis)) / perNode;
+    const area = (name: GaugeName): number => this.#gauges[name].area(atMillis);
+    const elapsedMillis = atMillis - this.#fromMillis;
+    const busyNodeMillis = ratio(area('cpu'), area('cpuCapacity')) * area('nodes');
     return {
-      cpuPercent: percent(this.cpu, this.#milliCpu),
-      memoryPercent: percent(this.memory, this.#memoryBytes),
-      gpuPercent: percent(this.gpu, this.#gpuMilli),
-      fragmentedPercent: percent(this.fragmented, this.#gpuMilli),
-      pendingPods: this.pending.mean(atMillis),
-      nodesOn: this.nodesOn.mean(atMillis),
-      energyKwh: wattMillis / 3.6e9,
+      cpuPercent: 100 * ratio(area('cpu'), area('cpuCapacity')),
+      memoryPercent: 100 * ratio(area('memory'), area('memoryCapacity')),
+      gpuPercent: 100 * ratio(area('gpu'), area('gpuCapacity')),
+      fragmentedPercent: 100 * ratio(area('fragmented'), area('gpuCapacity')),
+      pendingPods: ratio(area('pending'), elapsedMillis),
+      nodesOn: ratio(area('nodesOn'), elapsedMillis),
+      energyKwh: (idleWatts * area('nodesOn') + (busyWatts - idleWatts) * busyNodeMillis) / 3.6e9,
     };
   }
 
-  #updateFragmentation(node: NodeView, atMillis: number): void {
-    const before = this.#fragmentation.get(node.name) ?? 0;
-    const now = this.#gpuMilli === 0 ? 0 : nodeFragmentation(node, this.#typicalPods);
-    this.#fragmentation.set(node.name, now);
-    this.fragmented.add(now - before, atMillis);
+  #count(
+    { requests, gpu }: PodShape,
+    { node, podCount, devices }: NodeShare,
+    sign: 1 | -1,
+    at: number,
+  ): void {
+    const usage = must(this.#nodes.get(node.name));
+    const gauges = this.#gauges;
+    const pods = sign * podCount;
+    gauges.cpu.add(pods * requests.milliCpu, at);
+    gauges.memory.add(pods * requests.memoryBytes, at);
+    if (usage.podCount === 0 || usage.podCount + pods === 0) gauges.nodesOn.add(sign, at);
+    usage.podCount += pods;
+    usage.milliCpu += pods * requests.milliCpu;
+    if (gpu !== undefined) {
+      gauges.gpu.add(pods * gpu.count * gpu.milli, at);
+      for (const device of devices) usage.gpus.milliLeft[device]! -= sign * gpu.milli;
+    }
+    this.#updateFragmentation(usage, at);
   }
+
+  #countCapacity({ allocatable, gpus }: NodeUsage, sign: 1 | -1, atMillis: number): void {
+    this.#gauges.nodes.add(sign, atMillis);
+    this.#gauges.cpuCapacity.add(sign * allocatable.milliCpu, atMillis);
+    this.#gauges.memoryCapacity.add(sign * allocatable.memoryBytes, atMillis);
+    this.#gauges.gpuCapacity.add(sign * gpus.milliLeft.length * wholeGpuMilli, atMillis);
+  }
+
+  #updateFragmentation(usage: NodeUsage, atMillis: number): void {
+    const { allocatable, milliCpu, gpus, fragmentedMilli: before } = usage;
+    if (gpus.milliLeft.length === 0) return;
+    usage.fragmentedMilli = fragmentation(allocatable.milliCpu - milliCpu, gpus, this.#typicalPods());
+    this.#gauges.fragmented.add(usage.fragmentedMilli - before, atMillis);
+  }
+}
+
+function ratio(part: number, whole: number): number {
+  return whole === 0 ? 0 : part / whole;
 }

@@ -26,7 +26,9 @@ export function writeResults(directory: string, manifest: Manifest, reports: rea
     ),
   );
   const tables = {
-    jobs: reports.flatMap(({ policy, seed, jobs }) => jobs.map((job) => ({ policy, seed, ...job }))),
+    jobs: reports.flatMap(({ policy, seed, jobs }) =>
+      jobs.map(({ runs: _runs, unfinished: _unfinished, ...job }) => ({ policy, seed, ...job })),
+    ),
     samples: reports.flatMap(({ policy, seed, samples }) =>
       samples.map((sample) => ({ policy, seed, ...sample })),
     ),

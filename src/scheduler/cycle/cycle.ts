@@ -154,7 +154,8 @@ export class SchedulingCycle implements QueueRules {
     this.#breakTie = createTieBreaker(profile.tieBreak, randomInteger, profile.seed);
     this.#filters = withPoint(plugins, 'filter').map(({ plugin }) => plugin);
     this.#clusterFilters = withPoint(plugins, 'preFilter').map(({ plugin }) => plugin);
-    this.#sorter = withPoint(plugins, 'less')[0]?.plugin;
+    // A policy's plugin comes after the default PrioritySort.
+    this.#sorter = withPoint(plugins, 'less').at(-1)?.plugin;
     this.#gates = withPoint(plugins, 'preEnqueue').map(({ plugin }) => plugin);
     this.#postFilters = withPoint(plugins, 'postFilter').map(({ plugin }) => plugin);
     this.#scorers = withPoint(scoring, 'score');

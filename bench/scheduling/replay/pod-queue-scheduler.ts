@@ -1,0 +1,162 @@
+import { must } from '../../../src/base/assert.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import { SchedulerCore, type Action, type CoreOptions } from '../../../src/scheduler/core.ts';
+import { gangLabels } from '../../../src/scheduler/cycle/gang.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
+import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
+import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
+import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import type { PodShape, PodView } from '../../../src/scheduler/state/pod-view.ts';
+import type { Placed, ReplayDecision, ReplayScheduler, ReplaySchedulerOptions } from './replay-scheduler.ts';
+
+/**
+ * The maximum number of scheduling cycles per job without a start or a preemption. Only plugins that wake each
+ * other's pods reach it.
+ */
+const futileCyclesPerJobMax = 100;
+
+/** The current pods of a job. */
+interface JobPods {
+  readonly job: JobSpec;
+  readonly pods: readonly PodView[];
+  /** One entry for each bound pod. */
+  readonly allocations: Placed[];
+  hasWaited: boolean;
+}
+
+/** Runs a placement policy alone: each job's pods pass through the queue of the scheduler core. */
+export class PodQueueScheduler implements ReplayScheduler {
+  readonly #options: ReplaySchedulerOptions;
+  readonly #core: SchedulerCore;
+  readonly #byJob = new Map<JobSpec, JobPods>();
+  readonly #byUid = new Map<string, JobPods>();
+  #policy: string;
+  #serial = 0;
+
+  constructor(options: ReplaySchedulerOptions & Pick<CoreOptions, 'onDecision'>) {
+    const { profile, seed, onDecision } = options;
+    this.#options = options;
+    this.#policy = profile.name;
+    this.#core = new SchedulerCore({
+      profiles: profilesOf(profile),
+      seed,
+      ...(onDecision && { onDecision }),
+    });
+  }
+
+  useProfile(profile: Profile): void {
+    this.#policy = profile.name;
+    this.#core.useProfiles(profilesOf(profile));
+  }
+
+  setNode(node: Node, atMillis: number): void {
+    this.#core.step({ type: 'node', node, atMillis });
+  }
+
+  removeNode(name: string, atMillis: number): void {
+    this.#core.step({ type: 'node-gone', name, atMillis });
+  }
+
+  submit(job: JobSpec, nowMillis: number): void {
+    this.#createPods(job, false, nowMillis);
+  }
+
+  end(job: JobSpec, _state: unknown, nowMillis: number): void {
+    this.#deletePods(must(this.#byJob.get(job)), nowMillis);
+  }
+
+  requeue(job: JobSpec, nowMillis: number): void {
+    this.#restart(must(this.#byJob.get(job)), restartFromZero, nowMillis);
+  }
+
+  decide(atMillis: number): readonly ReplayDecision[] {
+    const decisions: ReplayDecision[] = [];
+    for (let cycles = 0; decisions.length === 0; cycles++) {
+      const actions = this.#core.step({ type: 'decide', atMillis });
+      if (actions.length === 0) break;
+      if (cycles > futileCyclesPerJobMax * this.#byJob.size)
+        throw new PolicyError(this.#policy, 'reserves and rejects the same pods endlessly');
+      for (const action of actions) this.#perform(action, decisions, atMillis);
+    }
+    return decisions;
+  }
+
+  nextWakeMillis(): number | undefined {
+    return this.#core.nextPermitMillis();
+  }
+
+  #perform(action: Action, decisions: ReplayDecision[], nowMillis: number): void {
+    if (action.type === 'evict') {
+      for (const { uid } of action.victims) {
+        // The first victim of a job takes the job's other pods with it.
+        const victim = this.#byUid.get(uid);
+        if (victim === undefined) continue;
+        if (isRunning(victim)) decisions.push({ type: 'preempt', job: victim.job });
+        this.#restart(victim, this.#options.preemption, nowMillis);
+      }
+      return;
+    }
+    const owner = this.#byUid.get(action.pod.uid);
+    if (owner === undefined) return;
+    const { job, allocations } = owner;
+    if (action.type === 'bind') {
+      const { pod, node } = action;
+      const view = this.#core.snapshot().node(node);
+      // A pod that waited at Permit may have lost its node.
+      if (view === undefined) return this.#restart(owner, restartFromZero, nowMillis);
+      this.#core.updatePod({ ...pod, nodeName: node, startedAtMillis: nowMillis }, nowMillis);
+      this.#core.step({ type: 'bound', uid: pod.uid, atMillis: nowMillis });
+      allocations.push({ node: view, podCount: 1, devices: pod.devices });
+      if (!isRunning(owner)) return;
+      job.progress.start(nowMillis, this.#options.speedOf?.(job, allocations));
+      decisions.push({ type: 'start', job, allocations });
+    } else if (action.type === 'reject' && !owner.hasWaited) {
+      owner.hasWaited = true;
+      decisions.push({ type: 'wait', job, reason: action.message });
+    }
+  }
+
+  #restart(owner: JobPods, cost: PreemptionCost, nowMillis: number): void {
+    if (isRunning(owner)) owner.job.progress.stop(nowMillis, cost);
+    this.#deletePods(owner, nowMillis);
+    this.#createPods(owner.job, true, nowMillis);
+  }
+
+  #createPods(job: JobSpec, hasWaited: boolean, nowMillis: number): void {
+    const serial = this.#serial++;
+    const shape = shapeOf(job);
+    const pods: PodView[] = [];
+    for (let i = 0; i < job.podCount; i++) {
+      const name = job.podCount > 1 ? `${job.name}-${i}` : job.name;
+      const key = `${shape.namespace}/${name}`;
+      pods.push({ ...job.pod, key, uid: `${name}/${serial}`, name, createdAtMillis: nowMillis, shape });
+    }
+    const owner = { job, pods, allocations: [], hasWaited };
+    this.#byJob.set(job, owner);
+    for (const pod of pods) {
+      this.#byUid.set(pod.uid, owner);
+      this.#core.updatePod(pod, nowMillis);
+    }
+  }
+
+  #deletePods({ job, pods }: JobPods, nowMillis: number): void {
+    this.#byJob.delete(job);
+    for (const pod of pods) {
+      this.#byUid.delete(pod.uid);
+      this.#core.deletePod(pod, nowMillis);
+    }
+  }
+}
+
+function isRunning({ job, allocations }: JobPods): boolean {
+  return allocations.length === job.podCount;
+}
+
+function shapeOf({ name, podCount, pod: { shape } }: JobSpec): PodShape {
+  return podCount === 1 ? shape : { ...shape, labels: { ...shape.labels, ...gangLabels(name, podCount) } };
+}
+
+function profilesOf(profile: Profile): ReadonlyMap<string, Profile> {
+  return new Map([['default-scheduler', profile]]);
+}

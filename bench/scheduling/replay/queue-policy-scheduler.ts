@@ -1,0 +1,69 @@
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import { JobScheduler } from '../../../src/scheduler/jobs/job-scheduler.ts';
+import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
+import type { ReplayDecision, ReplayScheduler, ReplaySchedulerOptions } from './replay-scheduler.ts';
+
+/** Runs a profile that has a queue policy. */
+export class QueuePolicyScheduler implements ReplayScheduler {
+  readonly #scheduler: JobScheduler;
+  /** The jobs that no pass has seen yet. */
+  readonly #submitted = new Set<JobSpec>();
+
+  constructor(options: ReplaySchedulerOptions & { readonly warn: ((line: string) => void) | undefined }) {
+    this.#scheduler = new JobScheduler({ ...options, batches: true });
+  }
+
+  useProfile(profile: Profile): void {
+    this.#scheduler.useProfile(profile);
+  }
+
+  setNode(node: Node): void {
+    this.#scheduler.setNode(node);
+  }
+
+  removeNode(name: string): void {
+    this.#scheduler.removeNode(name);
+  }
+
+  submit(job: JobSpec, nowMillis: number): void {
+    this.#submitted.add(job);
+    this.#scheduler.submit(job, nowMillis);
+  }
+
+  end(job: JobSpec, state: 'completed' | 'cancelled', nowMillis: number): void {
+    this.#submitted.delete(job);
+    this.#scheduler.end(job, state, nowMillis);
+  }
+
+  requeue(job: JobSpec, nowMillis: number): void {
+    this.#scheduler.requeue(job, nowMillis);
+  }
+
+  decide(nowMillis: number): readonly ReplayDecision[] {
+    const decisions = this.#scheduler.decide(nowMillis);
+    if (this.#submitted.size === 0) return decisions;
+    for (const { job } of decisions) this.#submitted.delete(job);
+    if (this.#submitted.size === 0) return decisions;
+    const waits = [...this.#submitted].map((job): ReplayDecision => {
+      return { type: 'wait', job, reason: this.#reasonToWait(job) };
+    });
+    this.#submitted.clear();
+    return [...decisions, ...waits];
+  }
+
+  nextWakeMillis(): number | undefined {
+    return this.#scheduler.nextWakeMillis();
+  }
+
+  #reasonToWait(job: JobSpec): string {
+    if (this.#scheduler.isParked(job)) return 'cannot fit the nodes even if they are empty';
+    const { requests, gpu } = job.pod.shape;
+    const { cpus, gpus } = this.#scheduler.cluster.free;
+    const needs =
+      gpu === undefined
+        ? `${(job.podCount * requests.milliCpu) / 1000} CPUs, ${cpus} free`
+        : `${(job.podCount * gpu.count * gpu.milli) / 1000} GPUs, ${gpus} free`;
+    return `queued by the policy: needs ${needs}`;
+  }
+}

@@ -1,0 +1,36 @@
+import type { Node } from '../../../src/api/types/node.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import type { Allocation, JobSpec } from '../../../src/scheduler/jobs/job.ts';
+import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
+
+/** Pods of one job on one node. */
+export type Placed = Omit<Allocation, 'entry'>;
+
+/** A decision about a job. The scheduler has already applied it to `job.progress`. */
+export type ReplayDecision =
+  | { readonly type: 'start'; readonly job: JobSpec; readonly allocations: readonly Placed[] }
+  | { readonly type: 'preempt' | 'charge'; readonly job: JobSpec }
+  /** The job cannot start on submission. Reported once per job. */
+  | { readonly type: 'wait'; readonly job: JobSpec; readonly reason: string };
+
+export interface ReplaySchedulerOptions {
+  readonly profile: Profile;
+  readonly seed: number;
+  readonly preemption: PreemptionCost;
+  readonly speedOf: ((job: JobSpec, allocations: readonly Placed[]) => number) | undefined;
+}
+
+/** What the event loop of a replay needs from a scheduler. */
+export interface ReplayScheduler {
+  useProfile(profile: Profile): void;
+  setNode(node: Node, nowMillis: number): void;
+  /** Does not stop the node's jobs. */
+  removeNode(name: string, nowMillis: number): void;
+  submit(job: JobSpec, nowMillis: number): void;
+  end(job: JobSpec, state: 'completed' | 'cancelled', nowMillis: number): void;
+  /** Restarts a running job from zero. */
+  requeue(job: JobSpec, nowMillis: number): void;
+  /** Returns the next decisions, or none if there is nothing more to decide at this time. */
+  decide(nowMillis: number): readonly ReplayDecision[];
+  nextWakeMillis(): number | undefined;
+}

@@ -1,0 +1,309 @@
+import { must } from '../../../src/base/assert.ts';
+import type { Node } from '../../../src/api/types/node.ts';
+import { typicalPodsOf, type TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
+import { wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
+import { PodViews, type PodShape, type PodView } from '../../../src/scheduler/state/pod-view.ts';
+import { DecisionLog, type LoggedDecision } from './decision-log.ts';
+import { metrics, type JobRecord, type JobRun } from './metrics.ts';
+import type { Trace } from './trace.ts';
+import { describeUnfinished, EmptyCluster } from './unfinished.ts';
+import { UtilizationTracker, type NodeShare, type Sample, type UtilizationMeans } from './utilization.ts';
+
+/** The result of running a trace with one policy. Every field except `decisionsPerSecond` is deterministic. */
+export interface ReplayReport {
+  readonly policy: string;
+  readonly seed: number;
+  /** Whether the policy may read the true run times of jobs. */
+  readonly clairvoyant: boolean;
+  /** The resources of the trace's nodes. */
+  readonly capacity: { readonly cpus: number; readonly gpus: number };
+  /** By name (see metrics.ts). Metrics that do not apply are absent. */
+  readonly metrics: Readonly<Record<string, number>>;
+  /** In the order of the trace. */
+  readonly jobs: readonly JobRecord[];
+  readonly samples: readonly Sample[];
+  /** The number of lines in the decision log. */
+  readonly decisions: number;
+  /** The wall-clock throughput of the run. */
+  readonly decisionsPerSecond: number;
+  /** The SHA-256 hash of the decision log. */
+  readonly decisionHash: string;
+}
+
+export interface RecorderOptions {
+  /** A job that waits longer than this is late. Defaults to five minutes. */
+  readonly lateAfterMillis?: number | undefined;
+  /** Receives the decision log, one line at a time. */
+  readonly write?: ((line: string) => void) | undefined;
+  /** Receives warnings about the run, such as the number of unfinished jobs. */
+  readonly warn?: ((line: string) => void) | undefined;
+}
+
+/** The number of samples between the first submission and the last. A run has at most twice as many. */
+const samplesPerSpan = 400;
+const lateAfterMillisDefault = 300_000;
+
+/** A job between its submission and its end. */
+interface OpenJob {
+  readonly record: { -readonly [K in keyof JobRecord]: JobRecord[K] };
+  readonly shape: PodShape;
+  /** The start of the current run or wait. */
+  sinceMillis: number;
+  /** Undefined while the job is pending. */
+  shares: readonly NodeShare[] | undefined;
+  earlierRuns: JobRun[] | undefined;
+}
+
+/**
+ * Turns the starts and stops of a trace's jobs into a report. It needs no scheduler, so it also serves runs on a
+ * cluster. A job is identified by its index in the trace. Times are in the trace's time and must not decrease.
+ */
+export class RunRecorder {
+  readonly #trace: Trace;
+  readonly #options: RecorderOptions;
+  readonly #views = new PodViews();
+  readonly #nodes = new Map<string, Node>();
+  readonly #utilization: UtilizationTracker;
+  readonly #capacity: ReplayReport['capacity'];
+  readonly #log: DecisionLog;
+  readonly #records: JobRecord[] = [];
+  readonly #open = new Map<number, OpenJob>();
+  readonly #createdAtMillis = performance.now();
+  readonly #firstSubmitMillis: number;
+  readonly #lastSubmitMillis: number;
+  #typicalPods: readonly TypicalPod[] | undefined;
+  #samples: Sample[] = [];
+  #sampleMillis: number;
+  /** The means over the period in which jobs were submitted. */
+  #means: UtilizationMeans | undefined;
+  /** The time of the latest event. */
+  #nowMillis: number;
+  #decisions = 0;
+  #preemptions = 0;
+  #wastedPodMillis = 0;
+
+  constructor(trace: Trace, options: RecorderOptions) {
+    this.#trace = trace;
+    this.#options = options;
+    this.#log = new DecisionLog(options.write);
+    this.#firstSubmitMillis = trace.jobs[0]?.submitMillis ?? 0;
+    this.#lastSubmitMillis = trace.jobs.at(-1)?.submitMillis ?? 0;
+    this.#nowMillis = this.#firstSubmitMillis;
+    this.#sampleMillis = Math.max(1, (this.#lastSubmitMillis - this.#firstSubmitMillis) / samplesPerSpan);
+    this.#utilization = new UtilizationTracker(() => this.typicalPods(), this.#nowMillis);
+    for (const node of trace.nodes) this.nodeAdded(node, this.#nowMillis);
+    this.#capacity = this.#utilization.capacity();
+  }
+
+  /** The number of decisions so far. */
+  get decisions(): number {
+    return this.#decisions;
+  }
+
+  /** Returns the template of the job's pods. */
+  podOf(index: number): PodView {
+    return this.#views.of(this.#trace.jobs[index]!.pod);
+  }
+
+  typicalPods(): readonly TypicalPod[] {
+    return (this.#typicalPods ??= typicalPodsOf(this.#trace.jobs.map((_, i) => this.podOf(i).shape)));
+  }
+
+  /** Adds capacity. The trace's nodes are there from the start, and a node that is down remains capacity. */
+  nodeAdded(node: Node, nowMillis: number): void {
+    this.#advanceTo(nowMillis);
+    this.#nodes.set(node.metadata.name, node);
+    this.#utilization.addNode(node, nowMillis);
+  }
+
+  /** Removes capacity. The node's jobs must have been interrupted. */
+  nodeRemoved(name: string, nowMillis: number): void {
+    this.#advanceTo(nowMillis);
+    this.#nodes.delete(name);
+    this.#utilization.removeNode(name, nowMillis);
+  }
+
+  /** Records a submission. The job's wait counts from its submission time in the trace. */
+  submitted(index: number, nowMillis: number): void {
+    this.#advanceTo(nowMillis);
+    const { name, tenant, podCount, submitMillis, runMillis } = this.#trace.jobs[index]!;
+    const { shape } = this.podOf(index);
+    const { requests, gpu } = shape;
+    const record = {
+      name,
+      tenant,
+      podCount,
+      cpus: (podCount * requests.milliCpu) / 1000,
+      gpus: gpu === undefined ? 0 : (podCount * gpu.count * gpu.milli) / wholeGpuMilli,
+      submitMillis,
+      runMillis: runMillis === Infinity ? null : runMillis,
+      waitMillis: 0,
+      startMillis: null,
+      endMillis: null,
+      restarts: 0,
+    };
+    this.#records[index] = record;
+    this.#open.set(index, {
+      record,
+      shape,
+      sinceMillis: submitMillis,
+      shares: undefined,
+      earlierRuns: undefined,
+    });
+    this.#utilization.addPending(podCount, nowMillis);
+  }
+
+  /** Logs that a submitted job cannot start at once. */
+  waiting(index: number, reason: string, nowMillis: number): void {
+    this.#logDecision({ at: nowMillis, pod: keyOf(this.#jobAt(index, nowMillis)), node: null, reason });
+  }
+
+  /** Records that all pods of a pending job have nodes. */
+  started(index: number, shares: readonly NodeShare[], nowMillis: number): void {
+    const job = this.#jobAt(index, nowMillis);
+    this.#endWait(job, nowMillis);
+    job.record.startMillis = nowMillis;
+    job.shares = shares.map((share) => this.#utilization.allocate(job.shape, share, nowMillis));
+    const { node, devices } = shares[0]!;
+    const nodes = job.record.podCount > 1 ? podsByNode(shares) : undefined;
+    this.#logDecision({ at: nowMillis, pod: keyOf(job), node: node.name, devices, nodes });
+  }
+
+  /** Records that a running job is pending again. */
+  interrupted(index: number, reason: 'preempted' | 'lost a node', nowMillis: number): void {
+    const job = this.#jobAt(index, nowMillis);
+    const { record } = job;
+    (job.earlierRuns ??= []).push({ startMillis: job.sinceMillis, endMillis: nowMillis });
+    this.#endRun(job, nowMillis);
+    record.restarts++;
+    if (reason === 'preempted') this.#preemptions += record.podCount;
+    this.#utilization.addPending(record.podCount, nowMillis);
+    this.#logDecision({ at: nowMillis, pod: keyOf(job), node: null, reason });
+  }
+
+  /** Adds run time that the job repeated or spent on overhead. */
+  wasted(index: number, millis: number): void {
+    this.#wastedPodMillis += this.#trace.jobs[index]!.podCount * millis;
+  }
+
+  /** Records that a running job completed, or that a job left at its `leavesAtMillis`. */
+  ended(index: number, how: 'completed' | 'left', nowMillis: number): void {
+    const job = this.#jobAt(index, nowMillis);
+    if (how === 'completed') job.record.endMillis = nowMillis;
+    // A job without a run time is meant to run until it leaves.
+    else if (job.shares === undefined || job.record.runMillis !== null) job.record.unfinished = 'left';
+    this.#close(job, nowMillis);
+    this.#open.delete(index);
+  }
+
+  /** Ends the run at the time of its latest event. Every job must have been submitted. */
+  report(run: Pick<ReplayReport, 'policy' | 'seed' | 'clairvoyant'>): ReplayReport {
+    const { lateAfterMillis = lateAfterMillisDefault } = this.#options;
+    const nowMillis = this.#nowMillis;
+    const means = this.#means ?? this.#utilization.means(nowMillis);
+    const samples = [...this.#samples, this.#utilization.sample(nowMillis)];
+    this.#closeUnfinished();
+    const jobs = this.#records;
+    const preemptions = this.#preemptions;
+    const outcome = { jobs, means, preemptions, wastedPodMillis: this.#wastedPodMillis, lateAfterMillis };
+    const values = metrics.flatMap((metric): [string, number][] => {
+      const value = metric.of(outcome);
+      return value === undefined ? [] : [[metric.name, value]];
+    });
+    this.#warn(run.policy);
+    return {
+      ...run,
+      capacity: this.#capacity,
+      metrics: Object.fromEntries(values),
+      jobs,
+      samples,
+      decisions: this.#decisions,
+      decisionsPerSecond:
+        (this.#decisions * 1000) / Math.max(1e-3, performance.now() - this.#createdAtMillis),
+      decisionHash: this.#log.end(),
+    };
+  }
+
+  #closeUnfinished(): void {
+    if (this.#open.size === 0) return;
+    const emptyCluster = new EmptyCluster(this.#nodes.values());
+    for (const job of this.#open.values()) {
+      if (job.shares !== undefined) job.record.unfinished = 'running';
+      else
+        job.record.unfinished = emptyCluster.fits(job.shape, job.record.podCount) ? 'held' : 'fits-no-node';
+      this.#close(job, this.#nowMillis);
+    }
+  }
+
+  #warn(policy: string): void {
+    const { warn } = this.#options;
+    const jobs = this.#records;
+    const unfinished = describeUnfinished(policy, jobs);
+    if (unfinished !== undefined) warn?.(unfinished);
+    const possible = jobs.filter((job) => job.unfinished !== 'fits-no-node');
+    if (possible.length > 0 && possible.every((job) => job.waitMillis === 0 && job.startMillis !== null)) {
+      warn?.(
+        `policy ${policy}: no job had to wait, so the run has no contention: use fewer nodes or raise --load`,
+      );
+    }
+  }
+
+  #close(job: OpenJob, nowMillis: number): void {
+    const { record, shares, earlierRuns } = job;
+    if (shares === undefined) {
+      if (earlierRuns !== undefined) record.runs = earlierRuns;
+      return this.#endWait(job, nowMillis);
+    }
+    if (earlierRuns !== undefined || record.endMillis === null)
+      record.runs = [...(earlierRuns ?? []), { startMillis: job.sinceMillis, endMillis: nowMillis }];
+    this.#endRun(job, nowMillis);
+  }
+
+  #endWait(job: OpenJob, nowMillis: number): void {
+    job.record.waitMillis += nowMillis - job.sinceMillis;
+    job.sinceMillis = nowMillis;
+    this.#utilization.addPending(-job.record.podCount, nowMillis);
+  }
+
+  #endRun(job: OpenJob, nowMillis: number): void {
+    for (const share of must(job.shares)) this.#utilization.release(job.shape, share, nowMillis);
+    job.shares = undefined;
+    job.sinceMillis = nowMillis;
+  }
+
+  #jobAt(index: number, nowMillis: number): OpenJob {
+    this.#advanceTo(nowMillis);
+    return must(this.#open.get(index));
+  }
+
+  #logDecision(decision: LoggedDecision): void {
+    this.#decisions++;
+    this.#log.add(decision);
+  }
+
+  /** Takes the samples and means that are due before an event at `nowMillis`. */
+  #advanceTo(nowMillis: number): void {
+    if (nowMillis <= this.#nowMillis) return;
+    this.#nowMillis = nowMillis;
+    // If all jobs are submitted at once, the means cover the whole run.
+    if (nowMillis > this.#lastSubmitMillis && this.#lastSubmitMillis > this.#firstSubmitMillis)
+      this.#means ??= this.#utilization.means(this.#lastSubmitMillis);
+    for (;;) {
+      const atMillis = this.#firstSubmitMillis + this.#samples.length * this.#sampleMillis;
+      if (atMillis >= nowMillis) return;
+      if (this.#samples.push(this.#utilization.sample(atMillis)) < 2 * samplesPerSpan) continue;
+      this.#samples = this.#samples.filter((_, i) => i % 2 === 0);
+      this.#sampleMillis *= 2;
+    }
+  }
+}
+
+function keyOf({ shape, record }: OpenJob): string {
+  return `${shape.namespace}/${record.name}`;
+}
+
+function podsByNode(shares: readonly NodeShare[]): Readonly<Record<string, number>> {
+  const counts = Object.create(null) as Record<string, number>;
+  for (const { node, podCount } of shares) counts[node.name] = (counts[node.name] ?? 0) + podCount;
+  return counts;
+}

@@ -1,0 +1,56 @@
+import type { Node } from '../../../src/api/types/node.ts';
+import { DirectEvaluator, type LocalFilter } from '../../../src/scheduler/cycle/node-evaluator.ts';
+import { roomOn } from '../../../src/scheduler/jobs/room.ts';
+import { firstFit } from '../../../src/scheduler/policies/first-fit.ts';
+import { NodeInfo } from '../../../src/scheduler/state/node-view.ts';
+import type { PodShape } from '../../../src/scheduler/state/pod-view.ts';
+import type { JobRecord, UnfinishedReason } from './metrics.ts';
+
+/** Checks whether jobs could run on an empty cluster, by kube-scheduler's filters and whatever the policy. */
+export class EmptyCluster {
+  readonly #nodes: readonly NodeInfo[];
+  readonly #filters = firstFit.plugins
+    .map(({ plugin }) => plugin)
+    .filter((plugin): plugin is LocalFilter => plugin.filter !== undefined);
+  /** By shape: the number of pods that fit on the first `nodes` nodes. */
+  readonly #counted = new Map<PodShape, { room: number; nodes: number }>();
+
+  constructor(nodes: Iterable<Node>) {
+    this.#nodes = Array.from(nodes, (node, slot) => {
+      const info = new NodeInfo(node.metadata.name, slot);
+      info.setNode(node);
+      return info;
+    });
+  }
+
+  fits(shape: PodShape, podCount: number): boolean {
+    const counted = this.#counted.get(shape) ?? { room: 0, nodes: 0 };
+    this.#counted.set(shape, counted);
+    const evaluator = new DirectEvaluator(shape, this.#filters, []);
+    while (counted.room < podCount && counted.nodes < this.#nodes.length) {
+      const node = this.#nodes[counted.nodes++]!;
+      if (evaluator.rejectionOf(node) === undefined) counted.room += roomOn(node, shape);
+    }
+    return counted.room >= podCount;
+  }
+}
+
+const descriptions: Readonly<Record<UnfinishedReason, string>> = {
+  'fits-no-node': 'cannot fit the nodes even if they are empty',
+  held: 'held by the policy or behind endless jobs',
+  left: 'left the cluster early',
+  running: 'still running at the end',
+};
+
+/** Returns a line that counts the unfinished jobs by reason, or undefined if there are none. */
+export function describeUnfinished(policy: string, jobs: readonly JobRecord[]): string | undefined {
+  const unfinished = jobs.filter((job) => job.unfinished !== undefined);
+  if (unfinished.length === 0) return undefined;
+  const parts = Object.entries(descriptions).flatMap(([reason, description]) => {
+    const some = unfinished.filter((job) => job.unfinished === reason);
+    if (some.length === 0) return [];
+    return `${some.length} ${description} (${some.length > 1 ? 'such as ' : ''}${some[0]!.name})`;
+  });
+  const count = `${unfinished.length} of ${jobs.length} jobs`;
+  return `policy ${policy}: ${count} did not finish, so jct and slowdown exclude them: ${parts.join(', ')}`;
+}
