@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -7,6 +7,10 @@ import { scriptPath } from '../program.ts';
 
 /** Time that a process has to exit after SIGTERM before it is killed. */
 const stopMillisMax = 8000;
+
+/** The functions that kill the children that are still running. */
+const killsAtExit = new Set<() => void>();
+process.once('exit', () => killsAtExit.forEach((kill) => kill()));
 
 export interface Child {
   readonly name: string;
@@ -19,32 +23,34 @@ export interface Child {
   readonly exited: Promise<string>;
 }
 
-/** The child processes of one `drydock up`. Each writes to its own log file. */
+/** A program other than drydock. */
+export interface ForeignProgram {
+  readonly command: string;
+  /** Added to this process's environment. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** The child processes of one command, such as `drydock up`. Each writes to its own log file. */
 export class Children {
   readonly all: Child[] = [];
-  readonly #processes = new Map<Child, ChildProcess>();
+  readonly #kills = new Map<Child, (signal: NodeJS.Signals) => void>();
   readonly #logDirectory: string;
 
   constructor(logDirectory: string) {
     this.#logDirectory = logDirectory;
     makeDirectory(logDirectory);
-    // Kill the children however this process exits, including after a bug or a second Ctrl-C.
-    process.once('exit', () => {
-      for (const child of this.all)
-        if (child.exitStatus === undefined) this.#processes.get(child)!.kill('SIGKILL');
-    });
   }
 
-  /** Spawns `drydock ...args` as a child process. */
-  start(name: string, args: readonly string[]): Child {
+  /** Spawns `drydock ...args`, or else `program` with these arguments, as a child process. */
+  start(name: string, args: readonly string[], program?: ForeignProgram): Child {
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
-    const entry = scriptPath('drydock');
+    const words = program === undefined ? [scriptPath('drydock'), ...args] : args;
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
-    const childProcess = spawn(process.execPath, [entry, ...args], {
+    const childProcess = spawn(program?.command ?? process.execPath, words, {
       stdio: ['ignore', log, log],
       detached: true,
-      env: { ...process.env, NO_COLOR: '1' },
+      env: { ...process.env, NO_COLOR: '1', ...program?.environment },
     });
     const logStart = fstatSync(log).size;
     closeSync(log);
@@ -60,11 +66,19 @@ export class Children {
       exitStatus: undefined,
       exited,
     };
+    // A foreign program may be a wrapper script, so its whole process group receives the signal.
+    const kill = (signal: NodeJS.Signals): void =>
+      program === undefined ? void childProcess.kill(signal) : killGroup(child.pid, signal);
+    // Kill the child however this process exits, including after a bug or a second Ctrl-C.
+    const killNow = (): void => kill('SIGKILL');
+    killsAtExit.add(killNow);
     void exited.then((status) => {
       child.exitStatus = status;
+      killsAtExit.delete(killNow);
+      if (program !== undefined) killNow();
     });
     this.all.push(child);
-    this.#processes.set(child, childProcess);
+    this.#kills.set(child, kill);
     return child;
   }
 
@@ -74,15 +88,24 @@ export class Children {
   async stopAll(): Promise<void> {
     const stop = async (child: Child): Promise<void> => {
       if (child.exitStatus !== undefined) return;
-      const childProcess = this.#processes.get(child)!;
-      childProcess.kill('SIGTERM');
-      const timer = setTimeout(() => childProcess.kill('SIGKILL'), stopMillisMax);
+      const kill = this.#kills.get(child)!;
+      kill('SIGTERM');
+      const timer = setTimeout(() => kill('SIGKILL'), stopMillisMax);
       await child.exited;
       clearTimeout(timer);
     };
     // Stop the agents first, so that the API servers are still up to record that their pods have stopped.
     await Promise.all(this.all.filter((child) => child.name.startsWith('agent')).map(stop));
     await Promise.all(this.all.filter((child) => !child.name.startsWith('agent')).map(stop));
+  }
+}
+
+/** Does nothing if the group is empty, or if `pid` is 0 because the program failed to start. */
+function killGroup(pid: number, signal: NodeJS.Signals): void {
+  try {
+    if (pid > 0) process.kill(-pid, signal);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
   }
 }
 
