@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { jobAnnotations } from '../../../src/scheduler/jobs/annotations.ts';
@@ -183,7 +183,7 @@ describe('a queue policy on a cluster', () => {
           jobs.delete(job ?? '');
         };
         const replacePods = () => {
-          for (const { metadata } of [...cluster.pods.values()])
+          for (const { metadata } of cluster.pods.values())
             if (metadata.deletionTimestamp) cluster.remove(metadata.name);
           for (const [name, job] of jobs) cluster.create(name, job, job.podCount - podsOf(name).length);
         };

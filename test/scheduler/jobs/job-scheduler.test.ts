@@ -195,7 +195,7 @@ describe('JobScheduler', () => {
     expect(warnings).toEqual([expect.stringContaining('policy mine uses run-time estimates')]);
   });
 
-  const act = (action: (pass: any, job: any) => void): QueuePolicy => ({
+  const act = (action: (pass, job) => void): QueuePolicy => ({
     schedule: (pass) => void action(pass, pass.pending[0]),
   });
   it.each<[QueuePolicy, string]>([
@@ -219,7 +219,7 @@ describe('JobScheduler', () => {
       'invalid preemption cost: unknown field',
     ],
     [act((pass) => pass.wakeAt(0)), 'invalid wakeAt(0)'],
-    [act((pass) => pass.pending.reverse()), 'called reverse on pass.pending'],
+    [act((pass) => pass.pending.shift()), 'called shift on pass.pending'],
     [act((pass) => pass.nothing()), 'schedule failed: pass.nothing is not a function'],
     [{ schedule: (pass) => pass.pending }, 'schedule returned an array'],
     [{ order: (() => true) as never }, 'order returned true'],

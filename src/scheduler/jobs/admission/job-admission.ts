@@ -14,7 +14,10 @@ import type { PreemptionCost } from '../queue-policy.ts';
 import { roomOn } from '../room.ts';
 import { LeavingPods, type JobPreemption } from './leaving-pods.ts';
 import { isSystemPod, jobFactsOf, pinned } from './pod-facts.ts';
-import { PodGroups, type Member, type PodJob, type Slot } from './pod-groups.ts';
+import { PodGroups, type Member, type PodJob } from './pod-groups.ts';
+import { PolicyClock } from './policy-clock.ts';
+import { assignSlots } from './slots.ts';
+import { WaitingReports } from './waiting-reports.ts';
 
 /** The settings of a queue policy on a cluster. They are plain JSON, so that a recording can hold them. */
 export interface AdmissionSettings {
@@ -61,11 +64,10 @@ export class JobAdmission {
   readonly #starting = new Set<PodJob>();
   /** The times at which jobs stop waiting for their bindings or for their pods. */
   readonly #deadlines = new Map<PodJob, number>();
-  /** The jobs whose pods may need a new message about why they wait. */
-  readonly #unreported = new Set<PodJob>();
-  /** The scheduler's time. It is undefined before the first `decide`, while the existing pods are listed. */
-  #decidedMillis: number | undefined;
-  #nowMillis = 0;
+  readonly #reports: WaitingReports;
+  readonly #clock: PolicyClock;
+  /** True until the first `decide`, while the driver lists the existing pods. */
+  #isListing = true;
 
   /** The policy manages the pods of `schedulerName`, whose profile must have a queue policy. */
   constructor(schedulerName: string, options: AdmissionOptions) {
@@ -75,6 +77,8 @@ export class JobAdmission {
     this.#schedulerName = schedulerName;
     this.#policyName = profile.name;
     this.#scheduler = new JobScheduler({ profile, seed, preemption, warn });
+    this.#reports = new WaitingReports(this.#scheduler, profile.name);
+    this.#clock = new PolicyClock(options.timeScale ?? 1, options.wallOffsetMillis);
     this.#core = new SchedulerCore({
       ...options,
       profiles: new Map([...profiles, [schedulerName, forBinding(profile)]]),
@@ -91,10 +95,11 @@ export class JobAdmission {
   }
 
   nextWakeMillis(): number | undefined {
-    const timer = (this.#scheduler.nextWakeMillis() ?? Infinity) / (this.#options.timeScale ?? 1);
-    let next = Math.min(this.#core.nextWakeMillis() ?? Infinity, this.#leaving.nextWakeMillis());
-    // Rounding up makes sure that the timer is due at that time.
-    next = Math.min(next, Math.floor(timer) + 1);
+    let next = Math.min(
+      this.#core.nextWakeMillis() ?? Infinity,
+      this.#leaving.nextWakeMillis(),
+      this.#clock.fromPolicy(this.#scheduler.nextWakeMillis() ?? Infinity),
+    );
     for (const deadline of this.#deadlines.values()) next = Math.min(next, deadline);
     return next === Infinity ? undefined : next;
   }
@@ -102,7 +107,7 @@ export class JobAdmission {
   /** @throws PolicyError if the policy fails, after which this object must be discarded */
   step(input: Input): readonly (Action | JobPreemption)[] {
     const { cluster } = this.#scheduler;
-    this.#nowMillis = input.atMillis;
+    this.#clock.nowMillis = input.atMillis;
     switch (input.type) {
       case 'pod':
       case 'pod-gone':
@@ -146,7 +151,7 @@ export class JobAdmission {
     } else if (member !== undefined) {
       this.#onMemberUpdate(member, pod, view);
     } else if (!this.#leaving.has(uid) && shape.schedulingGates.length === 0) {
-      this.#groups.add(pod, view, this.#decidedMillis === undefined ? undefined : this.#nowMillis);
+      this.#groups.add(pod, view, this.#isListing ? undefined : this.#clock.nowMillis);
       if (nodeName !== undefined) cluster.setForeignPod(view);
     }
   }
@@ -155,10 +160,9 @@ export class JobAdmission {
     const { job, slot, view: before } = member;
     member.pod = pod;
     member.view = view;
-    if (view.nodeName !== undefined && slot?.node !== view.nodeName)
-      this.#scheduler.cluster.setForeignPod(view);
-    if (job === undefined) return;
     const isBoundElsewhere = view.nodeName !== undefined && slot?.node !== view.nodeName;
+    if (isBoundElsewhere) this.#scheduler.cluster.setForeignPod(view);
+    if (job === undefined) return;
     const hasNewRequirements = slot === undefined && before.shape !== view.shape;
     if (isBoundElsewhere || hasNewRequirements) this.#withdraw(job, 'cancelled');
     if (job.spec === undefined || before.nodeName !== view.nodeName) this.#groups.markChanged(job);
@@ -173,19 +177,19 @@ export class JobAdmission {
   }
 
   #decide(): readonly (Action | JobPreemption)[] {
-    const now = this.#nowMillis;
-    this.#decidedMillis = now;
+    const now = this.#clock.nowMillis;
+    this.#isListing = false;
     for (;;) {
       // The core goes first, so that system pods are placed even if the policy fails.
       const actions = this.#stepCore({ type: 'decide', atMillis: now });
       if (actions.length > 0) return actions;
       for (const [job, deadline] of this.#deadlines) if (deadline <= now) this.#onDeadline(job);
       if (this.#reconcile() || this.#releaseNext()) continue;
-      const decisions = this.#scheduler.decide(this.#policyMillis(now));
+      const decisions = this.#scheduler.decide(this.#clock.toPolicy());
       for (const decision of decisions) this.#apply(decision);
       if (decisions.length > 0) continue;
       const deletions = this.#leaving.takeDeletions(now);
-      return deletions.length > 0 ? deletions : this.#reportNext();
+      return deletions.length > 0 ? deletions : this.#reports.takeNext();
     }
   }
 
@@ -236,12 +240,12 @@ export class JobAdmission {
       for (const member of unbound) if (member.stage === 'held') this.#release(member, member.pod);
       return;
     }
-    this.#unreported.add(job);
+    this.#reports.add(job);
     if (job.awaitsPods) return;
     this.#deadlines.delete(job);
     if (members.length < job.podCount) return this.#withdraw(job, 'cancelled');
     if (job.spec === undefined && members.every(({ stage }) => stage === 'held'))
-      this.#scheduler.submit(this.#createSpec(job, submitMillis), this.#policyMillis(this.#nowMillis));
+      this.#scheduler.submit(this.#createSpec(job, submitMillis), this.#clock.toPolicy());
   }
 
   #adopt(job: PodJob, submitMillis: number): void {
@@ -252,8 +256,8 @@ export class JobAdmission {
       (member) => (member.slot = { node: must(member.view.nodeName), planned: member.view, member }),
     );
     for (const { uid } of pods) this.#scheduler.cluster.removeForeignPod(uid);
-    const startMillis = this.#fromWallMillis(pods[0]!.startedAtMillis) ?? this.#nowMillis;
-    this.#scheduler.adopt(this.#createSpec(job, submitMillis), pods, this.#policyMillis(startMillis));
+    const startMillis = this.#clock.fromWall(pods[0]!.startedAtMillis) ?? this.#clock.nowMillis;
+    this.#scheduler.adopt(this.#createSpec(job, submitMillis), pods, this.#clock.toPolicy(startMillis));
     this.#groups.markChanged(job);
   }
 
@@ -265,7 +269,7 @@ export class JobAdmission {
     job.spec = {
       name: job.name,
       tenant,
-      submitMillis: this.#policyMillis(submitMillis),
+      submitMillis: this.#clock.toPolicy(submitMillis),
       podCount: members.length,
       pod: view,
       pods: members.map((member) => member.view),
@@ -277,10 +281,10 @@ export class JobAdmission {
   }
 
   #submitMillisOf({ members: [first] }: PodJob): number {
-    if (first === undefined) return this.#nowMillis;
+    if (first === undefined) return this.#clock.nowMillis;
     const { pod, view, seenMillis } = first;
-    const stated = this.#fromWallMillis(jobFactsOf(pod).submitMillis);
-    return stated ?? seenMillis ?? this.#fromWallMillis(view.createdAtMillis) ?? this.#nowMillis;
+    const stated = this.#clock.fromWall(jobFactsOf(pod).submitMillis);
+    return stated ?? seenMillis ?? this.#clock.fromWall(view.createdAtMillis) ?? this.#clock.nowMillis;
   }
 
   #apply(decision: JobDecision): void {
@@ -299,24 +303,9 @@ export class JobAdmission {
 
   /** Gives each member of a started job a node. */
   #fillSlots(job: PodJob): void {
-    const free = new Map<string, Slot>();
-    for (const slot of must(job.slots)) if (slot.member === undefined) free.set(slot.planned.name, slot);
     const unplaced = [...job.members].filter(({ slot }) => slot === undefined);
-    // A gang that was adopted with pods missing has no slots for them.
-    if (unplaced.length > free.size || unplaced.some(({ view }) => view.nodeName !== undefined))
-      return this.#withdraw(job, 'cancelled');
-    const take = (member: Member, slot: Slot | undefined): void => {
-      if (slot === undefined) return;
-      free.delete(slot.planned.name);
-      slot.member = member;
-      member.slot = slot;
-      this.#starting.add(job);
-    };
-    for (const member of unplaced) take(member, free.get(member.view.name));
-    for (const member of unplaced.filter(({ slot }) => slot === undefined)) {
-      const slots = [...free.values()];
-      take(member, slots.find(({ planned }) => haveSameRequests(planned, member.view)) ?? slots[0]);
-    }
+    if (!assignSlots(unplaced, must(job.slots))) return this.#withdraw(job, 'cancelled');
+    if (unplaced.length > 0) this.#starting.add(job);
     if (job.awaitsPods) return;
     if ([...job.members].some(({ view }) => view.nodeName === undefined))
       this.#setDeadline(job, startMillisMax);
@@ -389,14 +378,14 @@ export class JobAdmission {
     if (job.awaitsPods) return this.#withdraw(job, 'cancelled');
     const hasBoundPods = [...job.members].some(({ view }) => view.nodeName !== undefined);
     const cost = hasBoundPods ? restartFromZero : freeOfCost;
-    this.#scheduler.requeue(must(job.spec), this.#policyMillis(this.#nowMillis), cost);
+    this.#scheduler.requeue(must(job.spec), this.#clock.toPolicy(), cost);
     this.#stop(job, cost);
   }
 
   /** Removes the job from the job scheduler. If it still has pods, it is submitted or adopted again. */
   #withdraw(job: PodJob, state: 'completed' | 'cancelled'): void {
     if (job.spec === undefined) return;
-    this.#scheduler.end(job.spec, state, this.#policyMillis(this.#nowMillis));
+    this.#scheduler.end(job.spec, state, this.#clock.toPolicy());
     this.#jobOf.delete(job.spec);
     job.spec = undefined;
     job.awaitsPods = false;
@@ -406,49 +395,17 @@ export class JobAdmission {
   #remove(job: PodJob): void {
     this.#withdraw(job, job.hasSucceeded ? 'completed' : 'cancelled');
     this.#groups.removeJob(job);
-    this.#unreported.delete(job);
-  }
-
-  /** Returns the messages for the waiting pods of one job, so that the driver can bound its requests. */
-  #reportNext(): readonly Action[] {
-    for (const job of this.#unreported) {
-      this.#unreported.delete(job);
-      if (job.slots !== undefined) continue;
-      const message = this.#whyWaiting(job);
-      const members = [...job.members].filter(
-        ({ stage, reported }) => stage === 'held' && reported !== message,
-      );
-      for (const member of members) member.reported = message;
-      if (members.length > 0)
-        return members.map(({ view }) => ({ type: 'reject', pod: view, message, nominatedNode: undefined }));
-    }
-    return [];
-  }
-
-  #whyWaiting({ name, spec, members, podCount }: PodJob): string {
-    if (spec === undefined || members.size < podCount)
-      return `job ${name} waits until it has ${podCount} pods`;
-    if (!this.#scheduler.isParked(spec))
-      return `job ${name} waits in the queue of policy ${this.#policyName}`;
-    return `job ${name} would not fit even if no other job ran: ${this.#scheduler.whyUnfit(spec)}`;
   }
 
   #setDeadline(job: PodJob, afterMillis: number): void {
-    this.#deadlines.set(job, Math.min(this.#deadlines.get(job) ?? Infinity, this.#nowMillis + afterMillis));
+    this.#deadlines.set(
+      job,
+      Math.min(this.#deadlines.get(job) ?? Infinity, this.#clock.nowMillis + afterMillis),
+    );
   }
 
   #send(pod: Pod, isGone: boolean): void {
-    this.#core.step({ type: isGone ? 'pod-gone' : 'pod', pod, atMillis: this.#nowMillis });
-  }
-
-  #policyMillis(millis: number): number {
-    return millis * (this.#options.timeScale ?? 1);
-  }
-
-  /** Converts a timestamp of the API to the scheduler's time. A time in the future counts as now. */
-  #fromWallMillis(wallMillis: number | undefined): number | undefined {
-    const millis = (wallMillis ?? NaN) - (this.#options.wallOffsetMillis ?? NaN);
-    return Number.isNaN(millis) ? undefined : Math.min(millis, this.#nowMillis);
+    this.#core.step({ type: isGone ? 'pod-gone' : 'pod', pod, atMillis: this.#clock.nowMillis });
   }
 }
 
@@ -457,10 +414,6 @@ function compareOldJobs({ members: [a] }: PodJob, { members: [b] }: PodJob): num
   const keyOf = (member: Member | undefined): string =>
     member?.seenMillis === undefined ? (member?.view.key ?? '') : '';
   return compareStrings(keyOf(a), keyOf(b));
-}
-
-function haveSameRequests({ shape: a }: PodView, { shape: b }: PodView): boolean {
-  return JSON.stringify([a.requests, a.gpu]) === JSON.stringify([b.requests, b.gpu]);
 }
 
 /** Returns the profile for the core. Custom plugins have taken part in the job's placement, and may keep state. */
