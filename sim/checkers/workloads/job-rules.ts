@@ -52,9 +52,12 @@ export class JobRules extends WorkloadChecker {
     }
     if (!isKind(object, pods)) return undefined;
     if (previous !== undefined && !isDeletion) return checkRelease(write as Write<Pod>);
-    const check = (decision: PodDecision<Job>): Problem =>
-      checkCreation(decision, this.#pods.of(decision.owner));
-    return checkPodWrite(write as Write<Pod>, jobs, check, checkDeletion);
+    return checkPodWrite(
+      write as Write<Pod>,
+      jobs,
+      (decision) => checkCreation(decision, this.#pods.of(decision.owner)),
+      (decision) => checkDeletion(decision, this.#pods.of(decision.owner)),
+    );
   }
 }
 
@@ -128,12 +131,17 @@ function failureCountOf({ metadata }: Pod): number {
   return Number(metadata.annotations?.['batch.kubernetes.io/job-index-failure-count']) || 0;
 }
 
-function checkDeletion({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
+function checkDeletion(
+  { owner: job, pod, siblings }: PodDecision<Job>,
+  outcomes: readonly PodOutcome[],
+): Problem {
   const { suspend, parallelism = 1, completions = Infinity, completionMode } = job.spec;
   if (!isPodActive(pod)) return 'must keep its finished pods';
   if (suspend === true || conditionOf(job, ...outcomeConditions) !== undefined) return undefined;
   const active = siblings.filter(isPodActive);
-  if (active.length > Math.min(parallelism, completions - (job.status?.succeeded ?? 0))) return undefined;
+  // The controller also counts the successes that the Job's status does not show yet.
+  const succeeded = outcomes.filter(({ phase }) => phase === 'Succeeded').length;
+  if (active.length > Math.min(parallelism, completions - succeeded)) return undefined;
   const index = indexOf(pod);
   const isDuplicate = active.some((other) => other !== pod && indexOf(other) === index);
   if (completionMode === 'Indexed' && (isDuplicate || !isIndexOpen(job, index))) return undefined;

@@ -1,7 +1,9 @@
 import { isApiError } from '../../api/meta/status.ts';
 import type { ObjectMeta } from '../../api/types/meta.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import { keyOf } from '../../client/informer.ts';
+import { listNamespace } from '../../client/object-store.ts';
 import { persistentVolumeClaims, pods } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { controllerReference } from '../ownership.ts';
@@ -29,6 +31,18 @@ export const ephemeralVolume: Controller = reconcilingController(
           queue.add(keyOf(pod));
       },
     });
+    // A pod's claim may have been deleted, or that of an earlier pod of the same name may have been in the way.
+    informers.get(persistentVolumeClaims).addHandler({
+      deleted: ({ metadata: { name, namespace = '' } }) => {
+        for (const pod of listNamespace(informer.lister, namespace)) {
+          const { volumes = [] } = pod.spec;
+          if (
+            volumes.some((volume) => volume['ephemeral'] !== undefined && claimNameOf(pod, volume) === name)
+          )
+            queue.add(keyOf(pod));
+        }
+      },
+    });
     return async (key) => {
       const pod = informer.lister.get(key);
       if (pod === undefined || !isPodActive(pod)) return;
@@ -36,7 +50,7 @@ export const ephemeralVolume: Controller = reconcilingController(
       for (const volume of pod.spec.volumes ?? []) {
         const template = (volume['ephemeral'] as EphemeralSource | undefined)?.volumeClaimTemplate;
         if (template === undefined) continue;
-        const name = `${podName}-${volume.name}`;
+        const name = claimNameOf(pod, volume);
         const { labels, annotations } = template.metadata ?? {};
         const metadata = {
           name,
@@ -64,3 +78,7 @@ export const ephemeralVolume: Controller = reconcilingController(
     };
   },
 );
+
+function claimNameOf(pod: Pod, volume: { readonly name: string }): string {
+  return `${pod.metadata.name}-${volume.name}`;
+}

@@ -2,6 +2,7 @@ import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/stat
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Job, JobStatus } from '../../api/types/batch.ts';
+import { byDeletionOrder } from './deletion-order.ts';
 import { finishTimeOf, failuresUpTo, retryAtMillis, type IndexFailures } from './job-failures.ts';
 import { indexOf, formatIndexes } from './job-indexes.ts';
 import { isTracked, progressOf, totalOf, type Progress } from './job-progress.ts';
@@ -42,7 +43,7 @@ export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobP
   const progress = outcome?.type === 'Failed' ? progressOf(job, pods, true) : currentProgress;
   const { active, succeededPods, failedPods, successes, failures } = progress;
   const isStopping = outcome !== undefined || isSuspended;
-  const remove = isStopping ? active : excessPods(job, progress);
+  const remove = isStopping ? active : excessPods(job, progress, nowMillis);
   const remaining = active.filter((pod) => !remove.includes(pod));
   const terminatingPods = pods.filter((pod) => isPodTerminating(pod) && !isPodTerminal(pod));
   const lastFailed = lastFailedByIndex(job, progress);
@@ -102,14 +103,20 @@ function isIndexPending(
   );
 }
 
-/** Returns the excess pods: those whose index is finished or duplicated, and those beyond `parallelism`. */
-function excessPods(job: Job, progress: Progress): readonly Pod[] {
-  const { completionMode, parallelism = 1 } = job.spec;
+/**
+ * Returns the excess pods: those whose index is finished or duplicated, and those beyond `parallelism` or the
+ * remaining completions. The pods that have come furthest are kept.
+ */
+function excessPods(job: Job, progress: Progress, nowMillis: number): readonly Pod[] {
+  const { completionMode, parallelism = 1, completions = Infinity } = job.spec;
   const seen = new Set<number>();
   const isNeeded = (index: number): boolean =>
     isIndexPending(job, progress, index) && seen.size < seen.add(index).size;
-  const useful = progress.active.filter((pod) => completionMode !== 'Indexed' || isNeeded(indexOf(pod)));
-  const kept = new Set(useful.slice(0, parallelism));
+  const useful = progress.active
+    .toSorted(byDeletionOrder(nowMillis))
+    .toReversed()
+    .filter((pod) => completionMode !== 'Indexed' || isNeeded(indexOf(pod)));
+  const kept = new Set(useful.slice(0, Math.min(parallelism, completions - totalOf(progress.successes))));
   return progress.active.filter((pod) => !kept.has(pod));
 }
 

@@ -1,11 +1,11 @@
-import { formatTime, parseTime } from '../../api/formats/time.ts';
+import { formatTime } from '../../api/formats/time.ts';
 import type { ReplicationController } from '../../api/types/core.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { ReplicaSet, ReplicaSetStatus } from '../../api/types/apps.ts';
-import { compareStrings } from '../../base/order.ts';
 import { selectsLabels } from '../ownership.ts';
-import { isPodReady, millisUntilAvailable, readyCondition } from '../../api/pods/state.ts';
+import { isPodReady, millisUntilAvailable } from '../../api/pods/state.ts';
+import { byDeletionOrder } from './deletion-order.ts';
 
 /** Maximum number of pods created or deleted by one decision. */
 export const burstReplicas = 500;
@@ -41,41 +41,15 @@ function byDeletionRank(pods: readonly Pod[], nowMillis: number): (a: Pod, b: Po
     if (spec.nodeName !== undefined)
       podsPerNode.set(spec.nodeName, (podsPerNode.get(spec.nodeName) ?? 0) + 1);
   }
-  /** Pods with a lower rank are deleted first. */
-  const ranks: readonly ((pod: Pod) => number)[] = [
-    (pod) => (pod.spec.nodeName === undefined ? 0 : 1),
-    (pod) => phaseRank(pod),
-    (pod) => (isPodReady(pod) ? 1 : 0),
-    (pod) => deletionCost(pod),
+  return byDeletionOrder(nowMillis, [
+    deletionCost,
     (pod) => -(podsPerNode.get(pod.spec.nodeName ?? '') ?? 0),
-    (pod) => ageBucket(isPodReady(pod) ? readyCondition(pod)?.lastTransitionTime : undefined, nowMillis),
-    (pod) => -Math.max(0, ...(pod.status?.containerStatuses ?? []).map(({ restartCount }) => restartCount)),
-    (pod) => ageBucket(pod.metadata.creationTimestamp, nowMillis),
-  ];
-  return (a, b) => {
-    for (const rank of ranks) {
-      const difference = rank(a) - rank(b);
-      if (difference !== 0) return difference;
-    }
-    return compareStrings(a.metadata.uid, b.metadata.uid);
-  };
-}
-
-function phaseRank(pod: Pod): number {
-  const phase = pod.status?.phase ?? 'Pending';
-  return phase === 'Pending' ? 0 : phase === 'Unknown' ? 1 : 2;
+  ]);
 }
 
 function deletionCost(pod: Pod): number {
   const cost = Number(pod.metadata.annotations?.['controller.kubernetes.io/pod-deletion-cost'] ?? 0);
   return Number.isInteger(cost) ? cost : 0;
-}
-
-/** Buckets ages by powers of two, so that the youngest pod is not always the one deleted. */
-function ageBucket(time: string | undefined, nowMillis: number): number {
-  const sinceMillis = parseTime(time ?? '');
-  if (sinceMillis === undefined || sinceMillis >= nowMillis) return 0;
-  return Math.floor(Math.log2(nowMillis - sinceMillis));
 }
 
 /** Why the last scaling attempt failed. */

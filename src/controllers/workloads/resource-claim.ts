@@ -42,6 +42,13 @@ class ClaimReconciler {
     this.#context = context;
     this.#pods = enqueueFrom(informers.get(podResource), queue, keysOfPod);
     this.#claims = enqueueFrom(informers.get(resourceClaims), queue);
+    // A claim that is deleted while its pod still needs it is created again.
+    informers.get(resourceClaims).addHandler({
+      deleted: (claim) => {
+        const owner = controllerOf(claim);
+        if (owner?.kind === 'Pod') queue.add(`pod ${claim.metadata.namespace ?? ''}/${owner.name}`);
+      },
+    });
     // Pods may be waiting for the template.
     this.#templates = enqueueFrom(informers.get(resourceClaimTemplates), queue, ({ metadata }) =>
       this.#pods.list().flatMap((pod) => {

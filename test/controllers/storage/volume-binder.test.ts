@@ -171,4 +171,16 @@ describe('an ephemeral volume', () => {
       ownerReferences: [{ uid: 'uid-of-p' }],
     });
   });
+
+  it('gets its claim once that of an earlier pod of the same name is gone', async () => {
+    lab = new ControllerHarness(ephemeralVolume);
+    claim('p-scratch');
+    const volumes = [{ name: 'scratch', ephemeral: { volumeClaimTemplate: { spec: {} } } }];
+    lab.server.put('/api/v1/pods', pod('p', { spec: { volumes } }));
+    await lab.advanceSeconds(2);
+    expect(claimNamed('p-scratch')?.metadata.ownerReferences).toBeUndefined();
+    lab.server.remove('/api/v1/namespaces/default/persistentvolumeclaims/p-scratch');
+    await lab.advanceSeconds(2);
+    expect(claimNamed('p-scratch')?.metadata.ownerReferences).toMatchObject([{ uid: 'uid-of-p' }]);
+  });
 });

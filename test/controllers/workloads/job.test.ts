@@ -51,6 +51,25 @@ describe('a Job', () => {
     expect(lab.pods()).toHaveLength(5);
   });
 
+  it.each([
+    ['a', 'NonIndexed'],
+    ['zz', 'NonIndexed'],
+    ['a', 'Indexed'],
+  ] as const)(
+    'deletes the surplus pod %s of a %s Job, and keeps the one that runs',
+    async (name, completionMode) => {
+      lab = new ControllerHarness(job);
+      apply({ completions: 1, parallelism: 2, completionMode });
+      await lab.advanceSeconds(3);
+      const [running] = lab.pods();
+      const surplus = { ...running!, metadata: { ...running!.metadata, name, uid: name } };
+      lab.server.put('/api/v1/pods', { ...surplus, status: { phase: 'Pending' } });
+      await lab.advanceSeconds(5);
+      expect(lab.pods().map(({ metadata }) => metadata.name)).toEqual([running!.metadata.name]);
+      expect(stored().status).toMatchObject({ active: 1, failed: 0 });
+    },
+  );
+
   it('completes each index once', async () => {
     lab = new ControllerHarness(job);
     const failedOnce = new Set<number>();

@@ -50,6 +50,22 @@ it('a pod gets one claim from its template, which is deallocated when the pod fi
   expect(requests).toEqual([`PUT /${name}/status`, `PUT /${name}`, `DELETE /${name}`]);
 });
 
+it("a pod's claim is created again after its deletion", async () => {
+  lab = new ControllerHarness(resourceClaim);
+  const { server } = lab;
+  server.put('/apis/resource.k8s.io/v1/resourceclaimtemplates', {
+    metadata: meta('one-gpu'),
+    spec: { spec: {} },
+  });
+  const resourceClaims = [{ name: 'gpu', resourceClaimTemplateName: 'one-gpu' }];
+  server.put('/api/v1/pods', pod('train', { spec: { resourceClaims } }));
+  await lab.advanceSeconds(3);
+  const { name } = storedClaims()[0]!.metadata;
+  server.remove(`/apis/resource.k8s.io/v1/namespaces/default/resourceclaims/${name}`);
+  await lab.advanceSeconds(2);
+  expect(storedClaims()).toMatchObject([{ metadata: { name } }]);
+});
+
 it('a shared claim drops only the reservations of deleted pods', async () => {
   lab = new ControllerHarness(resourceClaim);
   const { uid } = lab.server.put<Pod>('/api/v1/pods', pod('stays', { node: 'n1' })).metadata;

@@ -1,0 +1,18 @@
+# A bug in the ephemeral volume controller, reproduced by seed 1. A pod was recreated while the claim of its
+# predecessor still existed. After the garbage collector had deleted that claim, the new pod never got its own.
+name: ephemeral-claim-missing
+cluster: {servers: 1, agents: 1}
+objects:
+  - &pod
+    apiVersion: v1
+    kind: Pod
+    metadata: {name: work}
+    spec:
+      containers: [{name: main, image: work}]
+      volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}}}]
+timeline:
+  - {at: 3s, lag-informer: {component: controller-manager, resource: pods, for: 1s}}
+  - {at: +10ms, delete: {pod: work, grace-period: 0s}}
+  - {at: +10ms, apply: *pod}
+expect: {always: []}
+duration: 5s
