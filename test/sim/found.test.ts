@@ -18,7 +18,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'budget-ignores-scale.yaml': [],
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
   'endpoints-stay-stale.yaml': ['event-delayed'],
-  'ephemeral-claim-missing.yaml': ['event-delayed'],
+  'ephemeral-claim-missing.yaml': ['write-delayed'],
   'job-keeps-surplus-pod.yaml': ['write-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],

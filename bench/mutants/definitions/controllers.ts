@@ -106,7 +106,7 @@ export const controllerMutants: readonly Mutant[] = [
     about: 'A ReplicaSet that shrinks deletes its ready pods before the others.',
     edits: [
       {
-        file: 'src/controllers/workloads/replicaset-decision.ts',
+        file: 'src/controllers/workloads/deletion-order.ts',
         find: '(isPodReady(pod) ? 1 : 0)',
         replace: '(isPodReady(pod) ? 0 : 1)',
       },

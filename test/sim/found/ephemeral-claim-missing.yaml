@@ -11,7 +11,7 @@ objects:
       containers: [{name: main, image: work}]
       volumes: [{name: data, ephemeral: {volumeClaimTemplate: {spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}}}}]
 timeline:
-  - {at: 3s, lag-informer: {component: controller-manager, resource: pods, for: 1s}}
+  - {at: 3s, delay-write: {component: garbage-collector, resource: persistentvolumeclaims, by: 1s}}
   - {at: +10ms, delete: {pod: work, grace-period: 0s}}
   - {at: +10ms, apply: *pod}
 expect: {always: []}
