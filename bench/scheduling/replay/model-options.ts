@@ -1,0 +1,41 @@
+import { UserError } from '../../../src/base/user-error.ts';
+import type { RunPlan } from './run.ts';
+import { readSpeedModel } from './speed-model-file.ts';
+
+/** The values of the flags that set how jobs progress. */
+export interface ModelOptions {
+  readonly preemption?: string | undefined;
+  /** In seconds. */
+  readonly preemptionOverhead?: string | number | undefined;
+  /** The path of a YAML file. */
+  readonly speedModel?: string | undefined;
+}
+
+/** Each flag with its help text. */
+export const modelFlags = [
+  [
+    '--preemption <progress>',
+    'what a preempted job does unless its policy says otherwise: restart from zero (default), or keep its progress',
+  ],
+  ['--preemption-overhead <seconds>', 'run time that each preemption adds to a job (default: 0)'],
+  [
+    '--speed-model <file>',
+    'YAML file with the speed of each GPU model, and the slowdown of jobs that span nodes or racks',
+  ],
+] as const;
+
+/** @throws UserError (exit code 2) */
+export function parseModelOptions(options: ModelOptions): Pick<RunPlan, 'preemption' | 'speedModel'> {
+  const { preemption: progress = 'restart', preemptionOverhead = 0, speedModel } = options;
+  const invalid = (flag: string, value: unknown, expected: string): UserError =>
+    new UserError(`invalid ${flag} ${JSON.stringify(value)}: expected ${expected}`, { exitCode: 2 });
+  if (progress !== 'restart' && progress !== 'keep')
+    throw invalid('--preemption', progress, 'restart or keep');
+  if (!/^\d+(\.\d+)?$/.test(`${preemptionOverhead}`))
+    throw invalid('--preemption-overhead', preemptionOverhead, 'a number of seconds, such as 30');
+  const isStated = (options.preemption ?? options.preemptionOverhead) !== undefined;
+  return {
+    ...(isStated && { preemption: { progress, overheadMillis: 1000 * Number(preemptionOverhead) } }),
+    ...(speedModel !== undefined && { speedModel: readSpeedModel(speedModel) }),
+  };
+}
