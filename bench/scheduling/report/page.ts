@@ -1,44 +1,99 @@
-import { metrics } from '../replay/metrics.ts';
-import type { ReplayReport } from '../replay/replay.ts';
-import { meanOf } from '../statistics/summary.ts';
-import { chartsOf } from './charts.ts';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { csvOf } from './csv.ts';
 import { escapeHtml } from './escape-html.ts';
-import { renderLineChart } from './line-chart.ts';
-import type { Manifest } from './manifest.ts';
+import type { Figure } from './figure.ts';
+import type { Table } from './tables.ts';
+
+export interface Page {
+  readonly title: string;
+  /** Paragraphs below the title. */
+  readonly notes: readonly string[];
+  /** Empty sections are omitted. */
+  readonly sections: readonly Section[];
+  /** The command that reproduces the report. */
+  readonly command: string;
+}
+
+export interface Section {
+  readonly title: string;
+  readonly table?: Table;
+  readonly notes?: readonly string[];
+  readonly figures?: readonly Figure[];
+  /** The path of a page with details, relative to this one. */
+  readonly link?: string | undefined;
+}
 
 const style = `
-  body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto; padding: 0 1rem; color: #222 }
-  table { border-collapse: collapse; margin: 1rem 0 } th, td { padding: .2rem .8rem; text-align: right }
-  th:first-child, td:first-child { text-align: left } tr { border-bottom: 1px solid #ddd } h2 { margin-top: 2.5rem }
-  small { color: #666 } svg { max-width: 100%; height: auto }`;
+  body { font: 15px/1.5 system-ui, sans-serif; max-width: 64rem; margin: 2rem auto; padding: 0 1rem;
+    color: #1a1a1a; background: #fff }
+  h1 { font-size: 1.5rem } h2 { font-size: 1.2rem; margin-top: 2.5rem } h1, h2, p, figcaption { overflow-wrap: anywhere }
+  p { margin: .4rem 0 } a { color: #0072b2 } pre { white-space: pre-wrap; overflow-wrap: anywhere }
+  .table { overflow-x: auto; margin: 1rem 0 }
+  table { border-collapse: collapse; border-block: 1.5px solid; font-size: 14px; font-variant-numeric: tabular-nums }
+  thead { border-bottom: 1px solid } tbody tr:nth-child(even) { background: #f5f5f5 }
+  th, td { padding: .15rem .7rem; text-align: right } td, tbody th { white-space: nowrap }
+  tbody th { text-align: left; font-weight: normal }
+  .figures { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 24rem), 1fr)); gap: 1.5rem 3rem }
+  figure { margin: 0; max-width: 30rem; break-inside: avoid } svg { width: 100%; height: auto }
+  figcaption { font-size: 13px; color: #444 }`;
 
-/** Renders a self-contained HTML report with tables and charts. The same runs always give the same page. */
-export function renderReportPage(manifest: Manifest, reports: readonly ReplayReport[]): string {
-  const policies = [...new Set(reports.map(({ policy }) => policy))];
-  const applicable = metrics.filter(({ name }) =>
-    reports.some((report) => report.metrics[name] !== undefined),
-  );
-  const rows = applicable.map(({ name, unit, about, better }) => {
-    const cells = policies.map((policy) => {
-      const values = reports.flatMap((report) =>
-        report.policy === policy ? (report.metrics[name] ?? []) : [],
-      );
-      return `<td>${values.length === 0 ? '' : meanOf(values).toPrecision(4)}</td>`;
-    });
-    return `<tr title="${escapeHtml(about)}; ${better} is better"><td>${name} <small>${escapeHtml(unit)}</small></td>${cells.join('')}</tr>`;
-  });
-  const figures = chartsOf(reports).map(
-    (chart) => `<h2>${escapeHtml(chart.title)}</h2>\n${renderLineChart(chart)}`,
-  );
+/** Writes a self-contained `report.html` and the files of its figures, in place of those of an earlier report. */
+export function writePage(directory: string, page: Page): void {
+  const path = join(directory, 'report.html');
+  mkdirSync(join(directory, 'figures'), { recursive: true });
+  // Only files that the earlier report links to are removed, because the others may be the user's.
+  if (existsSync(path))
+    for (const [, file] of readFileSync(path, 'utf8').matchAll(
+      /<a class="file" href="(figures\/\w[\w.+-]*)">/g,
+    ))
+      rmSync(join(directory, file!), { force: true });
+  for (const { name, svg, rows } of page.sections.flatMap(({ figures = [] }) => figures)) {
+    writeFileSync(join(directory, 'figures', `${name}.svg`), svg);
+    writeFileSync(join(directory, 'figures', `${name}.csv`), csvOf(rows));
+  }
+  writeFileSync(path, renderPage(page));
+}
+
+function renderPage({ title, notes, sections, command }: Page): string {
   return `<!doctype html>
-<html lang="en"><head><meta charset="utf-8"><title>${escapeHtml(manifest.trace)}</title><style>${style}</style></head><body>
-<h1>${escapeHtml(manifest.trace)}</h1>
-<p>${manifest.nodes} nodes, ${manifest.jobs} jobs; seeds ${manifest.seeds.join(', ')}${manifest.withFaults ? '; with faults' : ''}. Values are means over the seeds.</p>
-<table><tr><th></th>${policies.map((policy) => `<th>${escapeHtml(policy)}</th>`).join('')}</tr>
-${rows.join('\n')}
-</table>
-${figures.join('\n')}
-<h2>Command to reproduce this report</h2><pre>${escapeHtml(manifest.command)}</pre>
+<html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
+<title>${escapeHtml(title)}</title><style>${style}</style></head><body>
+<h1>${escapeHtml(title)}</h1>
+${renderNotes(notes)}
+${sections.map(renderSection).join('')}
+<h2>Command to reproduce this report</h2><pre>${escapeHtml(command)}</pre>
 </body></html>
 `;
+}
+
+function renderSection({ title, table, notes = [], figures = [], link }: Section): string {
+  const body = [
+    table === undefined ? '' : renderTable(table),
+    renderNotes(notes),
+    link === undefined
+      ? ''
+      : `<p><a href="${escapeHtml(link)}">Distributions, breakdowns and schedules</a></p>`,
+    figures.length === 0 ? '' : `<div class="figures">\n${figures.map(renderFigure).join('\n')}</div>`,
+  ].filter((part) => part !== '');
+  return body.length === 0 ? '' : `<h2>${escapeHtml(title)}</h2>\n${body.join('\n')}\n`;
+}
+
+function renderNotes(notes: readonly string[]): string {
+  return notes.map((note) => `<p>${escapeHtml(note)}</p>`).join('\n');
+}
+
+function renderTable({ head, rows }: Table): string {
+  const cells = (tag: string, texts: readonly string[]): string =>
+    texts.map((text) => `<${tag}>${escapeHtml(text)}</${tag}>`).join('');
+  const body = rows.map((row) => `<tr>${cells('th', row.slice(0, 1))}${cells('td', row.slice(1))}</tr>`);
+  return `<div class="table"><table><thead><tr>${cells('th', head)}</tr></thead><tbody>\n${body.join('\n')}\n</tbody></table></div>`;
+}
+
+function renderFigure({ name, caption, svg }: Figure): string {
+  const links = ['svg', 'csv'].map(
+    (type) => `<a class="file" href="figures/${escapeHtml(name)}.${type}">${type.toUpperCase()}</a>`,
+  );
+  return `<figure>${svg}<figcaption>${escapeHtml(caption)} ${links.join(' ')}</figcaption></figure>`;
 }

@@ -1,22 +1,33 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { parquetWriteBuffer } from 'hyparquet-writer';
+import { fileWriter, ParquetWriter, schemaFromColumnData, type ColumnSource } from 'hyparquet-writer';
 
-import type { ReplayReport } from '../replay/replay.ts';
+import { BufferedFile } from '../runs/buffered-file.ts';
+import { readParts, tableColumns, textColumns, type PartTable } from '../runs/table-parts.ts';
+import type { RunResult } from '../runs/task.ts';
+import { comparePolicies, selectMetrics } from '../statistics/comparison.ts';
+import { comparisonSections } from './comparison-sections.ts';
+import { csvLine, csvOf, type Cell } from './csv.ts';
 import type { Manifest } from './manifest.ts';
-import { renderReportPage } from './page.ts';
+import { writePage, type Section } from './page.ts';
+import { statisticsRows } from './statistics-rows.ts';
+import { traceNotes } from './trace-notes.ts';
 
 /**
- * Writes the results of replays: `manifest.json`, `metrics.csv`, `report.html`, and `jobs` and `samples` as
- * both CSV and Parquet. Decision logs are written during the replays instead.
+ * Writes the results of replays: the manifest, the tables, the statistics and the report, which ends with
+ * `sections`. The runs' tasks must have had `directory` as their `outDirectory`.
  */
-export function writeResults(directory: string, manifest: Manifest, reports: readonly ReplayReport[]): void {
-  mkdirSync(directory, { recursive: true });
-  const write = (name: string, content: string | Uint8Array): void =>
-    writeFileSync(join(directory, name), content);
-  const hashes = reports.map(({ policy, seed, decisionHash }) => ({ policy, seed, decisionHash }));
-  write('manifest.json', `${JSON.stringify({ ...manifest, decisions: hashes }, null, 2)}\n`);
+export async function writeResults(
+  directory: string,
+  manifest: Manifest,
+  runs: readonly RunResult[],
+  sections: readonly Section[] = [],
+): Promise<void> {
+  const write = (name: string, text: string): void => writeFileSync(join(directory, name), text);
+  const reports = runs.map(({ report }) => report);
+  const decisions = reports.map(({ policy, seed, decisionHash }) => ({ policy, seed, decisionHash }));
+  write('manifest.json', `${JSON.stringify({ ...manifest, decisions }, null, 2)}\n`);
   write(
     'metrics.csv',
     csvOf(
@@ -25,37 +36,50 @@ export function writeResults(directory: string, manifest: Manifest, reports: rea
       ),
     ),
   );
-  const tables = {
-    jobs: reports.flatMap(({ policy, seed, jobs }) =>
-      jobs.map(({ runs: _runs, unfinished: _unfinished, ...job }) => ({ policy, seed, ...job })),
-    ),
-    samples: reports.flatMap(({ policy, seed, samples }) =>
-      samples.map((sample) => ({ policy, seed, ...sample })),
-    ),
-  };
-  for (const [name, rows] of Object.entries(tables)) {
-    write(`${name}.csv`, csvOf(rows));
-    write(`${name}.parquet`, parquetOf(rows));
-  }
-  write('report.html', renderReportPage(manifest, reports));
-}
+  await writeTable(directory, 'jobs', runs);
+  await writeTable(directory, 'samples', runs);
 
-type Cell = string | number | null;
-
-function csvOf(rows: readonly Readonly<Record<string, Cell>>[]): string {
-  const columns = Object.keys(rows[0] ?? {});
-  const cellOf = (value: Cell | undefined): string => {
-    const text = String(value ?? '');
-    return /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-  };
-  return `${[columns.join(','), ...rows.map((row) => columns.map((column) => cellOf(row[column])).join(','))].join('\n')}\n`;
-}
-
-function parquetOf(rows: readonly Readonly<Record<string, Cell>>[]): Uint8Array {
-  const columnData = Object.keys(rows[0] ?? {}).map((name) => {
-    const data = rows.map((row) => row[name] ?? null);
-    const type = data.some((value) => typeof value === 'string') ? ('STRING' as const) : ('DOUBLE' as const);
-    return { name, data, type, nullable: true };
+  const metrics = selectMetrics(runs, manifest.metrics);
+  const comparison = comparePolicies(runs, metrics);
+  write('statistics.json', `${JSON.stringify(comparison, null, 2)}\n`);
+  write('statistics.csv', csvOf(statisticsRows(comparison)));
+  const { trace, cluster, load, withFaults, command } = manifest;
+  const conditions = [cluster && `on ${cluster}`, load && `at load ${load}`, withFaults && 'with faults'];
+  writePage(directory, {
+    title: [trace, ...conditions.filter(Boolean)].join(' '),
+    notes: traceNotes(runs),
+    sections: [...comparisonSections(runs, comparison, metrics), ...sections],
+    command,
   });
-  return new Uint8Array(parquetWriteBuffer({ columnData }));
+}
+
+/** Writes a table as CSV and as Parquet, one chunk of rows at a time. */
+async function writeTable(directory: string, table: PartTable, runs: readonly RunResult[]): Promise<void> {
+  const names = ['policy', 'seed', ...tableColumns[table]];
+  const columnDataOf = (columns: readonly Cell[][]): ColumnSource[] =>
+    names.map((name, i) => ({
+      name,
+      data: columns[i] ?? [],
+      type: textColumns.has(name) ? 'STRING' : 'DOUBLE',
+      nullable: true,
+    }));
+  const parquet = new ParquetWriter({
+    writer: fileWriter(join(directory, `${table}.parquet`)),
+    schema: schemaFromColumnData({ columnData: columnDataOf([]) }),
+  });
+  const csv = new BufferedFile(join(directory, `${table}.csv`));
+  try {
+    csv.write(csvLine(names));
+    for await (const columns of readParts(
+      directory,
+      table,
+      runs.map(({ report }) => report),
+    )) {
+      for (const row of columns[0]!.keys()) csv.write(csvLine(columns.map((column) => column[row]!)));
+      await parquet.write({ columnData: columnDataOf(columns), rowGroupSize: columns[0]!.length });
+    }
+    await parquet.finish();
+  } finally {
+    csv.close();
+  }
 }

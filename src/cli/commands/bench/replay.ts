@@ -1,14 +1,36 @@
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 
-import type { PoolResults } from '../../../../bench/scheduling/replay/pool.ts';
-import type { ReplayReport } from '../../../../bench/scheduling/replay/replay.ts';
-import { packageVersion } from '../../../host/program.ts';
-import { differencesTable, faultCostTable, meansTable } from './result-tables.ts';
-import { addRunOptions, createPlans, runAll, tracesHelp, type RunOptions } from './run-options.ts';
+import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
+import type { Section } from '../../../../bench/scheduling/report/page.ts';
+import { differencesTable, significanceNotes } from '../../../../bench/scheduling/report/tables.ts';
+import type { RunResult } from '../../../../bench/scheduling/runs/task.ts';
+import {
+  compareConditions,
+  comparePolicies,
+  selectMetrics,
+} from '../../../../bench/scheduling/statistics/comparison.ts';
+import { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
+import { loadPolicy } from '../../../host/policies/load-policy.ts';
+import { provenance } from './provenance.ts';
+import { renderDifferences, renderFaultEffects, renderMeans } from './result-tables.ts';
+import {
+  addRunOptions,
+  createPlans,
+  createTasks,
+  parseMetric,
+  runAll,
+  withOutDirectory,
+  type RunOptions,
+} from './run-options.ts';
+
+interface ReplayOptions extends RunOptions {
+  readonly metrics?: readonly string[];
+  readonly statisticsJson?: boolean;
+}
 
 /** Adds `drydock bench replay`. */
 export function addReplayCommand(bench: Command): void {
-  addRunOptions(bench.command('replay'))
+  addReplayOptions(bench.command('replay'))
     .description('replay a trace through the scheduler in simulated time, and print metrics for each policy')
     .addHelpText(
       'after',
@@ -19,70 +41,127 @@ Examples:
   drydock bench replay --trace openb:gpu-v2023/csv --policies fgd,best-fit --out results
   drydock bench replay --trace swf:LCG.swf.gz,first=10000 --policies ./mine.ts,kube-default`,
     )
-    .action(async (options: RunOptions) => {
-      const runs = await runAll(createPlans(options), options);
-      await writeOut(options, runs, options.faults === true);
-      process.stdout.write(options.json === true ? jsonOf(runs.reports) : `${meansTable(runs.reports)}\n`);
+    .action(async (options: ReplayOptions) => {
+      const plans = await loadPlans(options);
+      const runs = await withOutDirectory(options.out, async () => {
+        const results = await runAll(createTasks(plans, options.out), options);
+        await writeOut(options, plans[0]!, results);
+        return results;
+      });
+      if (options.json === true) return printRuns(runs);
+      const comparison = comparePolicies(runs, selectMetrics(runs, options.metrics));
+      process.stdout.write(
+        options.statisticsJson === true ? jsonOf(comparison) : renderMeans(runs, comparison),
+      );
     });
 }
 
 /** Adds `drydock bench compare`. */
 export function addCompareCommand(bench: Command): void {
-  addRunOptions(bench.command('compare'))
+  addReplayOptions(bench.command('compare'))
     .description('compare policies with the first one, on the same traces and paired by seed')
     .addHelpText(
       'after',
       `
 The first policy's column shows its mean. The other columns show the mean difference from it, with a 95%
-bootstrap confidence interval. An asterisk marks a significant difference (p < 0.05, paired permutation test
-with Holm correction). With --faults, a second table compares each policy with its own run without faults.
+confidence interval. An asterisk marks a significant difference (p < 0.05, paired permutation test with Holm
+correction). Seeds that all give the same result are one sample, and get neither. With --faults, a second
+table compares each policy with its own run without faults.
 ${tracesHelp}
 
 Examples:
-  drydock bench compare --policies kube-default,most-allocated,least-allocated --seeds 1..10
+  drydock bench compare --policies kube-default,most-allocated,least-allocated --seeds 1..12
   drydock bench compare --trace philly:philly.csv,window=5000 --policies best-fit,fgd --seeds 1..10 --faults`,
     )
-    .action(async (options: RunOptions) => {
-      const baseline = await runAll(createPlans(options, false), options);
-      await writeOut(options, baseline, false);
-      const faulty = options.faults === true ? await runAll(createPlans(options, true), options) : undefined;
-      if (options.json === true) {
-        process.stdout.write(jsonOf([...baseline.reports, ...(faulty?.reports ?? [])]));
-        return;
-      }
-      process.stdout.write(`${differencesTable(baseline.reports)}\n`);
-      if (faulty !== undefined)
-        process.stdout.write(`\nEffect of faults:\n${faultCostTable(baseline.reports, faulty.reports)}\n`);
+    .action(async (options: ReplayOptions) => {
+      const plans = await loadPlans({ ...options, faults: false });
+      const faultyTasks = (options.faults === true ? createPlans(options) : []).map((plan) => ({
+        plan,
+        detail: 'metrics' as const,
+        outDirectory: options.out,
+      }));
+      await withOutDirectory(options.out, async () => {
+        const all = await runAll([...createTasks(plans, options.out), ...faultyTasks], options);
+        const [runs, faulty] = [all.slice(0, plans.length), all.slice(plans.length)];
+        const faultEffects =
+          faulty.length === 0
+            ? undefined
+            : compareConditions(runs, faulty, selectMetrics(faulty, options.metrics));
+        const sections = faultEffects && [
+          {
+            title: 'Effect of faults',
+            table: differencesTable(faultEffects, undefined),
+            notes: significanceNotes(faultEffects),
+          },
+        ];
+        await writeOut(options, plans[0]!, runs, sections);
+        if (options.json === true) return printRuns(all);
+        const comparison = comparePolicies(runs, selectMetrics(runs, options.metrics));
+        if (options.statisticsJson === true) {
+          process.stdout.write(jsonOf({ ...comparison, faultEffects }));
+          return;
+        }
+        process.stdout.write(renderDifferences(runs, comparison));
+        if (faultEffects !== undefined) process.stdout.write(`\n${renderFaultEffects(faultEffects)}`);
+      });
     });
 }
 
+function addReplayOptions(command: Command): Command {
+  return addRunOptions(command)
+    .addOption(
+      new Option(
+        '--metrics <names>',
+        'comma-separated metrics to show and test (default: all that are not zero)',
+      ).argParser((list) => [...new Set(list.split(',').map((name) => parseMetric(name.trim())))]),
+    )
+    .addOption(
+      new Option('--statistics-json', 'print the means, intervals and p-values as JSON').conflicts('json'),
+    );
+}
+
+/** Returns the plans, once every policy is known to load. @throws UserError */
+async function loadPlans(options: RunOptions): Promise<readonly RunPlan[]> {
+  const plans = createPlans(options);
+  // The runs report the warnings.
+  for (const policy of new Set(plans.map((plan) => plan.policy)))
+    await loadPolicy(policy, { warn: () => {} });
+  return plans;
+}
+
 async function writeOut(
-  options: RunOptions,
-  { reports, trace }: PoolResults,
-  withFaults: boolean,
+  { out, metrics }: ReplayOptions,
+  plan: RunPlan,
+  runs: readonly RunResult[],
+  sections?: readonly Section[],
 ): Promise<void> {
-  if (options.out === undefined) return;
+  if (out === undefined) return;
   // Loaded on demand, because most runs write no files.
   const { writeResults } = await import('../../../../bench/scheduling/report/results-directory.ts');
-  writeResults(
-    options.out,
-    {
-      command: `drydock ${process.argv.slice(2).join(' ')}`,
-      drydock: packageVersion(),
-      node: process.version,
-      trace: options.trace,
-      traceSha256: trace.sha256,
-      nodes: trace.nodes,
-      jobs: trace.jobs,
-      policies: [...new Set(reports.map(({ policy }) => policy))],
-      seeds: [...new Set(reports.map(({ seed }) => seed))],
-      withFaults,
-    },
-    reports,
+  const { sha256, accounting, nodes, jobs } = runs[0]!.trace;
+  const manifest = {
+    ...provenance(),
+    trace: plan.trace.text,
+    cluster: plan.trace.cluster,
+    load: plan.trace.load,
+    traceSha256: sha256,
+    accounting,
+    nodes,
+    jobs,
+    policies: [...new Set(runs.map(({ report }) => report.policy))],
+    seeds: [...new Set(runs.map(({ report }) => report.seed))],
+    withFaults: plan.withFaults,
+    metrics,
+  };
+  await writeResults(out, manifest, runs, sections);
+}
+
+function printRuns(runs: readonly RunResult[]): void {
+  process.stdout.write(
+    jsonOf(runs.map(({ report, trace }) => ({ ...report, accounting: trace.accounting }))),
   );
 }
 
-function jsonOf(reports: readonly ReplayReport[]): string {
-  const summaries = reports.map(({ jobs: _jobs, samples: _samples, ...report }) => report);
-  return `${JSON.stringify(summaries, null, 2)}\n`;
+function jsonOf(value: unknown): string {
+  return `${JSON.stringify(value, null, 2)}\n`;
 }

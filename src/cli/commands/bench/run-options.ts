@@ -1,42 +1,46 @@
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 
-import { SingleBar } from 'cli-progress';
 import type { Command } from 'commander';
 
-import { runInPool, type PoolResults } from '../../../../bench/scheduling/replay/pool.ts';
+import { runsMax } from '../../../../bench/scheduling/experiments/sweep/grid.ts';
+import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
-import { traceFormats } from '../../../../bench/scheduling/traces/registry.ts';
-import { integerOption } from '../../../host/options.ts';
-import { policyNames } from '../../../../bench/scheduling/load-policy.ts';
+import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
+import { partsDirectory } from '../../../../bench/scheduling/runs/table-parts.ts';
+import type { RunResult, RunTask, TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
+import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
+import { suggestion } from '../../../base/nearest.ts';
+import { UserError } from '../../../base/user-error.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import { scriptPath } from '../../../host/program.ts';
-import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
-import { renamedOption } from '../../flags/renamed-option.ts';
-import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
+import { parseSettings, runSettings } from './run-settings.ts';
 
-/** The flags of all commands that replay traces. */
+/** The flags of all commands that replay traces, besides those of run-settings.ts. */
 export interface RunOptions {
-  readonly trace: string;
-  readonly cluster?: string;
   readonly policies: string;
   readonly seeds: string;
-  readonly tieBreak?: string;
   readonly faults?: boolean;
-  readonly lateAfter: string;
   readonly jobs?: string;
   readonly out?: string;
   readonly json?: boolean;
 }
 
+/** The arguments of `command.option`. */
+export const threadsOption = [
+  '--jobs <n>',
+  'number of threads, which does not affect the results (default: one per core)',
+] as const;
+
+const warningsShownMax = 20;
+
 export function addRunOptions(command: Command): Command {
+  for (const setting of runSettings) command.addOption(setting.option());
   return command
-    .option('--trace <trace>', 'workload to replay; see the formats below', 'synthetic')
-    .option(
-      '--cluster <nodes>',
-      'nodes for a recorded trace, such as 300x32c256g8gpu (300 nodes with 32 cores, 256 GiB and 8 GPUs)',
-    )
     .option(
       '--policies <names>',
-      `comma-separated paths of policy files or built-in policies: ${policyNames}`,
+      'comma-separated policies: names from `drydock policy list` or paths of files, as in easy,./mine.ts(k=3)+best-fit',
       'kube-default,most-allocated',
     )
     .option(
@@ -44,56 +48,93 @@ export function addRunOptions(command: Command): Command {
       'range of seeds; a seed determines synthetic traces, random tie-breaks and faults',
       '1..1',
     )
-    .option(...tieBreakOption)
-    .option(
-      '--faults',
-      'inject node failures and scheduler failovers, and delay all watch events by two seconds',
-    )
-    .addOption(
-      renamedOption('--late-after <seconds>', '--patience', 'wait after which a job counts as late').default(
-        '300',
-      ),
-    )
-    .option('--jobs <n>', 'number of threads, which does not affect the results (default: one per core)')
-    .option('--out <dir>', 'directory for decision logs, tables (CSV, Parquet) and an HTML report')
+    .option(...threadsOption)
+    .option('--out <dir>', 'directory for decision logs, tables (CSV, Parquet), figures and an HTML report')
     .option('--json', 'print JSON');
 }
 
-export const tracesHelp = `
-Generated trace:
-  synthetic[,nodes=100,jobs=3000,load=1.1,arrivals=poisson|diurnal,runs=exponential|pareto,gangs=0.1]
-Recorded traces:
-${traceFormats.map(({ name, about }) => `  ${`${name}:PATH`.padEnd(20)} ${about}`).join('\n')}
-Append ,first=N to use the first N jobs of a recorded trace, ,window=N for N consecutive jobs from a random
-position, or ,resample=N for N jobs sampled from it.`;
+export { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
 
 /** Returns one plan for each combination of policy and seed. @throws UserError */
-export function createPlans(options: RunOptions, withFaults = options.faults === true): readonly RunPlan[] {
-  const tieBreak = parseTieBreak(options.tieBreak);
-  const seeds = [...seedsIn(parseSeeds(options.seeds, undefined))];
-  const lateAfterMillis = integerOption('--late-after', options.lateAfter, 0, 1e9) * 1000;
-  const trace = { text: options.trace, cluster: options.cluster };
-  return options.policies
-    .split(',')
-    .flatMap((policy) =>
-      seeds.map((seed) => ({ trace, policy: policy.trim(), tieBreak, seed, withFaults, lateAfterMillis })),
-    );
+export function createPlans(options: RunOptions): readonly RunPlan[] {
+  const settings = parseSettings(options);
+  const policies = splitPolicies(options.policies);
+  const seeds = parseSeeds(options.seeds, undefined);
+  if (seedCount(seeds) * policies.length > runsMax)
+    throw usageError(`--seeds and --policies make more than ${runsMax} runs: use fewer seeds`);
+  return policies.flatMap((policy) => Array.from(seedsIn(seeds), (seed) => ({ ...settings, policy, seed })));
 }
 
-/** Runs the plans on `--jobs` threads, with a progress bar on a terminal. @throws UserError */
-export async function runAll(plans: readonly RunPlan[], { jobs, out }: RunOptions): Promise<PoolResults> {
-  const threads = jobs === undefined ? availableParallelism() : integerOption('--jobs', jobs, 1, 256);
-  const bar = process.stderr.isTTY
-    ? new SingleBar({ format: '{bar} {value}/{total} replays, {eta_formatted} left', clearOnComplete: true })
-    : undefined;
-  bar?.start(plans.length, 0);
+/** @throws UserError (exit code 2) for an unknown metric */
+export function parseMetric(name: string): string {
+  const known = metrics.map((metric) => metric.name);
+  if (known.includes(name)) return name;
+  throw usageError(
+    `unknown metric ${JSON.stringify(name)}: expected one of ${known.join(', ')}${suggestion(name, known)}`,
+  );
+}
+
+/** Returns a task for each plan. With a directory, the tasks prepare what `writeResults` needs. */
+export function createTasks(plans: readonly RunPlan[], outDirectory: string | undefined): readonly RunTask[] {
+  return plans.map((plan) => ({
+    plan,
+    outDirectory,
+    detail:
+      outDirectory === undefined ? 'metrics' : plan.seed === plans[0]!.seed ? 'course' : 'distributions',
+  }));
+}
+
+/** Creates the directory of `--out` for `work`, and removes the temporary files in it afterwards. */
+export async function withOutDirectory<T>(directory: string | undefined, work: () => Promise<T>): Promise<T> {
+  if (directory === undefined) return work();
   try {
-    return await runInPool(plans, {
+    mkdirSync(directory, { recursive: true });
+    return await work();
+  } catch (error) {
+    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    throw new UserError(`cannot write the results to ${directory}: ${error.message}; choose another --out`);
+  } finally {
+    if (existsSync(partsDirectory(directory))) rmSync(partsDirectory(directory), { recursive: true });
+  }
+}
+
+/** Returns the results in the order of the tasks. @throws UserError for the first task that fails */
+export async function runAll(tasks: readonly RunTask[], { jobs }: RunOptions): Promise<readonly RunResult[]> {
+  const results: RunResult[] = [];
+  await runTasks(tasks, jobs, (outcome, index) => {
+    if ('error' in outcome) throw new UserError(outcome.error, { exitCode: outcome.exitCode });
+    results[index] = outcome;
+  });
+  return results;
+}
+
+/** Runs tasks on `--jobs` threads. It prints each distinct warning, and a progress bar on a terminal. */
+export async function runTasks(
+  tasks: readonly RunTask[],
+  jobs: string | undefined,
+  onOutcome: (outcome: TaskOutcome, index: number) => void,
+): Promise<void> {
+  const threads = jobs === undefined ? availableParallelism() : integerOption('--jobs', jobs, 1, 256);
+  const progress = process.stderr.isTTY && tasks.length > 1 ? await import('cli-progress') : undefined;
+  const format = '{bar} {value}/{total} replays, {eta_formatted} left';
+  const bar = progress && new progress.default.SingleBar({ format, clearOnComplete: true });
+  const warnings = new Set<string>();
+  bar?.start(tasks.length, 0);
+  try {
+    await runInPool(tasks, {
       workerScript: scriptPath('bench-worker'),
       threads,
-      outDirectory: out,
-      onWarning: (line) => process.stderr.write(`${line}\n`),
-      onReplayDone: () => bar?.increment(),
+      onOutcome(outcome, index) {
+        for (const line of 'error' in outcome ? [] : outcome.warnings) {
+          if (warnings.has(line) || warnings.size > warningsShownMax) continue;
+          warnings.add(line);
+          process.stderr.write(
+            `${warnings.size > warningsShownMax ? 'further warnings are not shown' : line}\n`,
+          );
+        }
+        onOutcome(outcome, index);
+        bar?.increment();
+      },
     });
   } finally {
     bar?.stop();

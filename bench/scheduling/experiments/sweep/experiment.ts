@@ -1,0 +1,24 @@
+import type { RunPlan } from '../../replay/run.ts';
+import type { Grid, GridPoint } from './grid.ts';
+
+/** A validated experiment file. Its paths are relative to the working directory. */
+export interface Experiment {
+  readonly grid: Grid;
+  readonly points: readonly ExperimentPoint[];
+  readonly seeds: readonly number[];
+  /** The metrics of the statistics and the report, if the file selects some. */
+  readonly metrics: readonly string[] | undefined;
+}
+
+export interface ExperimentPoint extends GridPoint {
+  /** The settings with their parameters filled in. Policies are compared under equal conditions. */
+  readonly conditions: Readonly<Record<string, string>>;
+  readonly plan: Omit<RunPlan, 'seed'>;
+  /** The files whose contents determine the results. */
+  readonly files: readonly string[];
+}
+
+/** Describes conditions in a title or a message, as in `synthetic, load 0.9`. */
+export function describeConditions({ trace, ...others }: ExperimentPoint['conditions']): string {
+  return [trace ?? [], Object.entries(others).map(([key, value]) => `${key} ${value}`)].flat().join(', ');
+}

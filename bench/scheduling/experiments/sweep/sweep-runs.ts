@@ -1,0 +1,61 @@
+import { createHash } from 'node:crypto';
+import { createReadStream, statSync } from 'node:fs';
+
+import { UserError } from '../../../../src/base/user-error.ts';
+import type { RunTask } from '../../runs/task.ts';
+import type { Experiment, ExperimentPoint } from './experiment.ts';
+
+export interface SweepRun {
+  readonly point: ExperimentPoint;
+  readonly task: RunTask;
+  /** A hash of everything that determines the result. It is the same on every machine. */
+  readonly key: string;
+}
+
+export interface SweepRuns {
+  /** In a fixed order, by point and then by seed. */
+  readonly runs: readonly SweepRun[];
+  /** The SHA-256 hash of each input file. */
+  readonly fileHashes: Readonly<Record<string, string>>;
+  /** @throws UserError if one of the run's files has changed since it was hashed */
+  assertUnchanged(run: SweepRun): void;
+}
+
+/** Lists the runs of an experiment. `build` identifies the program, because another may give other results. */
+export async function sweepRunsOf({ points, seeds }: Experiment, build: string): Promise<SweepRuns> {
+  const inputs = new Map<string, { readonly stamp: string; readonly hash: string }>();
+  for (const path of new Set(points.flatMap(({ files }) => files)))
+    inputs.set(path, { stamp: stampOf(path), hash: await hashOf(path) });
+  const runs = points.flatMap((point) =>
+    seeds.map((seed, i) => {
+      const task: RunTask = { plan: { ...point.plan, seed }, detail: i === 0 ? 'course' : 'distributions' };
+      const contents = point.files.map((path) => inputs.get(path)!.hash);
+      const key = createHash('sha256')
+        .update(JSON.stringify([build, task, contents]))
+        .digest('hex');
+      return { point, task, key: key.slice(0, 32) };
+    }),
+  );
+  return {
+    runs,
+    fileHashes: Object.fromEntries(Array.from(inputs, ([path, { hash }]) => [path, hash])),
+    assertUnchanged({ point }) {
+      const changed = point.files.find((path) => stampOf(path) !== inputs.get(path)!.stamp);
+      if (changed !== undefined)
+        throw new UserError(
+          `${changed} changed during the sweep: run the command again to continue with its new contents`,
+        );
+    },
+  };
+}
+
+function stampOf(path: string): string {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  return `${stats?.size} ${stats?.mtimeMs}`;
+}
+
+async function hashOf(path: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
+  return hash.digest('hex');
+}

@@ -1,0 +1,32 @@
+import type { Metric } from '../replay/metrics.ts';
+import type { RunResult } from '../runs/task.ts';
+import type { Comparison } from '../statistics/comparison.ts';
+import { breakdownFigures } from './figures/breakdown-figures.ts';
+import { cdfFigures } from './figures/cdf-figures.ts';
+import { ganttFigures, timeFigures } from './figures/course-figures.ts';
+import { meanFigures } from './figures/mean-figures.ts';
+import type { Section } from './page.ts';
+import { differencesTable, meansNotes, meansTable, significanceNotes } from './tables.ts';
+
+/** Returns the tables and figures that compare policies under the same conditions. */
+export function comparisonSections(
+  runs: readonly RunResult[],
+  comparison: Comparison,
+  metrics: readonly Metric[],
+): readonly Section[] {
+  const baseline = comparison.policies[0]!.policy;
+  const differences = {
+    title: `Differences from ${baseline}`,
+    table: differencesTable(comparison, baseline),
+    notes: significanceNotes(comparison),
+  };
+  return [
+    { title: 'Metrics', table: meansTable(comparison), notes: meansNotes(comparison) },
+    ...(comparison.differences.length === 0 ? [] : [differences]),
+    { title: 'Distributions', figures: cdfFigures(runs) },
+    { title: 'By job size and tenant', figures: breakdownFigures(runs) },
+    { title: 'Over time', figures: timeFigures(runs) },
+    { title: 'Schedules', figures: ganttFigures(runs) },
+    { title: 'Means', figures: meanFigures(comparison, metrics) },
+  ];
+}

@@ -1,0 +1,128 @@
+import { must } from '../../../../src/base/assert.ts';
+import { periodsPerJobMax, type JobHistory } from '../../runs/course.ts';
+import type { RunResult } from '../../runs/task.ts';
+import { groupByPolicy } from '../../statistics/comparison.ts';
+import { quantile } from '../../statistics/summary.ts';
+import type { Figure } from '../figure.ts';
+import { fileNameOf } from '../file-name.ts';
+import { extentOf, linearAxis } from '../svg/axis.ts';
+import { renderGanttChart } from '../svg/gantt-chart.ts';
+import { renderLineChart } from '../svg/line-chart.ts';
+import { policyLabel } from '../tables.ts';
+
+const seriesTitles = [
+  ['cpu', 'CPU allocated (%)'],
+  ['gpu', 'GPUs allocated (%)'],
+  ['waiting', 'Queue length (jobs)'],
+  ['fragmented', 'GPUs fragmented (%)'],
+] as const;
+
+const timeUnits = [
+  { name: 'days', millis: 86_400_000 },
+  { name: 'h', millis: 3_600_000 },
+  { name: 'min', millis: 60_000 },
+  { name: 's', millis: 1000 },
+] as const;
+
+/** Returns the cluster's state over time. Quantities that stay zero are omitted. */
+export function timeFigures(runs: readonly RunResult[]): readonly Figure[] {
+  const shown = runsWithCourse(runs);
+  return seriesTitles.flatMap(([key, yTitle]) => {
+    const series = shown.map(({ course }) => must(course).series[key]);
+    const [, valueMax] = extentOf(series.flat().map(([, value]) => value));
+    if (valueMax === 0 || series.every(({ length }) => length < 2)) return [];
+    const [, endMillis] = extentOf(series.flat().map(([atMillis]) => atMillis));
+    const unit = timeUnitFor(endMillis);
+    return {
+      name: `time-${key}`,
+      caption: `${yTitle} over time, for seed ${shown[0]!.report.seed}.${key === 'fragmented' ? '' : ' Each step is the mean over its period.'}`,
+      svg: renderLineChart({
+        title: `${yTitle} over time`,
+        xTitle: `Time since the first submission (${unit.name})`,
+        yTitle,
+        xAxis: linearAxis([0, endMillis / unit.millis]),
+        yAxis: linearAxis([0, key === 'cpu' || key === 'gpu' ? Math.max(100, valueMax) : valueMax]),
+        shape: 'steps',
+        lines: shown.map(({ report }, i) => ({
+          label: policyLabel(report),
+          points: series[i]!.map(([atMillis, y]) => ({ x: atMillis / unit.millis, y })),
+        })),
+      }),
+      rows: shown.flatMap(({ report: { policy, seed } }, i) =>
+        series[i]!.map(([atMillis, value]) => ({ policy, seed, seconds: atMillis / 1000, value })),
+      ),
+    };
+  });
+}
+
+/** Returns a Gantt chart for each policy. All show the same jobs: those with the most preemptions and waits. */
+export function ganttFigures(runs: readonly RunResult[]): readonly Figure[] {
+  const shown = runsWithCourse(runs);
+  const windows = shown.map(({ course }) => must(course).windows);
+  const scores = (windows[0] ?? []).map((_, i) =>
+    windows.flatMap((each) => each[i] ?? []).reduce((sum, job) => sum + interestOf(job), 0),
+  );
+  const best = scores.indexOf(Math.max(...scores));
+  return shown.flatMap((run, i) =>
+    windows[i]![best] === undefined ? [] : ganttFigure(run, windows[i]![best]),
+  );
+}
+
+function interestOf({ restarts, periods }: JobHistory): number {
+  return restarts > 0 ? 10 : Number(periods.some(({ state }) => state === 'waiting'));
+}
+
+function ganttFigure({ report, trace }: RunResult, jobs: readonly JobHistory[]): Figure {
+  const [originMillis] = extentOf(jobs.flatMap(({ periods }) => periods[0]?.fromMillis ?? []));
+  const ends = jobs.map(({ periods }) => (periods.at(-1)?.toMillis ?? originMillis) - originMillis);
+  // A few long jobs would otherwise squeeze all others against the axis.
+  const untilMillis = Math.max(1, Math.min(Math.max(...ends), 1.5 * quantile(ends, 0.85)));
+  const unit = timeUnitFor(untilMillis);
+  const [first, last] = [jobs[0]!.number, jobs.at(-1)!.number];
+  const title = `Schedule of ${policyLabel(report)}`;
+  const cut = jobs.some(({ periods }) => periods.length === periodsPerJobMax)
+    ? ` A row ends after ${periodsPerJobMax} waits and runs.`
+    : '';
+  return {
+    name: `gantt-${fileNameOf(report.policy)}`,
+    caption: `${title}: jobs ${first} to ${last} of ${trace.jobs} in the order of submission, for seed ${report.seed}.${cut}`,
+    svg: renderGanttChart({
+      title,
+      xTitle: `Time since job ${first} was submitted (${unit.name})`,
+      until: untilMillis / unit.millis,
+      rows: jobs.map(({ number, periods }) => ({
+        number,
+        bars: periods.map(({ state, fromMillis, toMillis, isInterrupted }) => ({
+          state,
+          from: (fromMillis - originMillis) / unit.millis,
+          to: (toMillis - originMillis) / unit.millis,
+          isInterrupted,
+        })),
+      })),
+    }),
+    rows: jobs.flatMap(({ number, name, tenant, cpus, gpus, periods }) =>
+      periods.map(({ state, fromMillis, toMillis, isInterrupted }) => ({
+        number,
+        name,
+        tenant,
+        cpus,
+        gpus,
+        state,
+        fromSeconds: (fromMillis - originMillis) / 1000,
+        toSeconds: (toMillis - originMillis) / 1000,
+        preempted: isInterrupted,
+      })),
+    ),
+  };
+}
+
+/** Returns each policy's first run that recorded its course. */
+function runsWithCourse(runs: readonly RunResult[]): readonly RunResult[] {
+  return [...groupByPolicy(runs).values()].flatMap(
+    (group) => group.find(({ course }) => course !== undefined) ?? [],
+  );
+}
+
+function timeUnitFor(spanMillis: number): (typeof timeUnits)[number] {
+  return timeUnits.find(({ millis }) => spanMillis >= 4 * millis) ?? timeUnits[3];
+}

@@ -1,0 +1,65 @@
+import type { Axis } from './axis.ts';
+import { plotRight, renderLegend, renderXAxis, renderYAxis, svgDocument, topMargin, xOf } from './frame.ts';
+import { errorBarElement, lineElement, markerElement } from './series-style.ts';
+import { round } from './text.ts';
+
+interface LineChart {
+  readonly title: string;
+  readonly xTitle: string;
+  readonly yTitle: string;
+  readonly xAxis: Axis;
+  readonly yAxis: Axis;
+  /** With `steps`, each y holds until the next point. With `points`, each point has a marker. */
+  readonly shape: 'steps' | 'points';
+  readonly lines: readonly Line[];
+}
+
+interface Line {
+  readonly label: string;
+  /** In ascending order of x. `from` and `to` are the ends of an error bar. */
+  readonly points: readonly { x: number; y: number; from?: number | null; to?: number | null }[];
+}
+
+const plotHeight = 170;
+/** The horizontal distance between the error bars of neighbouring lines, and the most for all together. */
+const barOffset = 2;
+const barSpreadMax = 10;
+
+/** Renders a chart as SVG. The same chart always gives the same bytes. */
+export function renderLineChart({ title, xTitle, yTitle, xAxis, yAxis, shape, lines }: LineChart): string {
+  const area = { right: plotRight(xAxis), top: topMargin, bottom: topMargin + plotHeight };
+  const vertical = renderYAxis(area, yAxis, yTitle);
+  const plot = { ...area, left: vertical.left };
+  const horizontal = renderXAxis(plot, xAxis, xTitle);
+  const hasBars = lines.some(({ points }) => points.some(({ from }) => typeof from === 'number'));
+  const offset = hasBars ? Math.min(barOffset, barSpreadMax / lines.length) : 0;
+
+  const data = lines.flatMap(({ points }, series) => {
+    if (points.length === 0) return [];
+    const shift = (series - (lines.length - 1) / 2) * offset;
+    const placed = points.map(({ x, y }) => [round(xOf(plot, xAxis, x) + shift), vertical.yOf(y)] as const);
+    const path = placed.map(([x, y], i) =>
+      i === 0 ? `M${x} ${y}` : shape === 'steps' ? `H${x}V${y}` : `L${x} ${y}`,
+    );
+    const line = lineElement(series, path.join(''));
+    if (shape === 'steps') return [line];
+    const bars = points.flatMap(({ from, to }, i) =>
+      typeof from === 'number' && typeof to === 'number'
+        ? errorBarElement(series, `M${placed[i]![0]} ${vertical.yOf(from)}h-2h4h-2V${vertical.yOf(to)}h-2h4`)
+        : [],
+    );
+    return [...bars, line, ...placed.map(([x, y]) => markerElement(series, x, y))];
+  });
+
+  const legend = renderLegend(
+    lines.map(({ label }, series) => ({
+      label,
+      swatch: (left, right, y) =>
+        lineElement(series, `M${left} ${y}H${right}`) +
+        (shape === 'points' ? markerElement(series, (left + right) / 2, y) : ''),
+    })),
+    horizontal.bottom,
+  );
+  const elements = [...vertical.elements, ...horizontal.elements, ...data, ...legend.elements];
+  return svgDocument(title, { elements, bottom: legend.bottom });
+}

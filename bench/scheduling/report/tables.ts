@@ -1,0 +1,132 @@
+/** The tables and notes that the terminal and the HTML report share. */
+
+import { metrics } from '../replay/metrics.ts';
+import type { Comparison, MetricDifference, MetricMean, PolicySummary } from '../statistics/comparison.ts';
+import type { Estimate } from '../statistics/estimate.ts';
+
+export interface Table {
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+export function policyLabel({ policy, clairvoyant }: Pick<PolicySummary, 'policy' | 'clairvoyant'>): string {
+  return clairvoyant ? `${policy} (clairvoyant)` : policy;
+}
+
+/** Returns each policy's means with their confidence intervals. */
+export function meansTable(comparison: Comparison): Table {
+  return tableOf(comparison, (mean) => withInterval(mean, formatNumber));
+}
+
+/** Returns the paired differences. A policy that has none, such as the baseline, shows its means. */
+export function differencesTable(comparison: Comparison, baseline: string | undefined): Table {
+  const differences = new Map(comparison.differences.map((each) => [cellKey(each), each]));
+  return tableOf(comparison, (mean) => {
+    if (mean.policy === baseline) return withInterval(mean, formatNumber);
+    const difference = differences.get(cellKey(mean));
+    return difference === undefined
+      ? '-'
+      : `${withInterval(difference, signed)}${difference.significant ? ' *' : ''}`;
+  });
+}
+
+function tableOf({ policies, means }: Comparison, format: (mean: MetricMean) => string): Table {
+  const byCell = new Map(means.map((mean) => [cellKey(mean), mean]));
+  const units = new Map(means.map(({ metric, unit }) => [metric, unit]));
+  return {
+    head: ['', ...policies.map(policyLabel)],
+    rows: Array.from(units, ([metric, unit]) => [
+      `${metric}, ${unit}`,
+      ...policies.map(({ policy }) => {
+        const mean = byCell.get(cellKey({ policy, metric }));
+        return mean === undefined ? '-' : format(mean) + exclusionsOf(mean);
+      }),
+    ]),
+  };
+}
+
+function cellKey({ policy, metric }: Pick<MetricDifference, 'policy' | 'metric'>): string {
+  return `${metric} ${policy}`;
+}
+
+/** Returns a suffix such as ` (3 unfinished)`, or an empty string if the mean leaves nothing out. */
+export function exclusionsOf(mean: Pick<MetricMean, 'metric' | 'excludedJobs' | 'excludedSeeds'>): string {
+  const { metric, excludedJobs, excludedSeeds } = mean;
+  const kind =
+    metrics.find(({ name }) => name === metric)?.covers === 'started' ? 'not started' : 'unfinished';
+  const parts = [
+    ...(excludedJobs > 0 ? [`${formatCount(excludedJobs)} ${kind}`] : []),
+    ...(excludedSeeds > 0 ? [`no value for ${counted(excludedSeeds, 'seed')}`] : []),
+  ];
+  return parts.length === 0 ? '' : ` (${parts.join(', ')})`;
+}
+
+/** Explains what the means of a comparison rest on and leave out. */
+export function meansNotes({ policies, means }: Comparison): readonly string[] {
+  const notes: string[] = [];
+  const seeds = Math.max(...policies.map((each) => each.seeds));
+  const repeated = policies.filter((each) => each.repeated).map(({ policy }) => policy);
+  if (means.some(({ samples }) => samples > 1))
+    notes.push(`Values are means over ${seeds} seeds, with 95% confidence intervals in brackets.`);
+  if (repeated.length > 0) {
+    notes.push(
+      `All ${seeds} seeds gave the same results for ${repeated.length === policies.length ? 'each policy' : repeated.join(', ')}. ` +
+        'Repeats of a deterministic run are one sample, and get no interval or significance mark. ' +
+        'For independent samples of a recorded trace, append ,window=N or ,resample=N to it.',
+    );
+  }
+  if (means.some(({ excludedJobs }) => excludedJobs > 0))
+    notes.push(
+      'A value leaves out the jobs that are counted in parentheses beside it (per run), so it may look too good.',
+    );
+  if (policies.some(({ clairvoyant }) => clairvoyant))
+    notes.push('A clairvoyant policy reads the true run times, which a real scheduler does not know.');
+  return notes;
+}
+
+/** Explains the significance marks of a comparison, or why there can be none. */
+export function significanceNotes({
+  policies,
+  differences,
+  tests,
+  seedsNeeded,
+}: Comparison): readonly string[] {
+  if (differences.length === 0) return [];
+  if (seedsNeeded === null) {
+    return policies.every(({ seeds }) => seeds === 1)
+      ? ['One seed is one sample, so there are no intervals or significance marks.']
+      : [];
+  }
+  const seeds = differences.reduce((most, { samples }) => Math.max(most, samples), 0);
+  if (seeds >= seedsNeeded)
+    return [
+      `* marks p < 0.05 in a paired permutation test, with Holm's correction for ${counted(tests, 'test')}.`,
+    ];
+  return [
+    `Warning: no difference can be significant with ${seeds} seeds and ${counted(tests, 'test')} ` +
+      `(${tests} × 2/${2 ** seeds} is not below 0.05). Use at least ${seedsNeeded} seeds` +
+      `${tests > 1 && seeds >= 6 ? ', or select fewer metrics or policies' : ''}.`,
+  ];
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** Formats a count, or a mean of counts, without rounding it to zero. */
+function formatCount(count: number): string {
+  return String(count >= 100 ? Math.round(count) : Number(count.toPrecision(count >= 1 ? 3 : 2)));
+}
+
+function formatNumber(value: number): string {
+  if (Math.abs(value) < 1e-9) return '0';
+  return Math.abs(value) >= 999.5 ? value.toFixed(0) : value.toPrecision(3);
+}
+
+function signed(value: number): string {
+  return value >= 1e-9 ? `+${formatNumber(value)}` : formatNumber(value);
+}
+
+function withInterval({ mean, from, to }: Estimate, format: (value: number) => string): string {
+  return from === null || to === null ? format(mean) : `${format(mean)} [${format(from)}, ${format(to)}]`;
+}

@@ -1,0 +1,35 @@
+import type { RowCount } from '../replay/trace.ts';
+import type { RunResult } from '../runs/task.ts';
+import { accountingLines } from '../traces/ledger.ts';
+import { capitalized } from './figure.ts';
+import { counted } from './tables.ts';
+
+const warningsMax = 20;
+
+/** Describes the trace of a run in one line: its size, and how many rows were dropped or changed. */
+export function traceSummary({ trace: { nodes, jobs, accounting } }: RunResult): string {
+  const size = `Trace: ${counted(jobs, 'job')} on ${counted(nodes, 'node')}`;
+  if (accounting === undefined) return `${size}.`;
+  const { rows, accepted, merged, dropped, changed, selected, arrivalScale } = accounting;
+  const total = (counts: readonly RowCount[]): number => counts.reduce((sum, { count }) => sum + count, 0);
+  const parts = [
+    selected === accepted ? size : `${size}, selected from ${counted(accepted, 'job')}`,
+    dropped.length > 0 && `${total(dropped)} of ${counted(rows, 'row')} dropped`,
+    merged > 0 && `${counted(merged, 'row')} merged into the jobs of other rows`,
+    changed.length > 0 && `${counted(total(changed), 'change')} to rows`,
+    arrivalScale !== undefined && `times between submissions multiplied by ${arrivalScale.toPrecision(3)}`,
+  ];
+  return `${parts.filter((part) => part !== false).join('; ')}.`;
+}
+
+/** Returns the summary of the first run's trace, the reasons for its dropped and changed rows, and all warnings. */
+export function traceNotes(runs: readonly RunResult[]): readonly string[] {
+  const { accounting } = runs[0]!.trace;
+  const reasons = accounting === undefined ? [] : accountingLines(accounting);
+  const warnings = [...new Set(runs.flatMap((run) => run.warnings))].filter(
+    (warning) => !reasons.some((reason) => warning.endsWith(reason)),
+  );
+  const omitted =
+    warnings.length > warningsMax ? [`${warnings.length - warningsMax} more warnings are not shown.`] : [];
+  return [traceSummary(runs[0]!), ...reasons.map(capitalized), ...warnings.slice(0, warningsMax), ...omitted];
+}

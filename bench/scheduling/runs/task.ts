@@ -1,0 +1,100 @@
+/** One replay as a unit of work for a thread. Tasks and their results are small, plain data. */
+
+import { join } from 'node:path';
+
+import { UserError } from '../../../src/base/user-error.ts';
+import { policyFileNameOf, policyNameOf } from '../../../src/host/policies/policy-text.ts';
+import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import type { ReplayReport } from '../replay/replay.ts';
+import { runPlan, type RunPlan } from '../replay/run.ts';
+import type { Trace, TraceAccounting } from '../replay/trace.ts';
+import { BufferedFile } from './buffered-file.ts';
+import { courseOf, type Course } from './course.ts';
+import { distributionsOf, type Distributions } from './distributions.ts';
+import { writeParts } from './table-parts.ts';
+
+export interface RunTask {
+  readonly plan: RunPlan;
+  /** What the result contains. Each level includes those before it. */
+  readonly detail: 'metrics' | 'distributions' | 'course';
+  /** The directory for the decision log and, unless `detail` is `metrics`, for the rows of tables. */
+  readonly outDirectory?: string | undefined;
+}
+
+export interface RunResult {
+  readonly report: Omit<ReplayReport, 'jobs' | 'samples'>;
+  readonly trace: {
+    readonly nodes: number;
+    readonly jobs: number;
+    readonly sha256?: string | undefined;
+    readonly accounting?: TraceAccounting | undefined;
+  };
+  /** The number of jobs that are missing from a mean over the started jobs, or over the completed ones. */
+  readonly excluded: { readonly started: number; readonly completed: number };
+  readonly warnings: readonly string[];
+  readonly distributions?: Distributions | undefined;
+  readonly course?: Course | undefined;
+}
+
+/** A failure is not an Error, because its class would not survive the transfer between threads. */
+export type TaskOutcome = RunResult | { readonly error: string; readonly exitCode: number };
+
+const warningsMax = 20;
+
+/** Runs a task on the calling thread. It never rejects. */
+export async function runTask(task: RunTask): Promise<TaskOutcome> {
+  const { plan, outDirectory } = task;
+  const warnings = new Set<string>();
+  try {
+    const log =
+      outDirectory === undefined ? undefined : new BufferedFile(join(outDirectory, logNameOf(plan)));
+    const { report, trace } = await runPlan(plan, {
+      warn: (line) => void (warnings.size < warningsMax && warnings.add(line)),
+      ...(log !== undefined && { write: (line: string) => log.write(line) }),
+    }).finally(() => log?.close());
+    return { ...summarizeRun(report, trace, task), warnings: [...warnings] };
+  } catch (error) {
+    return failureOf(plan, error);
+  }
+}
+
+/** Reduces a report to what the task asks for, and writes its rows for `writeResults`. */
+export function summarizeRun(
+  full: ReplayReport,
+  trace: Trace,
+  { detail, outDirectory }: Omit<RunTask, 'plan'>,
+): RunResult {
+  const { jobs, samples: _samples, ...report } = full;
+  if (outDirectory !== undefined && detail !== 'metrics') writeParts(outDirectory, full);
+  const excluded = { started: 0, completed: 0 };
+  for (const { startMillis, endMillis } of jobs) {
+    if (startMillis === null) excluded.started++;
+    if (endMillis === null) excluded.completed++;
+  }
+  const { nodes, sha256, accounting } = trace;
+  return {
+    report,
+    trace: { nodes: nodes.length, jobs: trace.jobs.length, sha256, accounting },
+    excluded,
+    warnings: [],
+    distributions: detail === 'metrics' ? undefined : distributionsOf(jobs),
+    course: detail === 'course' ? courseOf(full) : undefined,
+  };
+}
+
+/** Describes in one line why the replay of `plan` failed. */
+export function failureOf(plan: RunPlan, cause: unknown): TaskOutcome {
+  if (cause instanceof PolicyError) return { error: `${cause.message} (seed ${plan.seed})`, exitCode: 1 };
+  if (cause instanceof UserError) return { error: cause.message, exitCode: cause.exitCode };
+  const frame =
+    cause instanceof Error && !('syscall' in cause) ? /^ +(at .{1,200})/m.exec(cause.stack ?? '') : null;
+  const reason = `${String(cause).split('\n')[0]!}${frame === null ? '' : `, ${frame[1]!}`}`;
+  return {
+    error: `cannot replay ${policyNameOf(plan.policy)} with seed ${plan.seed}: ${reason}`,
+    exitCode: 1,
+  };
+}
+
+function logNameOf({ policy, seed, withFaults }: RunPlan): string {
+  return `decisions-${policyFileNameOf(policy)}-${seed}${withFaults ? '-faults' : ''}.jsonl`;
+}

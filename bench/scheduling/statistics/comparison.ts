@@ -1,0 +1,156 @@
+/** The statistics of several policies that ran with the same trace settings and seeds. */
+
+import { appended } from '../../../src/base/lists.ts';
+import { metrics, type Metric } from '../replay/metrics.ts';
+import type { RunResult } from '../runs/task.ts';
+import { estimateOf, isConstant, type Estimate } from './estimate.ts';
+import {
+  holm,
+  pairedDifference,
+  seedsForSignificance,
+  significanceLevel,
+  type PairedDifference,
+} from './paired-difference.ts';
+import { meanOf } from './summary.ts';
+
+/** This is the format of `statistics.json`, so fields may only be added. */
+export interface Comparison {
+  /** The first one is the baseline. */
+  readonly policies: readonly PolicySummary[];
+  /** One for each metric and policy, unless the metric applies to none of the policy's runs. */
+  readonly means: readonly MetricMean[];
+  readonly differences: readonly MetricDifference[];
+  /** The number of significance tests, for which the p-values are corrected. */
+  readonly tests: number;
+  /** The fewest seeds with which a test could be significant, or null if there is no test. */
+  readonly seedsNeeded: number | null;
+}
+
+export interface PolicySummary {
+  readonly policy: string;
+  readonly clairvoyant: boolean;
+  readonly seeds: number;
+  /** Whether there are several seeds, and all of them gave the same metrics. */
+  readonly repeated: boolean;
+}
+
+export interface MetricMean extends Estimate {
+  readonly policy: string;
+  readonly metric: string;
+  readonly unit: string;
+  /** The mean number of jobs per run that the metric leaves out, because they did not start or complete. */
+  readonly excludedJobs: number;
+  /** The number of seeds for which the metric has no value, such as when no job completed. */
+  readonly excludedSeeds: number;
+}
+
+export interface MetricDifference extends PairedDifference {
+  readonly policy: string;
+  readonly metric: string;
+  /** `p` after Holm's correction. */
+  readonly correctedP: number | null;
+  readonly significant: boolean;
+}
+
+/** Returns the runs of each policy, in the order in which the policies first appear. */
+export function groupByPolicy(runs: readonly RunResult[]): ReadonlyMap<string, readonly RunResult[]> {
+  const groups = new Map<string, RunResult[]>();
+  for (const run of runs) groups.set(run.report.policy, appended(groups.get(run.report.policy), run));
+  return groups;
+}
+
+/** Returns the metrics with the given names, or by default those that are non-zero in at least one run. */
+export function selectMetrics(runs: readonly RunResult[], names?: readonly string[]): readonly Metric[] {
+  if (names !== undefined) return names.flatMap((name) => metrics.filter((metric) => metric.name === name));
+  return metrics.filter(({ name }) => runs.some(({ report }) => (report.metrics[name] ?? 0) !== 0));
+}
+
+/** Compares each policy with the first one. */
+export function comparePolicies(runs: readonly RunResult[], selected: readonly Metric[]): Comparison {
+  const [baseline = [], ...others] = groupByPolicy(runs).values();
+  return compare(
+    runs,
+    selected,
+    others.map((group) => [group, baseline]),
+  );
+}
+
+/** Compares each policy's runs in `after` with its own runs in `before`. */
+export function compareConditions(
+  before: readonly RunResult[],
+  after: readonly RunResult[],
+  selected: readonly Metric[],
+): Comparison {
+  const references = groupByPolicy(before);
+  const pairs = [...groupByPolicy(after)].map(([policy, group]): Pair => [
+    group,
+    references.get(policy) ?? [],
+  ]);
+  return compare(after, selected, pairs);
+}
+
+type Pair = readonly [runs: readonly RunResult[], reference: readonly RunResult[]];
+
+function compare(
+  runs: readonly RunResult[],
+  selected: readonly Metric[],
+  pairs: readonly Pair[],
+): Comparison {
+  const groups = [...groupByPolicy(runs).values()];
+  const untested = selected.flatMap(({ name }) =>
+    pairs.flatMap((pair) => {
+      const [a, b] = pairValues(pair, name);
+      if (a.length === 0) return [];
+      return {
+        policy: pair[0][0]!.report.policy,
+        metric: name,
+        ...pairedDifference(a, b, selected.length * pairs.length),
+      };
+    }),
+  );
+  const corrected = holm(untested.flatMap(({ p }) => p ?? []));
+  let next = 0;
+  return {
+    policies: groups.map(summarizePolicy),
+    means: selected.flatMap((metric) => groups.flatMap((group) => metricMean(group, metric) ?? [])),
+    differences: untested.map((difference) => {
+      const correctedP = difference.p === null ? null : corrected[next++]!;
+      return Object.assign(difference, { correctedP, significant: (correctedP ?? 1) < significanceLevel });
+    }),
+    tests: corrected.length,
+    seedsNeeded: corrected.length === 0 ? null : seedsForSignificance(corrected.length),
+  };
+}
+
+/** Returns the metric's values on both sides, for the seeds that have both. */
+function pairValues([runs, reference]: Pair, metric: string): readonly [number[], number[]] {
+  const bySeed = new Map(reference.map(({ report }) => [report.seed, report.metrics[metric]]));
+  const paired = runs.filter(
+    ({ report }) => metric in report.metrics && bySeed.get(report.seed) !== undefined,
+  );
+  return [
+    paired.map(({ report }) => report.metrics[metric]!),
+    paired.map(({ report }) => bySeed.get(report.seed)!),
+  ];
+}
+
+function summarizePolicy(runs: readonly RunResult[]): PolicySummary {
+  const { policy, clairvoyant } = runs[0]!.report;
+  const repeated =
+    runs.length > 1 &&
+    metrics.every(({ name }) => isConstant(runs.map(({ report }) => report.metrics[name] ?? -1)));
+  return { policy, clairvoyant, seeds: runs.length, repeated };
+}
+
+function metricMean(runs: readonly RunResult[], { name, unit, covers }: Metric): MetricMean | undefined {
+  const values = runs.flatMap(({ report }) => report.metrics[name] ?? []);
+  if (values.length === 0) return undefined;
+  return {
+    policy: runs[0]!.report.policy,
+    metric: name,
+    unit,
+    ...estimateOf(values, unit.startsWith('%') ? 100 : unit === '0 to 1' ? 1 : Infinity),
+    excludedJobs: covers === undefined ? 0 : meanOf(runs.map(({ excluded }) => excluded[covers])),
+    excludedSeeds: runs.length - values.length,
+  };
+}

@@ -1,0 +1,225 @@
+/** Reads and validates the experiment file of `drydock bench sweep`. */
+
+import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
+
+import type {
+  Experiment,
+  ExperimentPoint,
+} from '../../../../bench/scheduling/experiments/sweep/experiment.ts';
+import {
+  fill,
+  fillAll,
+  parametersIn,
+  pointsOf,
+  type Grid,
+  type GridPoint,
+} from '../../../../bench/scheduling/experiments/sweep/grid.ts';
+import { traceFiles } from '../../../../bench/scheduling/traces/registry.ts';
+import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
+import { yamlErrorMessage } from '../../../api/manifests/yaml-positions.ts';
+import { suggestion } from '../../../base/nearest.ts';
+import { UserError } from '../../../base/user-error.ts';
+import { usageError } from '../../../host/options.ts';
+import { loadPolicy } from '../../../host/policies/load-policy.ts';
+import { distinguishPolicies } from '../../../host/policies/policy-text.ts';
+import { policyFiles } from '../../../host/policies/read-bundle.ts';
+import { parseMetric } from './run-options.ts';
+import { parseSettings, settingNames } from './run-settings.ts';
+
+/** The values of a key, each with its line. */
+type Values = ReadonlyMap<string, number>;
+
+const keys = [...settingNames.keys(), 'policies', 'parameters', 'seeds', 'metrics'];
+
+/**
+ * Parses an experiment and checks that its traces and policies exist. Its paths are relative to the working
+ * directory. `file` is only for messages.
+ * @throws UserError (exit code 2) with the file and line
+ */
+export async function parseExperiment(text: string, file: string): Promise<Experiment> {
+  const source = new ExperimentSource(text, file);
+  const { lists, parameters } = source;
+  const settings = new Map(
+    [...settingNames].flatMap(([key, name]) => (lists.has(key) ? [[name, lists.get(key)!]] : [])),
+  );
+  const policies =
+    lists.get('policies') ?? source.fail(1, 'the key policies is missing; add a list such as [fcfs, easy]');
+  if (!settings.has('trace')) source.fail(1, 'the key traces is missing; add a list such as [synthetic]');
+  checkParameters(source, [...settings.values(), policies]);
+
+  const [[range, seedsLine] = ['1..1', 1], second] = lists.get('seeds') ?? [];
+  if (second !== undefined)
+    source.fail(second[1], 'seeds has several values; expected one range, such as 1..10');
+  const seeds = source.at(seedsLine, () => parseSeeds(range, undefined));
+  const metrics = lists.get('metrics');
+  for (const [name, line] of metrics ?? []) source.at(line, () => parseMetric(name));
+
+  const textsOf = (map: ReadonlyMap<string, Values>): Grid['settings'] =>
+    Object.fromEntries(Array.from(map, ([name, values]) => [name, [...values.keys()]]));
+  const grid = {
+    settings: textsOf(settings),
+    policies: [...policies.keys()],
+    parameters: textsOf(parameters),
+  };
+  const gridPoints = source.at(seedsLine, () => pointsOf(grid, seedCount(seeds)));
+  const loaded = await loadPolicies(source, gridPoints, policies);
+  const traces = new Map<string, readonly string[]>();
+  const seen = new Set<string>();
+  const points = gridPoints.map((point): ExperimentPoint => {
+    const conditions = fillAll(point.settings, point.parameters);
+    const { policy, files } = loaded.get(fill(point.policy, point.parameters))!;
+    const id = JSON.stringify(conditions);
+    if (!traces.has(id))
+      traces.set(
+        id,
+        checkConditions(source, conditions, (name) => settings.get(name)!.get(point.settings[name]!)!),
+      );
+    if (seen.has(id + policy))
+      source.fail(
+        policies.get(point.policy)!,
+        `${policy} would run twice under the same conditions; remove one of the values`,
+      );
+    seen.add(id + policy);
+    const plan = { ...parseSettings(conditions), policy };
+    return Object.assign(point, { conditions, plan, files: [...traces.get(id)!, ...files] });
+  });
+  return { grid, points, seeds: [...seedsIn(seeds)], metrics: metrics && [...metrics.keys()] };
+}
+
+function checkParameters(source: ExperimentSource, templates: readonly Values[]): void {
+  const unused = new Set(source.parameters.keys());
+  for (const [template, line] of templates.flatMap((values) => Array.from(values))) {
+    for (const name of parametersIn(template)) {
+      unused.delete(name);
+      if (source.parameters.has(name)) continue;
+      const hint = suggestion(name, [...source.parameters.keys()]);
+      source.fail(
+        line,
+        `unknown parameter $${name}; list its values under parameters, or write $$ for a dollar sign${hint}`,
+      );
+    }
+  }
+  for (const name of unused) {
+    const [line] = source.parameters.get(name)!.values();
+    source.fail(
+      line!,
+      `parameter ${name} is not used; write $${name} in a policy or a setting, or remove it`,
+    );
+  }
+}
+
+/** Returns the text with a distinct name and the files of each policy, by its text. */
+async function loadPolicies(
+  source: ExperimentSource,
+  points: readonly GridPoint[],
+  templates: Values,
+): Promise<ReadonlyMap<string, { readonly policy: string; readonly files: readonly string[] }>> {
+  const lines = new Map(
+    points.map(({ policy, parameters }) => [fill(policy, parameters), templates.get(policy)!]),
+  );
+  for (const [text, line] of lines) {
+    // The runs report the warnings.
+    await loadPolicy(text, { warn: () => {} }).catch((error: unknown) => source.rethrow(line, error));
+  }
+  const distinct = distinguishPolicies([...lines.keys()]);
+  return new Map(
+    Array.from(lines.keys(), (text, i) => [text, { policy: distinct[i]!, files: policyFiles(text) }]),
+  );
+}
+
+/** Returns the files that the conditions read. Settings are added one by one, to find the line of an error. */
+function checkConditions(
+  source: ExperimentSource,
+  conditions: ExperimentPoint['conditions'],
+  lineOf: (setting: string) => number,
+): readonly string[] {
+  const checked: Record<string, string> = {};
+  let files: readonly string[] = [];
+  for (const [name, value] of Object.entries(conditions)) {
+    checked[name] = value;
+    files = source.at(lineOf(name), () => traceFiles(parseSettings(checked).trace));
+  }
+  return files;
+}
+
+/** The keys of an experiment file and their values as text. A single value is a list of one. */
+class ExperimentSource {
+  readonly lists = new Map<string, Values>();
+  readonly parameters = new Map<string, Values>();
+  readonly #file: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document;
+
+  constructor(text: string, file: string) {
+    this.#file = file;
+    // The failsafe schema keeps every value as it is written, so that 0.90 and 1e3 reach a policy unchanged.
+    this.#document = parseDocument(text, { lineCounter: this.#lines, logLevel: 'error', schema: 'failsafe' });
+    const [syntax] = this.#document.errors;
+    if (syntax !== undefined) this.fail(this.#lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
+    for (const [key, line, value] of this.#entries(
+      this.#document.contents,
+      'a map with the keys traces and policies',
+    )) {
+      if (!keys.includes(key))
+        this.fail(line, `unknown key ${key}; expected one of ${keys.join(', ')}${suggestion(key, keys)}`);
+      if (key !== 'parameters') this.lists.set(key, this.#values(key, line, value));
+      else
+        for (const [name, at, values] of this.#entries(
+          value,
+          'a map from the names of parameters to their values',
+        ))
+          this.parameters.set(name, this.#values(name, at, values));
+    }
+  }
+
+  fail(line: number, message: string): never {
+    throw usageError(`${this.#file}:${line}: ${message}`);
+  }
+
+  /** Runs `parse`, and adds the file and line to its UserError. */
+  at<T>(line: number, parse: () => T): T {
+    try {
+      return parse();
+    } catch (error) {
+      return this.rethrow(line, error);
+    }
+  }
+
+  rethrow(line: number, error: unknown): never {
+    if (error instanceof UserError) this.fail(line, error.message);
+    throw error;
+  }
+
+  #entries(
+    node: unknown,
+    expected: string,
+  ): readonly (readonly [key: string, line: number, value: unknown])[] {
+    if (!isMap(node)) return this.fail(this.#lineOf(node), `expected ${expected}`);
+    return node.items.map(({ key, value }) => [String(key), this.#lineOf(key), value]);
+  }
+
+  #values(key: string, line: number, node: unknown): Values {
+    const list = this.#resolved(node);
+    const values = new Map<string, number>();
+    for (const item of isSeq(list) ? list.items : [list]) {
+      const scalar = this.#resolved(item);
+      const at = isSeq(list) ? this.#lineOf(item) : line;
+      const text = isScalar(scalar) ? String(scalar.value ?? '').trim() : '';
+      if (text === '')
+        this.fail(at, `invalid ${key}: expected a value or a list of values; put text with ": " in quotes`);
+      if (isSeq(list) && list.flow === true && /^[\w-]+=|^[^()]*\([^()]*$/.test(text))
+        this.fail(at, `a comma has split a value of ${key} at ${text}; put values with commas in quotes`);
+      if (values.has(text)) this.fail(at, `${text} is listed twice in ${key}; remove one`);
+      values.set(text, at);
+    }
+    return values.size > 0 ? values : this.fail(line, `${key} is empty; add a value or remove the key`);
+  }
+
+  #resolved(node: unknown): unknown {
+    return isAlias(node) ? node.resolve(this.#document) : node;
+  }
+
+  #lineOf(node: unknown): number {
+    return this.#lines.linePos((node as { range?: [number] } | null)?.range?.[0] ?? 0).line || 1;
+  }
+}

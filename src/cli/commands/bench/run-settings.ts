@@ -1,0 +1,87 @@
+/** The settings of a replay. Each is both a flag and a key of experiment files. */
+
+import { Option } from 'commander';
+
+import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
+import { parseLoad } from '../../../../bench/scheduling/traces/registry.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { renamedOption } from '../../flags/renamed-option.ts';
+import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
+
+export type PlanSettings = Omit<RunPlan, 'policy' | 'seed'>;
+
+interface RunSetting {
+  /** The flag. Its attribute name, such as `tieBreak`, is the setting's name. */
+  option(): Option;
+  /** The key in an experiment file, if it differs from the name. */
+  readonly key?: string;
+  /** Returns the plan with this setting applied. @throws UserError (exit code 2) */
+  apply(plan: PlanSettings, text: string): PlanSettings;
+}
+
+/** To add a setting, add a field to RunPlan and an entry here. */
+export const runSettings: readonly RunSetting[] = [
+  {
+    option: () =>
+      new Option('--trace <trace>', 'workload to replay; see the formats below').default('synthetic'),
+    key: 'traces',
+    apply: (plan, text) => ({ ...plan, trace: { ...plan.trace, text } }),
+  },
+  {
+    option: () =>
+      new Option(
+        '--cluster <nodes>',
+        'nodes, such as 300x32c256g8gpu (300 nodes with 32 cores, 256 GiB and 8 GPUs), or the path of a kubectl dump',
+      ),
+    key: 'clusters',
+    apply: (plan, cluster) => ({ ...plan, trace: { ...plan.trace, cluster } }),
+  },
+  {
+    option: () =>
+      new Option(
+        '--load <fraction>',
+        'scale submission times so that the offered load of the bottleneck resource is this fraction of capacity, such as 0.9',
+      ),
+    key: 'loads',
+    apply: (plan, text) => ({ ...plan, trace: { ...plan.trace, load: parseLoad(text) } }),
+  },
+  {
+    option: () => new Option(...tieBreakOption),
+    apply: (plan, text) => ({ ...plan, tieBreak: parseTieBreak(text) }),
+  },
+  {
+    option: () =>
+      new Option(
+        '--faults',
+        'inject node failures and scheduler failovers, and delay all watch events by two seconds',
+      ),
+    apply(plan, text) {
+      if (text === 'true' || text === 'false') return { ...plan, withFaults: text === 'true' };
+      throw usageError(`invalid faults ${JSON.stringify(text)}: expected true or false`);
+    },
+  },
+  {
+    option: () =>
+      renamedOption('--late-after <seconds>', '--patience', 'wait after which a job counts as late').default(
+        '300',
+      ),
+    apply: (plan, text) => ({ ...plan, lateAfterMillis: integerOption('--late-after', text, 0, 1e9) * 1000 }),
+  },
+];
+
+const options = runSettings.map((setting) => setting.option());
+
+/** The name of each setting, by its key in an experiment file. */
+export const settingNames: ReadonlyMap<string, string> = new Map(
+  options.map((option, i) => [runSettings[i]!.key ?? option.attributeName(), option.attributeName()]),
+);
+
+/** Converts values by setting name, as flags or an experiment file give them. @throws UserError (exit code 2) */
+export function parseSettings(values: object): PlanSettings {
+  let plan: PlanSettings = { trace: { text: '' }, withFaults: false };
+  for (const [i, option] of options.entries()) {
+    const value: unknown = (values as Record<string, unknown>)[option.attributeName()] ?? option.defaultValue;
+    if (value !== undefined) plan = runSettings[i]!.apply(plan, String(value));
+  }
+  return plan;
+}
