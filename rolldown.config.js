@@ -58,20 +58,26 @@ function withSharedShapes(code, syntaxTree) {
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = { 'sim-api': 'sim/node/api.ts', 'scheduling-api': 'bench/scheduling/api.ts' };
 
+/** The module with public types that library entries may refer to, and its output name. */
+const sharedTypes = { name: 'queue-policy', path: 'src/scheduler/jobs/queue-policy.ts' };
+
 /**
- * Emits one declaration file per library entry. It must be self-contained, because no other is shipped.
+ * Emits one declaration file per library entry, and one for the shared types. No others are shipped.
  *
  * @type {import('rolldown').Plugin}
  */
 const declarations = {
   name: 'declarations',
   generateBundle() {
-    for (const [name, path] of Object.entries(libraryEntries)) {
+    for (const [name, path] of Object.entries({ ...libraryEntries, [sharedTypes.name]: sharedTypes.path })) {
       const { code, errors } = isolatedDeclarationSync(path, readFileSync(path, 'utf8'));
       if (errors.length > 0) this.error(`${path}: ${errors[0]?.message}`);
-      if (/^(import|export) .* from /m.test(code))
-        this.error(`${path}: a public type refers to another module`);
-      this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source: code });
+      const source = code.replace(/ from ["']([^"']+)["'];$/gm, (_, specifier) => {
+        if (!specifier.endsWith(`/${sharedTypes.path}`))
+          this.error(`${path}: a public type refers to ${specifier}`);
+        return ` from './${sharedTypes.name}.js';`;
+      });
+      this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source });
     }
   },
 };

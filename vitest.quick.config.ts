@@ -22,6 +22,7 @@ const integration = [
 
 /** Files that run the build in dist/. */
 const needingBuild = [
+  'bench/gymnasium.test.ts',
   'cli/check.test.ts',
   'cli/cni.test.ts',
   'cli/etcd-flags.test.ts',

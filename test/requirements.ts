@@ -85,6 +85,11 @@ export const requirements = {
 
   // System packages.
   bash: { probe: () => existsSync('/bin/bash'), description: '/bin/bash', remedy: 'install bash' },
+  python: {
+    probe: () => areOnPath('python3'),
+    description: 'python3',
+    remedy: 'install Python 3.8 or later',
+  },
   'network-tools': {
     probe: () => areOnPath('ip', 'nft', 'conntrack', 'nsenter'),
     description: 'ip, nft, conntrack and nsenter',
@@ -145,6 +150,11 @@ export const requirements = {
     probe: () => areCached('workloads'),
     description: 'nginx, PostgreSQL and Traefik',
     remedy: 'run .ci/fetch-workloads',
+  },
+  gymnasium: {
+    probe: () => areCached('gymnasium/bin/python'),
+    description: 'Python with Gymnasium',
+    remedy: 'run .ci/fetch-gymnasium',
   },
   'release-history': {
     probe: () =>

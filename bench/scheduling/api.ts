@@ -2,25 +2,33 @@
  * `drydock/scheduling`: replays cluster traces from code. This directory holds the scheduling testbed behind
  * `drydock bench`: traces, replay, experiments, statistics and reports.
  *
- * Every exported name is public API. The types must not refer to other modules, because only this file's
- * declarations are shipped.
+ * Every exported name is public API. The types must not refer to other modules than queue-policy.ts, because
+ * only the declarations of these two files are shipped.
  */
 
-import { tieBreaks } from '../../src/scheduler/framework.ts';
-import { scoredBy } from '../../src/scheduler/policies/policy.ts';
-import { policies } from '../../src/scheduler/policies/registry.ts';
-import { loadPolicy } from './load-policy.ts';
+import { loadPolicy, nodePolicyHost } from '../../src/host/policies/load-policy.ts';
+import { readPolicyBundle } from '../../src/host/policies/read-bundle.ts';
+import { tieBreaks, type PolicySource } from '../../src/scheduler/framework.ts';
+import type { QueuePolicy, Resources } from '../../src/scheduler/jobs/queue-policy.ts';
+import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
 import { defaultFaults } from './replay/faults.ts';
+import { parseModelOptions } from './replay/model-options.ts';
 import { replay } from './replay/replay.ts';
 import { readTraceSource } from './traces/registry.ts';
 
-/** Resource quantities as integers. */
-export interface Resources {
-  readonly milliCpu: number;
-  readonly memoryBytes: number;
-  /** All other resources by name, such as `nvidia.com/gpu`. */
-  readonly others: Readonly<Record<string, number>>;
-}
+export type {
+  Candidate,
+  JobInfo,
+  NodeInfo as NodeState,
+  ParameterValue,
+  Pass,
+  Placement,
+  PolicyParameters,
+  PreemptionCost,
+  QueuePolicy,
+  Resources,
+  Size,
+} from '../../src/scheduler/jobs/queue-policy.ts';
 
 /** The pod that is being scheduled. It has no name, because scores are cached for all pods of one template. */
 export interface PodInfo {
@@ -39,6 +47,68 @@ export interface NodeInfo {
   readonly requested: Resources;
 }
 
+/** One pod, for the hooks whose results are not cached. */
+export interface PendingPod {
+  readonly name: string;
+  readonly tenant: string;
+  /** The run time that the user stated, or Infinity if there is none. */
+  readonly estimateMillis: number;
+  readonly shape: PodInfo;
+}
+
+/** The cluster during one scheduling decision. */
+export interface Snapshot {
+  readonly nowMillis: number;
+  /** In name order. */
+  readonly nodes: readonly NodeInfo[];
+}
+
+/** Why a pod cannot run. `unresolvable` means that preemption would not help. */
+export interface Rejection {
+  readonly reasons: readonly string[];
+  readonly unresolvable: boolean;
+}
+
+/** The common plugin hooks, which decide where a pod runs. A hook that may reject returns undefined to accept. */
+export interface PlacementPolicy {
+  readonly name?: string;
+  /** Returns an integer from 0 to 100; the highest wins. It must be a pure function, because results are cached. */
+  score?(pod: PodInfo, node: NodeInfo): number;
+  /** Maps the scores of all feasible nodes to integers from 0 to 100, in place. `score` may then return any number. */
+  normalize?(scores: Float64Array): void;
+  /** Returns a scorer for one decision, which may depend on the pod, the other nodes and the policy's state. */
+  preScore?(
+    pod: PendingPod,
+    feasible: readonly NodeInfo[],
+    snapshot: Snapshot,
+  ): { score(node: NodeInfo): number } | undefined;
+  /** Rejects a node. It must be a pure function, because results are cached. */
+  filter?(pod: PodInfo, node: NodeInfo): Rejection | undefined;
+  /** Returns a filter for one decision. */
+  preFilter?(
+    pod: PendingPod,
+    snapshot: Snapshot,
+  ): { filter?(node: NodeInfo): Rejection | undefined; readonly everywhere?: Rejection } | undefined;
+  /** Called when a pod is assigned to a node. The policy may update its state here. */
+  reserve?(pod: PendingPod, node: NodeInfo): Rejection | void;
+  /** Called when an assignment is undone before the pod is bound. */
+  unreserve?(pod: PendingPod, nodeName: string): void;
+  /** Without a queue policy: reports whether pod `a` is scheduled before `b`. */
+  less?(a: { readonly pod: PendingPod; readonly queuedAtMillis: number }, b: typeof a): boolean;
+}
+
+/** A test case for `drydock policy check`, in CPU cores. */
+export interface PlacementExample {
+  /** The pod's request. */
+  readonly pod: number;
+  readonly nodes: Readonly<Record<string, readonly [allocatable: number, requested: number]>>;
+  /** The node that the policy must choose. */
+  readonly best: string;
+}
+
+/** A policy with queue hooks, plugin hooks or both. */
+export type PolicyHooks = QueuePolicy & PlacementPolicy;
+
 /** A scheduling policy. kube-scheduler's default filters select the feasible nodes, and `score` ranks them. */
 export interface Policy {
   readonly name: string;
@@ -47,21 +117,34 @@ export interface Policy {
 }
 
 export interface RunReplayOptions {
-  /** A built-in policy's name, the path of a policy file, or a policy. Defaults to `kube-default`. */
-  readonly policy?: string | Policy;
+  /**
+   * Text as for `--policy`, such as `easy+best-fit` or `./mine.ts(k=3)`, a policy, or a function that returns a policy
+   * with fresh state. Defaults to `kube-default`.
+   */
+  readonly policy?: string | Policy | PolicyHooks | (() => PolicyHooks);
+  /** A placement policy to combine `policy` with, as for `--policy`. */
+  readonly placement?: string;
   /** The trace, as for `--trace`: `synthetic,nodes=50,jobs=1000` or `swf:PATH`. Defaults to `synthetic`. */
   readonly trace?: string;
   /** The nodes for a recorded trace, as for `--cluster`: `300x32c256g8gpu`. */
   readonly cluster?: string;
+  /** Scales the submission times to this offered load, as `--load` does. */
+  readonly load?: number;
   /** Seeds synthetic traces, sampling of traces, random tie-breaks and faults. Defaults to 1. */
   readonly seed?: number;
   /** How to choose among nodes with equal scores. Defaults to the policy's own rule. */
   readonly tieBreak?: 'first' | 'name' | 'seeded' | 'random' | 'kube';
   /** Injects node failures, scheduler failovers and delayed updates. Defaults to false. */
   readonly faults?: boolean;
+  /** What a preempted job does unless its policy says otherwise. Defaults to `restart`. */
+  readonly preemption?: 'restart' | 'keep';
+  /** The run time that each preemption adds to a job. Defaults to 0. */
+  readonly preemptionOverheadMillis?: number;
+  /** The path of a file as for `--speed-model`, which makes run times depend on the nodes. */
+  readonly speedModel?: string;
   /** A job that waits longer than this counts towards the `late` metric. Defaults to five minutes. */
   readonly lateAfterMillis?: number;
-  /** Receives warnings about skipped rows of the trace. Defaults to `process.emitWarning`. */
+  /** Receives warnings about the trace and the policy. Defaults to `process.emitWarning`. */
   readonly onWarning?: (message: string) => void;
 }
 
@@ -70,12 +153,23 @@ export interface JobResult {
   readonly name: string;
   readonly tenant: string;
   readonly podCount: number;
+  /** The requests of all pods together. */
+  readonly cpus: number;
+  readonly gpus: number;
   readonly submitMillis: number;
+  /** The run time in the trace, or null if the job runs until it is deleted. */
+  readonly runMillis: number | null;
+  /** All the time that the job spent pending, including the time after a preemption. */
+  readonly waitMillis: number;
   /** The start of the last attempt, or null if the job never started. */
   readonly startMillis: number | null;
   /** Null if the job did not complete. */
   readonly endMillis: number | null;
   readonly restarts: number;
+  /** Every run of the job. Absent if it has none, or only one from `startMillis` to `endMillis`. */
+  readonly runs?: readonly { readonly startMillis: number; readonly endMillis: number }[];
+  /** Why the job did not complete. */
+  readonly unfinished?: 'fits-no-node' | 'held' | 'left' | 'running';
 }
 
 /** For one version of drydock, the options determine every field except `decisionsPerSecond`. */
@@ -83,6 +177,8 @@ export interface ReplayResult {
   /** The policy's name. */
   readonly policy: string;
   readonly seed: number;
+  /** Whether the policy may read the true run times of jobs. */
+  readonly clairvoyant: boolean;
   /** The metrics of `drydock bench replay` by name, such as `cpu` (%) and `wait` (s). Undefined ones are absent. */
   readonly metrics: Readonly<Record<string, number>>;
   readonly jobs: readonly JobResult[];
@@ -94,9 +190,9 @@ export interface ReplayResult {
   readonly decisionHash: string;
 }
 
-/** Returns the names of the built-in policies. */
+/** Returns the names of the built-in placement and queue policies. */
 export function listPolicies(): string[] {
-  return policies.map(({ name }) => name);
+  return builtInPolicyNames();
 }
 
 /**
@@ -104,7 +200,7 @@ export function listPolicies(): string[] {
  * promise rejects if the trace or the policy is missing or invalid.
  */
 export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayResult> {
-  const { policy = 'kube-default', trace = 'synthetic', cluster, seed = 1, tieBreak } = options;
+  const { trace = 'synthetic', cluster, load, seed = 1, tieBreak } = options;
   const { faults = false, lateAfterMillis, onWarning = (message) => process.emitWarning(message) } = options;
   if (!Number.isSafeInteger(seed) || seed < 0) {
     throw new RangeError(`invalid seed ${seed}: expected a non-negative integer`);
@@ -112,18 +208,48 @@ export async function runReplay(options: RunReplayOptions = {}): Promise<ReplayR
   if (tieBreak !== undefined && !tieBreaks.includes(tieBreak)) {
     throw new RangeError(`invalid tieBreak "${tieBreak}": expected one of ${tieBreaks.join(', ')}`);
   }
-  if (typeof policy !== 'string' && typeof policy.score !== 'function') {
-    throw new TypeError('invalid policy: expected a name, a path or an object with a score function');
+  if (load !== undefined && !(load > 0 && Number.isFinite(load))) {
+    throw new RangeError(`invalid load ${load}: expected a positive number`);
   }
-  const profile = typeof policy === 'string' ? await loadPolicy(policy) : scoredBy(policy.name, policy);
-  const { samples: _samples, ...result } = replay(
-    readTraceSource({ text: trace, cluster }, seed, onWarning),
-    {
-      profile: { ...profile, tieBreak: tieBreak ?? profile.tieBreak },
-      seed,
-      ...(faults && { faults: defaultFaults }),
-      ...(lateAfterMillis !== undefined && { lateAfterMillis: lateAfterMillis }),
-    },
-  );
-  return result;
+  const { preemption, preemptionOverheadMillis: overheadMillis, speedModel } = options;
+  const model = parseModelOptions({
+    preemption,
+    preemptionOverhead: overheadMillis && overheadMillis / 1000,
+    speedModel,
+  });
+  const profile = (await sourceOf(options, onWarning)).create();
+  try {
+    const { samples: _samples, ...result } = replay(
+      readTraceSource({ text: trace, cluster, load }, seed, onWarning),
+      {
+        profile: { ...profile, tieBreak: tieBreak ?? profile.tieBreak },
+        seed,
+        ...model,
+        warn: onWarning,
+        ...(faults && { faults: defaultFaults }),
+        ...(lateAfterMillis !== undefined && { lateAfterMillis }),
+      },
+    );
+    return result;
+  } finally {
+    profile.dispose?.();
+  }
+}
+
+async function sourceOf(
+  { placement, policy }: RunReplayOptions,
+  warn: (line: string) => void,
+): Promise<PolicySource> {
+  if (policy === undefined || typeof policy === 'string') {
+    const parts = [policy, placement].filter((part) => part !== undefined);
+    return await loadPolicy(parts.length === 0 ? 'kube-default' : parts.join('+'), { warn });
+  }
+  const hooks: unknown = typeof policy === 'function' ? policy() : policy;
+  if (typeof hooks !== 'object' || hooks === null) {
+    throw new TypeError(
+      'invalid policy: expected text, an object with hooks, or a function that returns one',
+    );
+  }
+  const rest = placement === undefined ? undefined : readPolicyBundle(placement, process.cwd());
+  return linkPolicyObject((hooks as PolicyHooks).name ?? 'custom', hooks, rest, { ...nodePolicyHost, warn });
 }

@@ -4,7 +4,7 @@ import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
 import { scoredBy } from '../../src/scheduler/policies/policy.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
 import { UserError } from '../../src/base/user-error.ts';
-import type { PolicyExample } from './policy-check.ts';
+import type { PlacementExample as PolicyExample } from './api.ts';
 
 export const policyNames = policies.map(({ name }) => name).join(', ');
 

@@ -102,7 +102,7 @@ class SchedulingEnv(gymnasium.Env):
 
     def __init__(
         self,
-        trace="synthetic,nodes=8,jobs=200,load=0.9",
+        trace="synthetic,nodes=8,jobs=200,load=0.9,estimates=exact",
         cluster=None,
         placement=None,
         queue_length=16,

@@ -6,5 +6,7 @@ import type { Behaviour } from './containers/behaviour.ts';
 export interface ClusterModel {
   readonly timing: Timing;
   readonly behaviours: readonly Behaviour[];
+  /** Whether the scheduling policy may hold or preempt pods by rules of its own. */
+  readonly hasOwnSchedulingRules: boolean;
   serviceRulesOf(node: string): Pick<ServiceRules, 'find'>;
 }

@@ -8,6 +8,7 @@ import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import { serverCommitMillis } from '../../src/etcd/member/options.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import type { PolicySource } from '../../src/scheduler/framework.ts';
 import type { Host, HostMain } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 import { AgentHost } from './agent-host.ts';
@@ -31,6 +32,8 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   readonly facts?: FactSink;
   /** Defaults to `differences.failover`. */
   readonly timing?: FailoverProfile;
+  /** Defaults to `kube-default`. */
+  readonly policy?: PolicySource;
 }
 
 /** The servers and agents of a World, each on its own host. */
@@ -41,6 +44,7 @@ export class Cluster {
   readonly #isStoreOnly: boolean;
   readonly #failover: FailoverProfile;
   readonly #observers: ServerObservers;
+  readonly #policy: PolicySource | undefined;
 
   constructor(world: World, options: ClusterOptions) {
     const { observeClient = (client) => client, observeStore = (etcd) => etcd, onDecision } = options;
@@ -57,6 +61,7 @@ export class Cluster {
     for (const host of this.store.all) world.addAddress(host, serverAddressOf(host));
     this.#isStoreOnly = isStoreOnly;
     this.#failover = options.timing ?? differences.failover.value;
+    this.#policy = options.policy;
     this.#observers = { observeClient, observeStore, onDecision };
     const agent = {
       release: options.release,
@@ -82,7 +87,14 @@ export class Cluster {
     for (const host of store.all) {
       const join = new JoinCommand(() => apiAddressesFrom(this.servers, 0));
       host.commands.join = (token) => join.start(token);
-      const server = { host, store, join, failover: this.#failover, observers: this.#observers };
+      const server = {
+        host,
+        store,
+        join,
+        failover: this.#failover,
+        observers: this.#observers,
+        policy: this.#policy,
+      };
       host.boot(
         this.#isStoreOnly
           ? (platform) => store.runStandalone(host, platform)

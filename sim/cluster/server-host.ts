@@ -12,6 +12,7 @@ import { connectEtcd } from '../../src/etcd/client/link-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
+import type { PolicySource } from '../../src/scheduler/framework.ts';
 import type { Host } from '../core/host.ts';
 import type { ClientUser } from './cluster-observations.ts';
 import type { JoinCommand } from './credentials/join-command.ts';
@@ -37,6 +38,7 @@ interface SimulatedServer {
   readonly failover: FailoverProfile;
   readonly observers: ServerObservers;
   readonly join: JoinCommand;
+  readonly policy: PolicySource | undefined;
 }
 
 /** Returns a server's IP address. The endpoints of the `kubernetes` Service cannot be host names. */
@@ -110,7 +112,7 @@ async function openStore(
   };
 }
 
-function controlPlaneAdapters({ host, observers }: SimulatedServer): ControlPlaneAdapters {
+function controlPlaneAdapters({ host, observers, policy }: SimulatedServer): ControlPlaneAdapters {
   const identityOf = (component: ServerComponent): Platform =>
     host.platformAs({ user: `system:${component}`, groups: [] });
   return {
@@ -132,5 +134,6 @@ function controlPlaneAdapters({ host, observers }: SimulatedServer): ControlPlan
     apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
     observeClient: (client, component) => observers.observeClient(client, { host: host.name, component }),
     openDecisionLog: () => observers.onDecision,
+    policy,
   };
 }

@@ -1,19 +1,11 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { defaultFaults } from '../../bench/scheduling/replay/faults.ts';
 import { replay, type ReplayOptions, type ReplayReport } from '../../bench/scheduling/replay/replay.ts';
 import { syntheticDefaults, syntheticTrace } from '../../bench/scheduling/traces/synthetic.ts';
-import { checkPolicy } from '../../bench/scheduling/policy-check.ts';
-import { loadPolicy } from '../../bench/scheduling/load-policy.ts';
 import { leastAllocated } from '../../src/scheduler/policies/least-allocated.ts';
 import { mostAllocated } from '../../src/scheduler/policies/most-allocated.ts';
 import { policies } from '../../src/scheduler/policies/registry.ts';
-
-const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
-afterAll(() => rmSync(directory, { recursive: true }));
 
 const small = { ...syntheticDefaults, nodes: 20, jobs: 400 };
 
@@ -67,37 +59,5 @@ describe('replay', () => {
     const after = linesOf({ change: { atDecision: 200, profile: mostAllocated } });
     const firstDifference = before.findIndex((line, i) => line !== after[i]);
     expect(firstDifference).toBeGreaterThanOrEqual(200);
-  });
-});
-
-describe('a policy file', () => {
-  const write = async (body: string) => {
-    const path = join(directory, `mine-${body.length}.ts`);
-    writeFileSync(
-      path,
-      `export const policy = { name: 'mine', score(pod: any, node: any): number { ${body} } };\n`,
-    );
-    return loadPolicy(path);
-  };
-
-  it('is loaded and replayed', async () => {
-    const profile = await write('return node.pods.size > 50 ? 0 : 50;');
-    expect(runReplay({ profile }).metrics['not-started']).toBeLessThan(3);
-    await expect(loadPolicy('./nowhere.ts')).rejects.toThrow('cannot load policy ./nowhere.ts');
-  });
-
-  it('is checked for range, determinism and mutation', async () => {
-    const problemsOf = async (body: string): Promise<readonly string[]> => {
-      const { plugins } = await write(body);
-      return checkPolicy(plugins.find(({ plugin }) => plugin.name === 'mine')!.plugin);
-    };
-    expect(await problemsOf('return Math.min(100, node.pods.size);')).toEqual([]);
-    expect((await problemsOf('return 0.5;'))[0]).toContain(
-      'plugin mine returned invalid score 0.5: expected an integer',
-    );
-    expect(
-      (await problemsOf('globalThis.n = (globalThis.n ?? 0) + 1; return globalThis.n % 100;'))[0],
-    ).toContain('not deterministic');
-    expect((await problemsOf('pod.priority = 7; return 1;'))[0]).toContain('read only');
   });
 });

@@ -96,6 +96,23 @@ describe('drydock/scheduling', () => {
     expect((await runReplay({ trace })).decisionHash).not.toBe(decisionHash);
   });
 
+  it('accepts a queue policy as text, as an object and as a function', async () => {
+    const options = { trace: 'synthetic,nodes=5,jobs=60,load=1.5', placement: 'best-fit' };
+    const results = await Promise.all(
+      ['fcfs', { blocking: true }, () => ({ blocking: true }), { blocking: false }].map((policy) =>
+        runReplay({ ...options, policy }),
+      ),
+    );
+    expect(results.map(({ policy }) => policy).slice(0, 2)).toEqual(['fcfs+best-fit', 'custom+best-fit']);
+    expect(results.map(({ decisionHash }) => decisionHash === results[0]!.decisionHash)).toEqual([
+      true,
+      true,
+      true,
+      false,
+    ]);
+    expect(listPolicies()).toContain('fcfs');
+  });
+
   it('rejects invalid options', async () => {
     expect(listPolicies()).toContain('kube-default');
     await expect(runReplay({ policy: 'magic' })).rejects.toThrow('unknown scheduling policy "magic"');

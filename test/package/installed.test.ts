@@ -77,7 +77,15 @@ describe.each(methods)('the package installed from $name', { timeout: 120_000 },
     );
     expect(kibibytes * 1024).toBeLessThanOrEqual(installedBytesMax);
     const list = (path: string) => readdirSync(join(installation, path)).toSorted();
-    expect(list('.')).toEqual(['LICENSE', 'README.md', 'dist', 'node_modules', 'package.json', 'scenarios']);
+    expect(list('.')).toEqual([
+      'LICENSE',
+      'README.md',
+      'dist',
+      'examples',
+      'node_modules',
+      'package.json',
+      'scenarios',
+    ]);
     expect(list('dist')).toEqual(['THIRD-PARTY-NOTICES.txt', 'cni', 'commit', 'console', 'program', 'view']);
     expect(list('dist/program')).toEqual(['cli']);
   });
@@ -147,6 +155,7 @@ describe.each(methods)('the package installed from $name', { timeout: 120_000 },
   it('has declarations that a strict project accepts without any other package', () => {
     const project = copyProject('examples/scheduling-policy');
     writeFileSync(join(project, 'consumer.ts'), consumer);
+    cpSync(join(installation, 'examples/policies'), project, { recursive: true });
     const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', checkJs: true, types: [] };
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
     expect(execFileSync(join(checkout, 'node_modules/.bin/tsc'), ['-p', project], { encoding: 'utf8' })).toBe(
@@ -163,6 +172,7 @@ import * as internal from 'drydock/dist/program/cli/sim-api.js';
 
 export const violations: readonly Violation[] = (await runScenario(listScenarios()[0]!.name)).violations;
 export const result: ReplayResult = await runReplay({ policy: listPolicies()[0]!, faults: true });
+await runReplay({ policy: () => ({ schedule: (pass) => void pass.start(pass.pending[0]!) }) });
 // @ts-expect-error: a seed is a number
 await runScenario('leader-crash', { seed: '1' });
 // @ts-expect-error: a score is a number

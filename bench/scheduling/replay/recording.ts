@@ -3,6 +3,7 @@ import {
   RecordingReplayer,
   type Choice,
   type RecordedLine,
+  type ReplayerOptions,
 } from '../../../src/scheduler/driver/recording.ts';
 import { DecisionLog } from './decision-log.ts';
 import type { SchedulerConfiguration } from '../../../src/scheduler/config/configuration.ts';
@@ -37,10 +38,16 @@ export interface RecordingComparison {
 /** Replays a live scheduler's recording with a configuration, and compares each decision with the recorded one. */
 export async function replayRecording(
   lines: AsyncIterable<RecordedLine>,
-  { profiles, backoff, extenders }: Pick<SchedulerConfiguration, 'profiles' | 'backoff' | 'extenders'>,
+  {
+    profiles,
+    policy,
+    backoff,
+    extenders,
+  }: Pick<SchedulerConfiguration, 'profiles' | 'backoff' | 'extenders'> & Pick<ReplayerOptions, 'policy'>,
 ): Promise<RecordingComparison> {
   const replayer = new RecordingReplayer({
     profiles,
+    policy,
     backoff,
     ...(extenders.length > 0 && { needsExtenders: ({ shape }) => needsExtenders(extenders, shape) }),
   });

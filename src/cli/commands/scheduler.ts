@@ -12,8 +12,8 @@ import { openDecisionLog } from '../../host/files/decision-log.ts';
 import { configureComponentCommand, componentLogger } from '../flags/kube-command.ts';
 import { openRecording } from '../../host/files/recording-file.ts';
 import { FlagSet, type FlagValues, type ExplicitFlags } from '../flags/flag-set.ts';
-import { integerOption } from '../../host/options.ts';
-import { readSchedulerConfiguration } from '../flags/scheduler-configuration-file.ts';
+import { integerOption, usageError } from '../../host/options.ts';
+import { readSchedulerConfiguration, type SchedulerSetup } from '../flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../flags/scheduler-flag-table.ts';
 
 /**
@@ -52,6 +52,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   const configuration = await readSchedulerConfiguration(flags, explicit);
   for (const warning of [...warnings, ...configuration.warnings]) logger.warn(warning);
   const { profiles, policy, backoff, extenders, kubeconfig, leaderElection } = configuration;
+  const timeScale = parseTimeScale(flags['time-scale'], configuration);
   const { isEnabled, timing, namespace, name } = leaderElection;
   const { platform, client } = connect({
     flag: 'kubeconfig',
@@ -77,6 +78,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
       leaderElection: timing,
       lease: isEnabled ? { namespace, name } : 'none',
       metrics,
+      ...(timeScale !== undefined && { timeScale }),
       ...(extenders.length > 0 && { extenders }),
       ...(onDecision !== undefined && { onDecision }),
       ...(record !== undefined && { record }),
@@ -84,6 +86,16 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   } finally {
     await listener?.close();
   }
+}
+
+function parseTimeScale(value: unknown, { profiles }: SchedulerSetup): number | undefined {
+  if (value === undefined) return undefined;
+  const scale = Number(value);
+  if (!(scale > 0 && Number.isFinite(scale))) {
+    throw usageError(`invalid --time-scale ${JSON.stringify(value)}: expected a positive number such as 60`);
+  }
+  if ([...profiles.values()].some(({ queue }) => queue !== undefined)) return scale;
+  throw usageError('--time-scale has no effect without a queue policy: add one, as in --policy easy');
 }
 
 function openConfiguredDecisionLog(

@@ -84,10 +84,11 @@ function withPlugin(profile: Profile | undefined, plugin: Plugin): Profile {
   // At these extension points the first plugin wins, so the built-in ones must come after the user's.
   const isOverridden = ({ plugin: other }: Profile['plugins'][number]): boolean =>
     other !== plugin &&
-    (['less', 'postFilter', 'bind'] as const).some(
-      (hook) => plugin[hook] !== undefined && other[hook] !== undefined,
-    );
-  const { plugins } = extended;
+    (['postFilter', 'bind'] as const).some((hook) => plugin[hook] !== undefined && other[hook] !== undefined);
+  // Exactly one plugin sorts the queue.
+  const plugins = extended.plugins.filter(
+    ({ plugin: other }) => other === plugin || plugin.less === undefined || other.less === undefined,
+  );
   return {
     ...extended,
     plugins: [...plugins.filter((each) => !isOverridden(each)), ...plugins.filter(isOverridden)],

@@ -83,7 +83,7 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
   for (const name of [...plugin, ...queue]) checkMember(name, policy[name]);
   if (plugin.length + queue.length === 0) {
     throw new Error(
-      'it defines no hook, such as `score`, `order` or `schedule`; `drydock policy new` writes a template',
+      'invalid policy: it defines no hook, such as `score`, `order` or `schedule`; `drydock policy new` writes a template',
     );
   }
   if (plugin.includes('normalize') && !scores) throw new Error('`normalize` has no effect without `score`');

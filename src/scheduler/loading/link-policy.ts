@@ -40,9 +40,11 @@ export function linkPolicy({ name, parts }: PolicyBundle, host: PolicyHost = {})
   return source;
 }
 
-/** Returns the source of a policy object, or of a function that creates one, from a program. */
-export function linkPolicyObject(name: string, policy: unknown): PolicySource {
-  return sourceOf(name, [() => userPart(name, { name, values: {} }, { policy }, undefined)]);
+/** Returns the source of a program's policy object, combined with the parts of a bundle. @throws UserError */
+export function linkPolicyObject(name: string, policy: object, rest: PolicyBundle | undefined, host: PolicyHost): PolicySource {
+  const whole = rest === undefined ? name : `${name}+${rest.name}`;
+  const others = whileLoading(whole, () => (rest?.parts ?? []).map((part) => factoryOf(whole, part, host)));
+  return sourceOf(whole, [() => userPart(whole, { name, values: {} }, { policy }, undefined), ...others]);
 }
 
 /** Runs a step of loading a policy. @throws UserError (exit code 2) for any exception of the step */

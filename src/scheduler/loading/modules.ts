@@ -83,7 +83,13 @@ export class ModuleEvaluator {
 
 /** Describes what a user's code threw in one line, with the file and line if the stack has them. */
 export function describeThrown(error: unknown): string {
-  const [, path, line] = (error instanceof Error ? framePattern.exec(error.stack ?? '') : null) ?? [];
-  const message = (error instanceof Error ? error.message : String(error)).replace(/\s*\n\s*/g, ' ');
-  return path === undefined ? message : `${message} (${decodeURI(path)}:${line})`;
+  if (!(error instanceof Error)) return String(error);
+  const location = locationOf(error);
+  return error.message.replace(/\s*\n\s*/g, ' ') + (location === undefined ? '' : ` (${location})`);
+}
+
+/** Returns the innermost line of a policy file in the error's stack, as `FILE:LINE`. */
+export function locationOf({ stack = '' }: Error): string | undefined {
+  const [, path, line] = framePattern.exec(stack) ?? [];
+  return path === undefined ? undefined : `${decodeURI(path)}:${line}`;
 }

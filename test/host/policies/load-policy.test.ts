@@ -100,7 +100,7 @@ describe('a policy file', () => {
     ['{ async schedule() {} }', '`schedule` must be synchronous'],
     ['async () => ({})', '`policy` must be synchronous'],
     ['{ order: "size" }', '`order` must be a function'],
-    ['{}', 'it defines no hook'],
+    ['{}', 'invalid policy: it defines no hook'],
     ['undefined', 'it must export a `policy`'],
     ['\n\nmissing', /missing is not defined \(\/.*\/p\.ts:3\)$/],
     ['\n{ a b }', /syntax error: .* \(\/.*\/p\.ts:2\)$/],

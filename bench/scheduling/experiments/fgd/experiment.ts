@@ -1,11 +1,12 @@
-import { assert } from '../../../../src/base/assert.ts';
+import { assert, must } from '../../../../src/base/assert.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
 import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { SchedulerCache } from '../../../../src/scheduler/state/cache.ts';
 import { SchedulingCycle } from '../../../../src/scheduler/cycle/cycle.ts';
 import { nodeFragmentation } from '../../../../src/scheduler/policies/fragmentation.ts';
-import type { Profile } from '../../../../src/scheduler/framework.ts';
+import type { Plugin, Profile } from '../../../../src/scheduler/framework.ts';
+import { isCustomPlugin } from '../../../../src/scheduler/jobs/job-placer.ts';
 import { totalMilliLeft } from '../../../../src/scheduler/state/gpus.ts';
 import type { NodeView } from '../../../../src/scheduler/state/node-view.ts';
 import { PodViews, type PodView } from '../../../../src/scheduler/state/pod-view.ts';
@@ -66,7 +67,9 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
   for (const [i, node] of nodes.entries()) cache.setNode(withRank(node, nodeRanks[i]!));
   const snapshot = cache.snapshot();
   const random = new RandomStream(`fgd ties ${seed}`);
-  const cycle = new SchedulingCycle(expecting(policy, typicalPods), (bound) => random.integer(bound));
+  const profile = expecting(policy, typicalPods);
+  const reservers = profile.plugins.map(({ plugin }) => plugin).filter(isCustomPlugin);
+  const cycle = new SchedulingCycle(profile, (bound) => random.integer(bound));
 
   const log = new DecisionLog();
   const curve = new Curve();
@@ -79,7 +82,8 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
     const pod: PodView = { ...pods[index]!, uid: `${arrival}` };
     const { totalMilli } = demands[index]!;
     const decision = cycle.decide(pod, snapshot);
-    const isScheduled = decision.type === 'scheduled';
+    const isScheduled =
+      decision.type === 'scheduled' && reserve(reservers, pod, must(snapshot.node(decision.node)));
     log.add({
       at: arrival,
       pod: pod.name,
@@ -87,7 +91,7 @@ export function runFgd(trace: FgdTrace, policy: Profile, seed: number): FgdRun {
       devices: isScheduled ? decision.devices : [],
     });
     arrived += totalMilli;
-    if (decision.type === 'scheduled') {
+    if (isScheduled) {
       const node = snapshot.node(decision.node);
       assert(node !== undefined, 'a pod must be placed on an existing node');
       const before = nodeFragmentation(node, typicalPods);
@@ -126,4 +130,11 @@ function sumOf(nodes: readonly NodeView[], amountOf: (node: NodeView) => number)
   let sum = 0;
   for (const node of nodes) sum += amountOf(node);
   return sum;
+}
+
+/** Runs the Reserve hooks, in which a policy keeps its state. Returns false if one of them rejects the pod. */
+function reserve(plugins: readonly Plugin[], pod: PodView, node: NodeView): boolean {
+  if (plugins.every((plugin) => plugin.reserve?.(pod, node) === undefined)) return true;
+  for (const plugin of plugins.toReversed()) plugin.unreserve?.(pod, node.name);
+  return false;
 }

@@ -1,5 +1,5 @@
 import { UserError } from '../../../../src/base/user-error.ts';
-import type { Profile } from '../../../../src/scheduler/framework.ts';
+import type { PolicySource } from '../../../../src/scheduler/framework.ts';
 import {
   nodeListPath,
   openbPodLists,
@@ -16,7 +16,7 @@ interface FgdSweepOptions {
   readonly directory: string;
   /** Comma-separated names of pod lists, or `all`. */
   readonly lists: string;
-  readonly policies: readonly Profile[];
+  readonly policies: readonly PolicySource[];
   readonly seeds: readonly number[];
   /** The directory of the authors' results, if the runs are to be compared with them. */
   readonly publishedDirectory: string | undefined;
@@ -64,7 +64,7 @@ export function sweepFgd(options: FgdSweepOptions): readonly NamedRun[] {
         const published = publishedRuns.find(
           (each) => each.list === list && each.policy === policy.name && each.seed === seed,
         );
-        runs.push({ list, policy: policy.name, seed, ...runFgd(trace, policy, seed), published });
+        runs.push({ list, policy: policy.name, seed, ...runFgd(trace, policy.create(), seed), published });
       }
     }
   }

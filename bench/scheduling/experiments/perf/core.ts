@@ -1,21 +1,17 @@
 import { must } from '../../../../src/base/assert.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
-import { SchedulerCore, type UntimedInput } from '../../../../src/scheduler/core.ts';
-import type { Sampling } from '../../../../src/scheduler/framework.ts';
-import { kubeDefault } from '../../../../src/scheduler/policies/kube-default.ts';
+import type { UntimedInput } from '../../../../src/scheduler/core.ts';
+import { createCore } from '../../../../src/scheduler/create-core.ts';
+import type { Profile } from '../../../../src/scheduler/framework.ts';
 import { throughputOf, type Throughput } from './throughput.ts';
 import type { PerfWorkload } from './workloads.ts';
 
 /** The number of bound pods per throughput sample. */
 const samplePods = 250;
 
-/**
- * Measures the throughput of the scheduler core alone, with all default plugins. `scale` multiplies all
- * counts.
- */
-export function measureCore(workload: PerfWorkload, sampling: Sampling, scale: number): Throughput {
-  const profile = { ...kubeDefault, sampling, tieBreak: 'kube' as const };
-  const core = new SchedulerCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
+/** Measures the throughput of the scheduler core alone. `scale` multiplies all counts. */
+export function measureCore(workload: PerfWorkload, profile: Profile, scale: number): Throughput {
+  const core = createCore({ profiles: new Map([['default-scheduler', profile]]), seed: 1 });
   const count = (full: number): number => Math.ceil(full * scale);
   let nowMillis = 0;
   const send = (event: UntimedInput) => core.step({ ...event, atMillis: nowMillis });

@@ -14,6 +14,7 @@ export interface PodStartOptions {
   readonly atOnce: number;
   readonly image: string;
   readonly command: readonly string[];
+  readonly schedulerName: string;
 }
 
 /**
@@ -23,7 +24,7 @@ export interface PodStartOptions {
 export async function measurePodStart(
   platform: Platform,
   client: ApiClient,
-  { atOnce, image, command }: PodStartOptions,
+  { atOnce, image, command, schedulerName }: PodStartOptions,
 ): Promise<readonly number[]> {
   const { clock } = platform;
   const startedAt = new Map<string, number>();
@@ -50,7 +51,7 @@ export async function measurePodStart(
           apiVersion: 'v1',
           kind: 'Pod',
           metadata: { name, namespace: 'default', labels: { 'drydock.dev/bench': 'pods' } },
-          spec: { terminationGracePeriodSeconds: 1, containers: [{ name: 'main', image, command }] },
+          spec: { schedulerName, terminationGracePeriodSeconds: 1, containers: [{ name: 'main', image, command }] },
         } as NewObject<Pod>);
       }),
     );

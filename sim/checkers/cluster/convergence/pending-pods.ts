@@ -32,7 +32,7 @@ const plainSources = [
 /** A pod is unscheduled only if it fits on no node, even after preemption. */
 export function* pendingPodDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
   const pending = snapshot.pods.filter((pod) => pod.spec.nodeName === undefined && isPodActive(pod));
-  if (pending.length === 0) return;
+  if (pending.length === 0 || snapshot.model.hasOwnSchedulingRules) return;
   const placed = snapshot.pods.flatMap((pod) => {
     const node = isPodTerminal(pod) ? undefined : (pod.spec.nodeName ?? reservedNodeOf(pod, snapshot));
     return node === undefined ? [] : [{ pod, node }];

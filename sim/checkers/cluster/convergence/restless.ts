@@ -17,6 +17,8 @@ export function restlessNamespaces(snapshot: Snapshot): ReadonlySet<string | und
     ...state.list(jobs).filter((job) => !isFinished(job) && job.spec.suspend !== true),
     ...state.list(cronJobs).filter(({ spec }) => spec.suspend !== true),
     ...state.list(horizontalPodAutoscalers),
+    // Such a policy may start or preempt any pod at any time.
+    ...(snapshot.model.hasOwnSchedulingRules ? snapshot.pods : []),
     ...snapshot.pods.filter((pod) => keepsFailing(pod, snapshot) || keepsBeingEvicted(pod, snapshot)),
   ];
   const namespaces = sources.map(({ metadata }) => metadata.namespace);

@@ -6,8 +6,11 @@ import type { Command } from 'commander';
 import { sweepFgd, type NamedRun } from '../../../../bench/scheduling/experiments/fgd/sweep.ts';
 import { distance } from '../../../../bench/scheduling/experiments/fgd/published.ts';
 import { standardDeviation, meanOf } from '../../../../bench/scheduling/statistics/summary.ts';
-import type { Profile } from '../../../scheduler/framework.ts';
-import { policiesNamed, policyNames } from '../../../../bench/scheduling/load-policy.ts';
+import { usageError } from '../../../host/options.ts';
+import { loadPolicy } from '../../../host/policies/load-policy.ts';
+import { splitPolicies } from '../../../host/policies/policy-text.ts';
+import type { PolicySource, TieBreak } from '../../../scheduler/framework.ts';
+import { renamedOption } from '../../flags/renamed-option.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
@@ -38,7 +41,7 @@ export function addFgdCommand(bench: Command): void {
       'comma-separated pod lists of the trace, such as default or cpu050, or all',
       'default',
     )
-    .option('--policies <names>', `comma-separated built-in policies: ${policyNames}`, gpuPolicies)
+    .addOption(renamedOption('--policies <policies>', '--policy', 'comma-separated placement policies: names from `drydock policy list`, or files').default(gpuPolicies))
     .option(
       '--seeds <range>',
       'range of seeds, which determine the arrival order; the paper uses 42..51',
@@ -58,8 +61,8 @@ Examples:
   drydock bench fgd --trace openb --lists all --seeds 42..51 --csv curves.csv
   drydock bench fgd --trace openb --policies fgd,best-fit --tie-break random    # break ties as kube-scheduler does`,
     )
-    .action((options: FgdOptions) => {
-      const runs = runAll(options);
+    .action(async (options: FgdOptions) => {
+      const runs = await runAll(options);
       if (options.csv !== undefined) writeFileSync(options.csv, curvesOf(runs));
       const withoutCurves = (name: string, value: unknown): unknown =>
         name === 'columns' || name === 'published' ? undefined : value;
@@ -68,12 +71,19 @@ Examples:
     });
 }
 
-function runAll(options: FgdOptions): readonly NamedRun[] {
+async function loadPlacement(text: string, tieBreak: TieBreak | undefined): Promise<PolicySource> {
+  const { name, create } = await loadPolicy(text);
+  const trial = create();
+  trial.dispose?.();
+  if (trial.queue !== undefined) {
+    throw usageError(`policy ${name} has a queue policy, but no pod waits in this experiment: name only a placement policy, or use \`drydock bench replay\``);
+  }
+  return { name, create: () => ({ ...create(), ...(tieBreak !== undefined && { tieBreak }) }) };
+}
+
+async function runAll(options: FgdOptions): Promise<readonly NamedRun[]> {
   const tieBreak = parseTieBreak(options.tieBreak);
-  const policies = policiesNamed(options.policies).map((policy): Profile => ({
-    ...policy,
-    tieBreak: tieBreak ?? policy.tieBreak,
-  }));
+  const policies = await Promise.all(splitPolicies(options.policies).map((text) => loadPlacement(text, tieBreak)));
   const bar = process.stderr.isTTY
     ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} left', clearOnComplete: true })
     : undefined;

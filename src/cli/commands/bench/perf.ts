@@ -5,6 +5,10 @@ import { measureCore } from '../../../../bench/scheduling/experiments/perf/core.
 import type { Throughput } from '../../../../bench/scheduling/experiments/perf/throughput.ts';
 import { perfWorkloads, type PerfWorkload } from '../../../../bench/scheduling/experiments/perf/workloads.ts';
 import { UserError } from '../../../base/user-error.ts';
+import { loadPolicy } from '../../../host/policies/load-policy.ts';
+import type { PolicySource, Profile } from '../../../scheduler/framework.ts';
+import { kubeDefault } from '../../../scheduler/policies/kube-default.ts';
+import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { textTable } from '../../output/tables.ts';
 import { withControlPlane } from '../../../host/bench/control-plane.ts';
@@ -12,6 +16,7 @@ import { withControlPlane } from '../../../host/bench/control-plane.ts';
 interface PerfOptions {
   readonly workloads?: string;
   readonly setups: string;
+  readonly policy?: string;
   readonly all?: boolean;
   readonly quick?: boolean;
   readonly json?: boolean;
@@ -37,13 +42,14 @@ export function addPerfCommand(bench: Command): void {
         `comma-separated setups to measure: ${setups.join(', ')}`,
       ).default('core'),
     )
+    .option('--policy <policy>', `policy to measure in place of the default plugins: ${policySyntaxHelp}`)
     .option('--all', 'in the core setup, score every node instead of kube-scheduler’s adaptive sample')
     .option('--quick', 'scale the workloads down to a tenth, as a smoke test')
     .option('--json', 'print JSON in the DataItems format of perf-dash')
     .addHelpText(
       'after',
       `
-Setups, all with the default plugins:
+Setups:
   core           the scheduler alone, without an API server, store or network: an upper bound
   control-plane  with an API server and its store in one process, over TLS; every write is synced to disk
   wire           the store, API server and scheduler as separate processes, as in production
@@ -57,6 +63,7 @@ Examples:
     )
     .action(async (options: PerfOptions) => {
       const chosen = parseChoices('--workloads', options.workloads ?? names.join(), names);
+      const policy = options.policy === undefined ? undefined : await loadPolicy(options.policy);
       const measured: Measured[] = [];
       for (const workload of perfWorkloads.filter(({ name }) => chosen.includes(name))) {
         for (const setup of parseChoices('--setups', options.setups, setups)) {
@@ -67,7 +74,7 @@ Examples:
             continue;
           }
           if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${workload.name} (${setup})`);
-          measured.push({ workload, setup, throughput: await measure(workload, setup, options) });
+          measured.push({ workload, setup, throughput: await measure(workload, setup, policy, options) });
         }
       }
       if (process.stderr.isTTY) process.stderr.write('\r\u001b[K');
@@ -95,13 +102,23 @@ function parseChoices<T extends string>(option: string, given: string, all: read
 async function measure(
   workload: PerfWorkload,
   setup: Setup,
-  { all, quick }: PerfOptions,
+  policy: PolicySource | undefined,
+  { all, quick, policy: policyText }: PerfOptions,
 ): Promise<Throughput> {
   const scale = quick === true ? 0.1 : 1;
-  if (setup === 'core') return measureCore(workload, all === true ? 'all' : 'adaptive', scale);
-  return withControlPlane(setup === 'control-plane', ({ platform, client }) =>
-    measureCluster(platform, client, workload, scale),
-  );
+  if (setup !== 'core') {
+    return withControlPlane(
+      setup === 'control-plane',
+      ({ platform, client }) => measureCluster(platform, client, workload, scale),
+      policyText,
+    );
+  }
+  const profile: Profile = policy?.create() ?? { ...kubeDefault, sampling: 'adaptive', tieBreak: 'kube' };
+  try {
+    return measureCore(workload, all === true ? { ...profile, sampling: 'all' } : profile, scale);
+  } finally {
+    profile.dispose?.();
+  }
 }
 
 function render(measured: readonly Measured[]): string {

@@ -1,0 +1,42 @@
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { extname, join } from 'node:path';
+
+import { UserError } from '../../base/user-error.ts';
+import { usageError } from '../options.ts';
+import { packageDirectory } from '../program.ts';
+
+/** The files of each kind of policy in examples/policies: the template, then the libraries that it imports. */
+const filesOf = {
+  placement: ['placement.ts'],
+  queue: ['queue.ts'],
+  python: ['python_policy.py', 'drydock_policy.py'],
+  learned: ['learned_policy.py', 'drydock_policy.py', 'drydock_gym.py'],
+} as const;
+
+export type TemplateKind = keyof typeof filesOf;
+export const templateKinds = Object.keys(filesOf);
+
+/**
+ * Copies a template into the working directory, and returns the names of the new files, the policy's first. A library
+ * that is already there is left as it is.
+ *
+ * @throws UserError
+ */
+export function writeTemplate(name: string, kind: TemplateKind): string[] {
+  if (!/^[a-z][a-z0-9-]*$/.test(name)) {
+    throw usageError(`invalid policy name "${name}": use lowercase letters, digits and dashes, starting with a letter`);
+  }
+  const [template, ...libraries] = filesOf[kind];
+  const path = name + extname(template);
+  if (existsSync(path)) throw new UserError(`${path} already exists: choose another name or remove the file`);
+  const copies = [[template, path], ...libraries.filter((file) => !existsSync(file)).map((file) => [file, file])] as const;
+  for (const [from, to] of copies) {
+    const text = readFileSync(join(packageDirectory, 'examples/policies', from), 'utf8');
+    try {
+      writeFileSync(to, text.replace(/\bFILE(?=\.(ts|py))/g, name), { flag: 'wx' });
+    } catch (error) {
+      throw new UserError(`failed to write ${to}: ${(error as Error).message}`, { cause: error });
+    }
+  }
+  return copies.map(([, to]) => to);
+}

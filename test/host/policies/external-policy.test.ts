@@ -1,0 +1,138 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+import { describe, expect, it, vi } from 'vitest';
+
+import { busyTrace } from '../../../bench/scheduling/policy-check/busy-trace.ts';
+import { replay } from '../../../bench/scheduling/replay/replay.ts';
+import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
+import type { QueuePolicy } from '../../../src/scheduler/jobs/queue-policy.ts';
+import { firstFit } from '../../../src/scheduler/policies/first-fit.ts';
+import { requires } from '../../requirements.ts';
+import { directoryWith } from './policy-directory.ts';
+
+vi.stubEnv('PYTHONDONTWRITEBYTECODE', '1');
+
+const busy = busyTrace(1);
+const trace = { ...busy, jobs: busy.jobs.slice(0, 30) };
+
+async function run(policy: string | QueuePolicy) {
+  const profile =
+    typeof policy === 'string' ? (await loadPolicy(policy)).create() : { ...firstFit, queue: policy };
+  try {
+    return replay(trace, { profile, seed: 1 });
+  } finally {
+    profile.dispose?.();
+  }
+}
+
+/** Runs a shell script as the policy. It starts in its own directory, and `say` writes a line. */
+function runScript(script: string, parameters = '') {
+  const directory = directoryWith({
+    'p.sh': `cd "$(dirname "$0")"; say() { printf '%s\\n' "$1"; }\n${script}`,
+  });
+  return { directory, result: run(`exec:sh ${directory}/p.sh${parameters} as p`) };
+}
+
+const hello = (fields = '') => `say '{"type":"hello","version":1${fields}}'; read init; read pass;`;
+const respond = (message: string) => `${hello()} say '${message}'; read result`;
+
+function isRunning(pid: string): boolean {
+  const path = `/proc/${pid}/stat`;
+  return existsSync(path) && !/\) Z /.test(readFileSync(path, 'utf8'));
+}
+
+describe('a policy in another process', () => {
+  it.each([
+    ['exit 3', 'its process exited with code 3 (at the start)'],
+    [`${hello()} kill -9 $$`, 'its process was killed by SIGKILL (in the pass at'],
+    [
+      'say loading...; read init',
+      'wrote "loading..." at the start: expected one JSON object per line; print to standard error',
+    ],
+    [`say '{"type":"hello","version":2}'`, 'uses version 2 of the protocol: expected version 1'],
+    [respond('{"type":"strat"}'), /sent the unknown type "strat".*did you mean start\?/],
+    [respond('{"type":"done","wakeAt":5}'), 'sent done with the unknown field "wakeAt"'],
+    [respond('{"type":"start","job":"nobody"}'), 'sent start for job "nobody": expected the name of a job'],
+    [respond('{"type":"preempt","job":"job-0"}'), 'preempt needs a running job, but job job-0 is pending'],
+    [respond('{"type":"error","message":"no model"}'), 'no model'],
+  ])('fails with one line for: %s', async (script, message) => {
+    await expect(runScript(script).result).rejects.toThrow(
+      typeof message === 'string' ? `policy p: ${message}` : message,
+    );
+  });
+
+  it('fails if its program does not exist, or a parameter is unknown', async () => {
+    await expect(run('exec:/nowhere/agent')).rejects.toThrow(
+      'policy agent: cannot start /nowhere/agent: it does not exist',
+    );
+    await expect(runScript(hello(',"parameters":{"depth":1}'), '(dept=2)').result).rejects.toThrow(
+      'did you mean depth?',
+    );
+  });
+
+  it('is killed with its descendants if it stays silent', async () => {
+    const { directory, result } = runScript(
+      `sleep 600 & echo $$ $! > pids; ${hello(',"timeoutMillis":100')} wait`,
+    );
+    await expect(result).rejects.toThrow('policy p: sent no message for 0.1 s in the pass at');
+    const pids = readFileSync(join(directory, 'pids'), 'utf8').trim().split(' ');
+    await vi.waitFor(() => expect(pids.map(isRunning)).toEqual([false, false]));
+  });
+
+  it('receives each job once however long it waits, and may finish its work after the run', async () => {
+    const { directory, result } = runScript(
+      `say '{"type":"hello","version":1}'; read init
+      while read -r pass; do say "$pass" >> passes; say '{"type":"done"}'; done; touch saved`,
+    );
+    await result;
+    const passes = readFileSync(join(directory, 'passes'), 'utf8');
+    expect(passes.split('\n').length).toBeGreaterThan(20);
+    expect(passes.match(/"job-0"/g)).toHaveLength(1);
+    expect(existsSync(join(directory, 'saved'))).toBe(true);
+  });
+});
+
+describe('the Python client', requires('python'), () => {
+  it('runs the example, which is FCFS if no job may wait', async () => {
+    const example = resolve('examples/policies/python_policy.py');
+    const [strict, patient, fcfs] = [
+      await run(`${example}(maxWait=0)`),
+      await run(example),
+      await run('fcfs'),
+    ];
+    expect(strict.decisionHash).toBe(fcfs.decisionHash);
+    expect(patient.metrics['wait']).toBeLessThan(fcfs.metrics['wait']!);
+  });
+
+  it('preempts, places and sets timers as the same policy does in TypeScript', async () => {
+    const directory = directoryWith({
+      'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),
+      'slices.py': `from drydock_policy import serve
+def schedule(cluster):
+    assert len(cluster.nodes()) == 4
+    for job in list(cluster.running.values()):
+        cluster.preempt(job, "keep", 100)
+    for job in sorted(cluster.pending.values(), key=lambda job: (cluster.attained_millis(job) // 200000, job["sequence"])):
+        rooms = [each for each in cluster.candidates(job) if each["room"] >= job["podCount"]]
+        cluster.start(job, [{"node": rooms[-1]["node"]["name"], "podCount": job["podCount"]}] if rooms else None)
+    if cluster.pending:
+        cluster.wake_at(cluster.now_millis + 60000)
+serve(schedule)`,
+    });
+    const expected = await run({
+      schedule(pass) {
+        const jobs = [...pass.running, ...pass.pending];
+        for (const job of pass.running) pass.preempt(job, { progress: 'keep', overheadMillis: 100 });
+        const level = (job) => Math.floor(job.attainedMillis / 200_000);
+        for (const job of jobs.sort((a, b) => level(a) - level(b) || a.sequence - b.sequence)) {
+          const last = pass.candidates(job).findLast(({ room }) => room >= job.podCount);
+          pass.start(job, last && [{ node: last.node.name, podCount: job.podCount }]);
+        }
+        if (jobs.some(({ state }) => state === 'pending')) pass.wakeAt(pass.nowMillis + 60000);
+      },
+    });
+    expect(expected.metrics['preemptions']).toBeGreaterThan(0);
+    expect((await run(join(directory, 'slices.py'))).jobs).toEqual(expected.jobs);
+  });
+});

@@ -1,0 +1,93 @@
+import { join, relative } from 'node:path';
+
+import { describe, expect, it } from 'vitest';
+
+import {
+  loadRawScenario,
+  loadScenario,
+  readScenario,
+  rebaseManifests,
+  selectSource,
+  sourceText,
+} from '../../sim/node/source.ts';
+import { simulate } from '../../sim/scenario/simulation.ts';
+import { directoryWith } from '../host/policies/policy-directory.ts';
+import { engine } from './engine.ts';
+
+const pod = (name: string) => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name },
+  spec: { containers: [{ name: 'main', image: 'pause' }] },
+});
+
+function scenarioText(cluster: object, rest: object = {}): string {
+  return JSON.stringify({ name: 'policy', cluster, expect: {}, duration: '1s', ...rest });
+}
+
+function run(policy: string, rest: object) {
+  const text = scenarioText(
+    { servers: 1, agents: 1, policy: './p.ts' },
+    { objects: [pod('a'), pod('b'), pod('c')], ...rest },
+  );
+  return simulate(readScenario(text, 's.yaml', directoryWith({ 'p.ts': policy })), { seed: 1, engine });
+}
+
+describe('a policy in a simulation', () => {
+  it('has fresh state after a restart, and may hold pods without a convergence violation', async () => {
+    const onePerIncarnation = `let started = 0;
+      export const policy = { schedule(pass) { for (const job of pass.pending) if (started < 1 && pass.start(job)) started++; } };`;
+    const report = await run(onePerIncarnation, {
+      timeline: [
+        { when: { 'pods-running': { count: 1 } }, crash: 'server-1' },
+        { at: '+1s', restart: 'server-1' },
+      ],
+      expect: { finally: [{ 'pods-running': { count: 2 }, stays: '5s' }], within: '60s' },
+    });
+    expect(report.violations).toEqual([]);
+    expect(report.checkers['cluster-converges']).toBe('held');
+  });
+
+  it('fails the run with its own error', async () => {
+    const { violations } = await run('export const policy = { score: () => 0.5 };', { duration: '20s' });
+    expect(violations).toMatchObject([
+      { checker: 'policy', message: expect.stringMatching(/^policy p: score returned/) },
+    ]);
+  });
+
+  it.each([
+    [
+      { servers: 1, agents: 1, policy: './none.ts' },
+      /^s\.yaml:1: cluster\.policy: cannot load policy \.\/none\.ts/,
+    ],
+    [{ store: 3, policy: 'fcfs' }, /^s\.yaml:1: cluster\.policy requires a scheduler/],
+  ])('is validated with the scenario: %j', (cluster, message) => {
+    expect(() => readScenario(scenarioText(cluster), 's.yaml', '.')).toThrow(message);
+  });
+
+  it('from --policy overrides the scenario, and is retained by replay commands and saved scenarios', () => {
+    const directory = directoryWith({
+      'scenarios/s.yaml': scenarioText({ servers: 1, agents: 1, policy: 'fgd' }),
+      'my p.ts': 'export const policy = { score: () => 1 };',
+    });
+    const [file, policy] = [
+      join(directory, 'scenarios/s.yaml'),
+      `fcfs+${relative('.', join(directory, 'my p.ts'))}`,
+    ];
+    const source = selectSource(file, undefined, undefined, policy);
+    expect(loadScenario(source, 1).cluster.policy?.text).toBe(`fcfs+${directory}/my p.ts`);
+    expect(sourceText(source)).toBe(`${file} --policy '${policy}'`);
+    const raw = loadRawScenario(source, 1);
+    expect(raw.cluster.policy).toBe('fcfs+../my p.ts');
+    expect(rebaseManifests(raw, join(directory, 'scenarios'), directory).cluster.policy).toBe(
+      'fcfs+./my p.ts',
+    );
+  });
+
+  it('restricts --swarm to clusters', () => {
+    expect(sourceText(selectSource(undefined, true, undefined, 'fcfs'))).toBe(
+      '--swarm --scope cluster --policy fcfs',
+    );
+    expect(() => selectSource(undefined, true, 'store', 'fcfs')).toThrow('has no scheduler');
+  });
+});
