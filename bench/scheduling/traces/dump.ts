@@ -73,8 +73,8 @@ export function stringValues(map: object | null | undefined): Record<string, str
 
 /** Keeps what the scheduler reads. */
 function nodeOf({ metadata, spec, status }: Node): Node {
+  // A node whose kubelet has never reported has neither, and so has room for no requests.
   const stated = status?.allocatable ?? status?.capacity;
-  if (!stated) throw new RowError('it has no status.allocatable');
   const allocatable = { pods: `${podsPerNode}`, ...stringValues(stated) };
   listedAmounts(allocatable);
   return {

@@ -91,7 +91,8 @@ export class Intake {
       throw new RowError(`${podCount} is not a valid pod count`);
     if (runMillis < 0 || (leavesAtMillis ?? Infinity) < submitMillis)
       throw new RowError('it ends before it begins');
-    if (runMillis === 0 && this.#dropsZeroRuns) return ledger.drop('the run time is zero', origin);
+    if (runMillis === 0 && this.#dropsZeroRuns)
+      return ledger.drop('the run time is zero, and zero-runs is drop', origin);
     if (estimateMillis === undefined && this.#missingEstimates === 'drop')
       return ledger.drop('it has no estimate', origin);
     if (this.#cutsOverruns && estimateMillis !== undefined && runMillis > estimateMillis) {
@@ -105,7 +106,7 @@ export class Intake {
       ledger.change('the estimate is derived from the run time');
     }
     const name = row.name === undefined ? '' : validName(row.name);
-    const tenant = shared(this.#tenants, row.tenant, (copy) => copy);
+    const tenant = shared(this.#tenants, row.tenant, (copy) => copy.normalize());
     // Two literals, because a field that is added later takes a second allocation.
     const job: DraftJob =
       estimateMillis === undefined
@@ -159,6 +160,11 @@ function shared<T>(table: Map<string, T>, key: string, create: (key: string) => 
 /** Makes a name valid for pods, because a trace can also run against an API server. */
 function validName(text: string): string {
   if (text.length <= nameLengthMax && /^[a-z\d](?:[a-z\d-]*[a-z\d])?$/.test(text)) return detached(text);
-  const name = text.toLowerCase().replaceAll(/[^a-z\d]+/g, '-');
+  // pandas writes the identifier 12 as 12.0 if the column has a missing value in another row.
+  const name = text
+    .normalize('NFD')
+    .toLowerCase()
+    .replaceAll(/\p{M}|\.0$/gu, '')
+    .replaceAll(/[^a-z\d]+/g, '-');
   return detached(name.slice(0, nameLengthMax).replaceAll(/^-|-$/g, ''));
 }

@@ -2,6 +2,7 @@ import type { GpuRequest } from '../../../src/scheduler/state/gpus.ts';
 import type { Reading } from './format.ts';
 import { zoneConverter } from './input/dates.ts';
 import { unitMillis, type TimeUnit } from './input/durations.ts';
+import { missingIn } from './input/layout.ts';
 import type { CsvRow, Notation } from './input/row.ts';
 import { scanTable, type TableSpec } from './input/table.ts';
 import type { JobRow } from './intake.ts';
@@ -14,6 +15,7 @@ export const columnOptions = ['tenant', 'priority', 'priority-order', 'labels'] 
 /** The options of every format that is a table with one job per row. */
 export const tableOptions = [
   ...columnOptions,
+  'columns',
   'decimal',
   'date-order',
   'timezone',
@@ -32,7 +34,14 @@ export type JobReader = (row: CsvRow) => SizedJob | string;
 export function readJobTable(reading: Reading, spec: TableSpec, read: JobReader, path = reading.path): void {
   const facts = new ColumnFacts(reading);
   const notation = notationOf(reading.options, spec.notation);
-  const table = { ...spec, required: [...spec.required, ...facts.columns], notation };
+  const required = [...spec.required, ...facts.columns];
+  const headerless = reading.options.has('columns') ? reading.options.list('columns') : spec.headerless;
+  const [missing] = headerless === undefined ? [] : missingIn(headerless, required);
+  if (missing !== undefined)
+    throw usageError(
+      `${path} has no column ${[missing].flat().join(' or ')}: its columns are ${headerless!.join(', ')}`,
+    );
+  const table = { ...spec, required, headerless, notation };
   scanTable(path, table, reading.intake.ledger, (row) => facts.add(row, read(row)));
 }
 
@@ -103,6 +112,7 @@ function notationOf(options: Options, defaults: Notation = {}): Notation {
     decimal: options.choice('decimal', ['point', 'comma']) ?? defaults.decimal,
     dateOrder: options.choice('date-order', ['dmy', 'mdy']),
     toUtc,
+    hasDates: defaults.hasDates,
     timeUnit: timeUnit ?? defaults.timeUnit,
     durationUnit: options.choice('duration-unit', units) ?? defaults.durationUnit ?? timeUnit,
   };

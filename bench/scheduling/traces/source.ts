@@ -66,7 +66,8 @@ function detectFormat(path: string, options: Options): TraceFormat {
     );
   }
   if (!isDirectory && options.has('submit')) return mappedCsv;
-  const sample = isDirectory ? [] : sampleLines(path);
+  const header = options.has('columns') ? [options.list('columns').join(',')] : undefined;
+  const sample = isDirectory ? [] : (header ?? sampleLines(path));
   const matches = traceFormats.filter(({ marker, matches: hasFormat }) =>
     isDirectory ? marker !== undefined && locate(join(path, marker)) !== undefined : hasFormat?.(sample),
   );

@@ -18,7 +18,7 @@ export const azure: TraceFormat = {
   marker: 'vmType.csv',
   files: (path) => [join(path, 'vmType.csv'), join(path, 'vm.csv')],
   read(reading) {
-    const types = new Map<string, { core: number; memory: number }>();
+    const types = new Map<number, { core: number; memory: number }>();
     for (const { id, core, memory } of validRows(join(reading.path, 'vmType.csv'), readTypes, reading.warn)) {
       const known = types.get(id) ?? { core: Infinity, memory: Infinity };
       types.set(id, { core: Math.min(known.core, core), memory: Math.min(known.memory, memory) });
@@ -27,7 +27,7 @@ export const azure: TraceFormat = {
       reading,
       { required: ['vmId', 'tenantId', 'vmTypeId', 'starttime', 'endtime'], notation: { timeUnit: 'd' } },
       (row) => {
-        const type = types.get(row.text('vmTypeId'));
+        const type = types.get(row.wholeNumber('vmTypeId'));
         if (type === undefined) throw new RowError(`type ${row.text('vmTypeId')} is not in vmType.csv`);
         const startMillis = row.timeMillis('starttime');
         // A VM without an end time was still running when the trace ended.
@@ -52,8 +52,8 @@ export const azure: TraceFormat = {
   },
 };
 
-function readTypes(path: string): Rows<{ id: string; core: number; memory: number }> {
+function readTypes(path: string): Rows<{ id: number; core: number; memory: number }> {
   return readCsv(path, ['vmTypeId', 'core', 'memory'], (row) => {
-    return { id: row.text('vmTypeId'), core: row.amount('core'), memory: row.amount('memory') };
+    return { id: row.wholeNumber('vmTypeId'), core: row.amount('core'), memory: row.amount('memory') };
   });
 }

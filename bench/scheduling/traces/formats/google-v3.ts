@@ -56,6 +56,8 @@ function read(reading: Reading): void {
     open.delete(key);
     if (startMillis === undefined) return ledger.drop('the instance never started', line);
     if (endMillis === Infinity) ledger.change('the instance has no end, so it runs forever');
+    if (cpus === 0 || memory === 0)
+      ledger.change('a request is missing or zero, so it is the smallest possible');
     const milliCpu = Math.max(1, Math.round(cpus * largest.milliCpu));
     const memoryMib = Math.max(1, Math.round(memory * largest.memoryMib));
     const job = {

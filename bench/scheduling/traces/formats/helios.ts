@@ -28,7 +28,7 @@ export const acme: TraceFormat = {
 function read(reading: Reading): void {
   const { ledger } = reading.intake;
   const dropsCpuJobs = reading.options.choice('cpu-jobs', ['keep', 'drop']) === 'drop';
-  readJobTable(reading, { required }, (row) => {
+  readJobTable(reading, { required, notation: { hasDates: true } }, (row) => {
     if (row.has('start_time') && !row.hasValue('start_time')) return 'the job never started';
     const gpus = row.amount('gpu_num');
     if (gpus === 0 && dropsCpuJobs) return 'it uses no GPU';

@@ -1,4 +1,5 @@
 import type { Pod } from '../../../../src/api/types/pod.ts';
+import { UserError } from '../../../../src/base/user-error.ts';
 import { gangLabels, gangOf } from '../../../../src/scheduler/cycle/gang.ts';
 import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';
 import { amountNamed, type Amounts } from '../../../../src/scheduler/state/amounts.ts';
@@ -6,6 +7,7 @@ import { gpuAnnotations } from '../../../../src/scheduler/state/gpus.ts';
 import { PodViews, type PodShape } from '../../../../src/scheduler/state/pod-view.ts';
 import { checked, readDump, stringValues } from '../dump.ts';
 import type { Reading, TraceFormat } from '../format.ts';
+import { parseDate } from '../input/dates.ts';
 import { isDocument } from '../input/layout.ts';
 import { RowError } from '../input/row.ts';
 import { traceMetadata } from '../objects.ts';
@@ -36,6 +38,10 @@ export const kubectl: TraceFormat = {
       if (known !== undefined) ledger.merge();
       groups.set(key, known === undefined ? job : merged(known, job));
     });
+    if (earliestMillis === Infinity && groups.size === 0 && ledger.invalid.count === 0)
+      throw new UserError(
+        `${reading.path} has no pods: expected the output of kubectl get nodes,pods -A; to use only its nodes, pass it to --cluster`,
+      );
     for (const job of groups.values()) add(job);
     return nodes.length === 0 ? undefined : nodes;
   },
@@ -102,10 +108,9 @@ function annotatedMillis(annotations: Readonly<Record<string, string>>, key: str
 
 function timeOf(text: string | null | undefined): number | undefined {
   if (!text) return undefined;
-  // Date.parse would read a time without a zone in the machine's own zone.
-  const millis = /(?:Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : NaN;
-  if (Number.isNaN(millis)) throw new RowError(`${JSON.stringify(text)} is not an RFC 3339 time`);
-  return millis;
+  const date = /^\d{4}-/.test(text) ? parseDate(text, () => 'dmy') : undefined;
+  if (date === undefined) throw new RowError(`${JSON.stringify(text)} is not an RFC 3339 time`);
+  return date.wallMillis - (date.offsetMillis ?? 0);
 }
 
 /** Returns the time for which a finished pod held its node, or undefined if it has not finished. */

@@ -1,6 +1,6 @@
 import type { Reading, TraceFormat } from '../format.ts';
 import { findHeader, missingHeader } from '../input/layout.ts';
-import { columnKey, type CsvRow } from '../input/row.ts';
+import { columnKey, isSpreadsheetDate, spreadsheetRemedy, type CsvRow } from '../input/row.ts';
 import { sampleLines } from '../input/text.ts';
 import { gpuRequest, readJobTable, tableOptions } from '../job-table.ts';
 import { usageError, type Options } from '../options.ts';
@@ -71,6 +71,7 @@ function read(reading: Reading): void {
   const mibOf = perPod('memory', 1024, (row, column) => row.mebibytes(column, plainMib));
   const gpusOf = perPod('gpus', 0, (row, column) => (row.text(column) === '' ? 0 : row.amount(column)));
   let isFromSacct: boolean | undefined;
+  let isFirst = true;
   readJobTable(reading, { required: Object.values(mapping) }, (row) => {
     isFromSacct ??= isSacct(row);
     const reason = isFromSacct ? whyNotAJob(row) : undefined;
@@ -78,6 +79,16 @@ function read(reading: Reading): void {
     if (start !== undefined && !row.hasValue(start)) return 'the job never started';
     if (start !== undefined && !row.hasValue(end!)) return 'the job is still running';
     const submitMillis = row.timeMillis(submit);
+    if (
+      isFirst &&
+      !options.has('time-unit') &&
+      submitMillis % 1000 !== 0 &&
+      isSpreadsheetDate(submitMillis / 1000)
+    )
+      reading.warn(
+        `${path}: ${submit} is read as seconds, but may be the days of a spreadsheet; ${spreadsheetRemedy}`,
+      );
+    isFirst = false;
     const endMillis = end === undefined ? undefined : row.timeMillis(end);
     let runMillis = run === undefined ? Infinity : row.durationMillis(run);
     if (start !== undefined) runMillis = endMillis! - row.timeMillis(start);
@@ -105,12 +116,14 @@ function mappingOf(path: string, options: Options): Mapping {
   for (const resource of resources) options.exclude(resource, `total-${resource}`);
   if (!options.has('submit')) {
     const sample = sampleLines(path);
-    const header = findHeader(sample, ['submit']);
-    if (header === undefined) {
+    const columns = options.has('columns')
+      ? options.list('columns')
+      : findHeader(sample, ['submit'])?.columns;
+    if (columns === undefined) {
       const { message } = missingHeader(path, sample, ['submit']);
       throw usageError(`${message}; to map columns, add submit=COLUMN,run=COLUMN`);
     }
-    const keys = new Set(header.columns.map(columnKey));
+    const keys = new Set(columns.map(columnKey));
     const isOverridden = (field: string): boolean =>
       options.has(`total-${field}`) ||
       options.has(field.replace('total-', '')) ||

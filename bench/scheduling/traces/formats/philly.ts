@@ -19,7 +19,7 @@ export const philly: TraceFormat = {
   options: tableOptions,
   matches: (sample) => findHeader(sample, phillyColumns) !== undefined,
   read(reading) {
-    readJobTable(reading, { required: phillyColumns }, (row) => {
+    readJobTable(reading, { required: phillyColumns, notation: { hasDates: true } }, (row) => {
       const { podCount, size } = podsFor(row, 'num_gpus', reading.intake.ledger);
       const submitMillis = row.timeMillis('timestamp');
       const runMillis = row.durationMillis('duration');

@@ -29,7 +29,7 @@ export const sacct: TraceFormat = {
     const spec = {
       required,
       freeText: 'JobName',
-      notation: { durationUnit: 's', decimal: 'point' },
+      notation: { durationUnit: 's', decimal: 'point', hasDates: true },
     } as const;
     readJobTable(reading, spec, (row) => {
       const reason = whyNotAJob(row);
@@ -73,7 +73,9 @@ export function whyNotAJob(row: CsvRow): string | undefined {
   if (id.includes('[') || /^(?:PENDING|PD)$/i.test(stateOf(row))) return 'the job is pending';
   if (row.has('Start') && !row.hasValue('Start')) return 'the job never started';
   if (row.has('NodeList') && row.text('NodeList').startsWith('None a')) return 'the job never started';
-  return undefined;
+  // Older versions of Slurm record the cancellation of a pending job as its start.
+  const hasNoRunTime = runTimes.some((name) => row.has(name) && /^[0:]+$/.test(row.text(name)));
+  return hasNoRunTime && /^CA(?:NCEL|$)/i.test(stateOf(row)) ? 'the job never started' : undefined;
 }
 
 function idOf(row: CsvRow): string {
@@ -128,7 +130,7 @@ function podsOf(
   const countOf = (name: string, columns: readonly string[]): number | undefined => {
     const column = columns.find((each) => row.hasValue(each) && row.text(each) !== '0');
     const text = tres.get(name) ?? (column && row.text(whole(row, column)));
-    return text === undefined ? undefined : parseCount(column ?? name, text);
+    return text === undefined ? undefined : parseCount(tres.has(name) ? name : column!, text);
   };
   const cpus = countOf('cpu', cpuCounts);
   if (cpus === undefined) throw new RowError('it has no CPU count');
@@ -165,13 +167,13 @@ function gpusOf(row: CsvRow, tres: ReadonlyMap<string, string>, nodes: number): 
   for (const [name, count] of tres) if (name.startsWith('gres/gpu:')) gpus += parseCount(name, count);
   const column = firstWithValue(row, gresLists);
   if (gpus > 0 || column === undefined) return gpus;
-  // Before Slurm 20.11, GPUs could be recorded only as `gpu:2` or `gpu:v100:2`. A request is per node.
+  // Older versions of Slurm may record GPUs only as `gpu:2` or `gpu:v100:2`. A request is per node.
   for (const [, count] of row.text(whole(row, column)).matchAll(/\bgpu(?::[^:,]+)?:(\d+)\b/g))
     gpus += Number(count);
   return column === 'ReqGRES' ? gpus * nodes : gpus;
 }
 
-/** Returns the job's total. Before Slurm 21.08, the suffix `c` means per CPU and `n` per node. */
+/** Returns the job's total. In older versions of Slurm, the suffix `c` means per CPU and `n` per node. */
 function requestedMib(row: CsvRow, cpus: number, nodes: number): number {
   const [, size = '', per] = /^(.*?)([cn?])?$/s.exec(row.text(whole(row, 'ReqMem')))!;
   return row.mebibytes('ReqMem', 1, size) * (per === 'c' ? cpus : per === 'n' ? nodes : 1);

@@ -1,3 +1,5 @@
+import { crc32 } from 'node:zlib';
+
 import {
   Z_BUF_ERROR,
   Z_NO_FLUSH,
@@ -24,10 +26,19 @@ export function readBytes(path: string): Iterable<Uint8Array> {
   if (start === 'PK\x03\x04') {
     const member = findZipMember(location);
     const stored = readRange(file, member.start, member.end);
-    return member.isDeflated ? inflate(path, stored, 'raw') : stored;
+    return verified(path, member.isDeflated ? inflate(path, stored, 'raw') : stored, member.crc);
   }
   if (location.member !== undefined) throw unreadable(path, `${file} is not a directory or a zip archive`);
   return start.startsWith('\x1f\x8b') ? inflate(path, readRange(file), 'gzip') : readRange(file);
+}
+
+function* verified(path: string, chunks: Iterable<Uint8Array>, expectedCrc: number): Generator<Uint8Array> {
+  let crc = 0;
+  for (const chunk of chunks) {
+    crc = crc32(chunk, crc);
+    yield chunk;
+  }
+  if (crc !== expectedCrc) throw unreadable(path, 'the compressed data is damaged (incorrect data check)');
 }
 
 /** Uses pako, because node:zlib can stream only asynchronously. */

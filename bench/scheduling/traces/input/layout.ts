@@ -27,19 +27,20 @@ export function findHeader(
   sample: readonly string[],
   required: readonly RequiredColumn[],
 ): Layout | undefined {
-  for (const layout of candidateHeaders(sample)) if (missingIn(layout, required).length === 0) return layout;
+  for (const layout of candidateHeaders(sample))
+    if (missingIn(layout.columns, required).length === 0) return layout;
   return undefined;
 }
 
 /** Returns the layout of a file without a header, by the separator that gives each column a cell. */
 export function headerlessLayout(sample: readonly string[], columns: readonly string[]): Layout | undefined {
-  const layouts = separators.map((separator) => ({
+  const layouts = separatorsFor(sample[0] ?? '').map((separator) => ({
     headerLine: 0,
     columns,
     separator,
     split: splitter(separator),
   }));
-  return layouts.find(({ split }) => sample.some((line) => split(line)?.length === columns.length));
+  return layouts.find(({ split }) => sample.some((line) => (split(line)?.length ?? 0) >= columns.length));
 }
 
 /** Explains why no line of the file is the header. */
@@ -56,7 +57,7 @@ export function missingHeader(
     );
   }
   const [best] = [...candidateHeaders(sample)]
-    .map((layout) => ({ layout, missing: missingIn(layout, required) }))
+    .map((layout) => ({ layout, missing: missingIn(layout.columns, required) }))
     .toSorted(
       (a, b) =>
         a.missing.length - b.missing.length ||
@@ -76,7 +77,10 @@ export function isDocument(sample: readonly string[]): boolean {
   return /^\s*(?:\{|\[\s*(?:\{|$)|(?:- )?["']?(?:apiVersion|kind|items|metadata)["']?:)/.test(start);
 }
 
-function missingIn({ columns }: Layout, required: readonly RequiredColumn[]): readonly RequiredColumn[] {
+export function missingIn(
+  columns: readonly string[],
+  required: readonly RequiredColumn[],
+): readonly RequiredColumn[] {
   const keys = new Set(columns.map(columnKey));
   return required.filter((column) => ![column].flat().some((name) => keys.has(columnKey(name))));
 }
@@ -84,7 +88,7 @@ function missingIn({ columns }: Layout, required: readonly RequiredColumn[]): re
 function* candidateHeaders(sample: readonly string[]): Generator<Layout> {
   for (const [i, line] of sample.slice(0, titleLinesMax).entries()) {
     const next = sample[i + 1] ?? '';
-    for (const separator of ruler.test(next) ? ['', ...separators] : separators) {
+    for (const separator of ruler.test(next) ? ['', ...separators] : separatorsFor(line)) {
       // A title is words with spaces, so white space separates columns only if the next row has as many.
       const split = separator === '' ? fixedWidthSplitter(next) : splitter(separator);
       const columns = split(line)?.map((name) => name.trim());
@@ -94,6 +98,14 @@ function* candidateHeaders(sample: readonly string[]): Generator<Layout> {
       yield { headerLine: i + 1, columns, separator, split };
     }
   }
+}
+
+/** Adds the line's first run of punctuation to the common separators, because `sacct --delimiter` allows any. */
+function separatorsFor(line: string): readonly string[] {
+  const [own] = /[^\p{L}\p{N}\s_."'#()[\]/-]+/u.exec(line) ?? [];
+  if (own === undefined || (separators as readonly string[]).includes(own)) return separators;
+  // A delimiter such as ^|^ contains a common one, so it is tried first.
+  return new Set(own).size > 1 ? [own, ...separators] : [...separators, own];
 }
 
 function fixedWidthSplitter(dashes: string): Layout['split'] {
@@ -108,7 +120,12 @@ function splitter(separator: string): Layout['split'] {
         ? [...line.matchAll(/"([^"]*)"|\S+/g)].map(([word, inner]) => inner ?? word)
         : line.trim().split(/\s+/);
   }
-  return (line) => (line.includes('"') ? splitQuoted(line, separator) : line.split(separator));
+  // Only spreadsheets write line breaks in cells. With other separators, an unclosed quote is an ordinary character.
+  const hasLineBreaks = ',;\t'.includes(separator);
+  return (line) =>
+    line.includes('"')
+      ? (splitQuoted(line, separator) ?? (hasLineBreaks ? undefined : line.split(separator)))
+      : line.split(separator);
 }
 
 /** Splits as RFC 4180 does. A quote inside an unquoted cell, as in `5" disk`, is an ordinary character. */
@@ -126,6 +143,6 @@ function splitQuoted(text: string, separator: string): string[] | undefined {
     const end = text.indexOf(separator, at);
     cells.push(cell + text.slice(at, end < 0 ? undefined : end));
     if (end < 0) return cells;
-    at = end + 1;
+    at = end + separator.length;
   }
 }

@@ -18,6 +18,8 @@ export interface Notation {
   readonly timeUnit?: TimeUnit | undefined;
   /** The unit of durations that are plain numbers. Defaults to seconds. */
   readonly durationUnit?: TimeUnit | undefined;
+  /** Set for a format that writes dates, so that a small number suggests a spreadsheet's date. */
+  readonly hasDates?: boolean | undefined;
 }
 
 /** The facts about a file that all its rows share. */
@@ -36,6 +38,13 @@ const size = /^(.*?)\s*(?:([KMGTP])i?B?|(B))$/i;
 /** As seconds, this is after the year 5000. As milliseconds, it is 1973. */
 const secondsMax = 1e11;
 const quotedLengthMax = 60;
+
+export const spreadsheetRemedy = 'add time-unit=s, or time-unit=d,duration-unit=s';
+
+/** Reports whether a number may be a spreadsheet's days since 1900, for a time from 1982 to 2064. */
+export function isSpreadsheetDate(count: number): boolean {
+  return count > 30_000 && count < 60_000;
+}
 
 /** Reduces a column name to what identifies it, so that `Submit Time` matches `submit_time`. */
 export function columnKey(name: string): string {
@@ -123,11 +132,13 @@ export class CsvRow {
   /** Returns a number or a date as a point in time, in milliseconds. @throws RowError for any other value */
   timeMillis(column: string): number {
     const text = this.text(column);
-    const { timeUnit, toUtc } = this.#table.notation;
+    const { timeUnit, toUtc, hasDates } = this.#table.notation;
     const count = text.includes(':') ? NaN : parseNumber(text, this.#decimalFor);
     if (Number.isFinite(count)) {
       if (timeUnit === undefined && count >= secondsMax)
         throw this.#ambiguous(text, 'is too large for seconds', 'add time-unit=ms or time-unit=us');
+      if (timeUnit === undefined && hasDates === true && isSpreadsheetDate(count))
+        throw this.#ambiguous(text, 'may be seconds, or the days of a spreadsheet', spreadsheetRemedy);
       this.#expectTimeKind('a number', column);
       return count * unitMillis[timeUnit ?? 's'];
     }

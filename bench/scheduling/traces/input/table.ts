@@ -1,20 +1,32 @@
 import { UserError } from '../../../../src/base/user-error.ts';
 import type { Ledger } from '../ledger.ts';
-import { findHeader, headerlessLayout, missingHeader, type Layout, type RequiredColumn } from './layout.ts';
+import {
+  findHeader,
+  headerlessLayout,
+  isDocument,
+  missingHeader,
+  type Layout,
+  type RequiredColumn,
+} from './layout.ts';
 import { columnKey, CsvRow, RowError, type Notation } from './row.ts';
 import { readLines, sampleLines } from './text.ts';
 
 export interface TableSpec {
   readonly required: readonly RequiredColumn[];
   /** The columns of a file that has no header. */
-  readonly headerless?: readonly string[];
+  readonly headerless?: readonly string[] | undefined;
   /** A column whose cells may contain the separator without quotes. */
   readonly freeText?: string;
   readonly notation?: Notation;
 }
 
-const notData = 'title, comment or repeated header';
-const decoration = /^[\s,;|"]*$|^[\s|+:=-]*$/;
+const notData = 'it is a title, a comment, a total or a repeated header';
+/** Lines without content: only separators, a ruler, or a code fence. */
+const decoration = /^(?:[\s,;|"]*|[\s|+:=-]*|```\w*)$/;
+/** `sep=` is how a file states its separator to Excel. `#DIV/0!` and `#N/A` are invalid cells, not comments. */
+const comment = /^(?:# |sep=.$)/;
+const commentIfInvalid = /^\s*#(?![A-Z/]{3})/;
+const total = /^\s*(?:grand )?(?:totals?|sum):?\s*$/i;
 /** A quoted cell with more lines is taken for a missing closing quote. */
 const cellLinesMax = 100;
 
@@ -27,6 +39,10 @@ export function scanTable(path: string, spec: TableSpec, ledger: Ledger, visit: 
   const sample = sampleLines(path);
   const layout =
     findHeader(sample, spec.required) ?? (spec.headerless && headerlessLayout(sample, spec.headerless));
+  if (layout === undefined && spec.headerless !== undefined && !isDocument(sample))
+    throw new UserError(
+      `cannot use the trace ${path}: no row has the ${spec.headerless.length} columns ${spec.headerless.join(', ')}`,
+    );
   if (layout === undefined) throw missingHeader(path, sample, spec.required);
   const { headerLine, columns, separator, split } = layout;
   const row = new CsvRow({
@@ -46,7 +62,7 @@ export function scanTable(path: string, spec: TableSpec, ledger: Ledger, visit: 
     if (open.length === 0) {
       row.line = line;
       if (line === headerLine || decoration.test(text)) continue;
-      if (line < headerLine) {
+      if (line < headerLine || comment.test(text)) {
         ledger.countRow();
         ledger.drop(notData, line);
         continue;
@@ -68,7 +84,7 @@ export function scanTable(path: string, spec: TableSpec, ledger: Ledger, visit: 
       visit(row);
     } catch (error) {
       if (!(error instanceof RowError)) throw error;
-      if (text.trimStart().startsWith('#')) ledger.drop(notData, row.line);
+      if (commentIfInvalid.test(text) || total.test(cells[0]!)) ledger.drop(notData, row.line);
       else ledger.reject(error.message, row.line);
     }
   }
@@ -79,15 +95,16 @@ export function scanTable(path: string, spec: TableSpec, ledger: Ledger, visit: 
   }
 }
 
-/** Recognizes a repeated header, which results from concatenating files. */
+/** Recognizes a row of totals, and a repeated header, which results from concatenating files. */
 function isNotData(cells: readonly string[], { columns }: Layout): boolean {
+  if (total.test(cells[0]!)) return cells.includes('');
   return cells[0]!.trim() === columns[0] && cells.every((cell, i) => cell.trim() === columns[i]);
 }
 
 /** @throws RowError if the surplus cells have content, because all cells may then be in the wrong column */
 function withoutSurplus(cells: string[], { columns, separator }: Layout, freeText: number): string[] {
   const surplus = cells.length - columns.length;
-  if (freeText >= 0 && cells.length > columns.length && (cells.at(-1) !== '' || columns.at(-1) === '')) {
+  if (freeText >= 0 && (cells.at(-1) !== '' || columns.at(-1) === '')) {
     const text = cells.slice(freeText, freeText + surplus + 1).join(separator);
     return cells.toSpliced(freeText, surplus + 1, text);
   }

@@ -16,6 +16,7 @@ interface Entry {
   readonly isEncrypted: boolean;
   readonly method: number;
   readonly storedBytes: number;
+  readonly crc: number;
   readonly headerAt: number;
 }
 
@@ -23,7 +24,12 @@ interface Entry {
  * Returns the byte range of the member that `location` names, or else of the archive's only file.
  * @throws UserError
  */
-export function findZipMember(location: Location): { start: number; end: number; isDeflated: boolean } {
+export function findZipMember(location: Location): {
+  start: number;
+  end: number;
+  isDeflated: boolean;
+  crc: number;
+} {
   const { file, member } = location;
   try {
     const entries = readDirectory(location);
@@ -45,7 +51,7 @@ export function findZipMember(location: Location): { start: number; end: number;
       throw unreadable(file, `${entry.name} is encrypted or not compressed with deflate; extract it first`);
     const header = slice(file, entry.headerAt, 30);
     const start = entry.headerAt + 30 + header.readUInt16LE(26) + header.readUInt16LE(28);
-    return { start, end: start + entry.storedBytes, isDeflated: entry.method === 8 };
+    return { start, end: start + entry.storedBytes, isDeflated: entry.method === 8, crc: entry.crc };
   } catch (error) {
     if (error instanceof RangeError) throw unreadable(file, 'the zip archive is truncated or damaged');
     throw error;
@@ -75,6 +81,7 @@ function readDirectory({ file, sizeBytes }: Location): readonly Entry[] {
       name: directory.toString('utf8', at + 46, nameEnd).replaceAll('\\', '/'),
       isEncrypted: (directory.readUInt16LE(at + 8) & 1) === 1,
       method: directory.readUInt16LE(at + 10),
+      crc: directory.readUInt32LE(at + 16),
       storedBytes,
       headerAt,
     });
