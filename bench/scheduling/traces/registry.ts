@@ -10,8 +10,6 @@ import { moveSubmission } from './selection.ts';
 import { parseSource, type ParsedSource } from './source.ts';
 import { generateInto, parseSyntheticOptions } from './synthetic.ts';
 
-export { traceFormats } from './source.ts';
-
 /** A trace as the user specifies it: `synthetic`, `openb:DIR`, `csv:FILE,submit=at,run=took` or a path. */
 export interface TraceSource {
   readonly text: string;
