@@ -1,7 +1,11 @@
+import type { RunPlan } from '../replay/run.ts';
 import type { TraceAccounting } from '../replay/trace.ts';
 
 /** The inputs that produced a results directory. */
-export interface Manifest {
+export interface Manifest extends Pick<
+  RunPlan,
+  'tieBreak' | 'lateAfterMillis' | 'preemption' | 'speedModel'
+> {
   readonly command: string;
   readonly drydock: string;
   readonly node: string;

@@ -105,7 +105,7 @@ export function significanceNotes({
   return [
     `Warning: no difference can be significant with ${seeds} seeds and ${counted(tests, 'test')} ` +
       `(${tests} × 2/${2 ** seeds} is not below 0.05). Use at least ${seedsNeeded} seeds` +
-      `${tests > 1 && seeds >= 6 ? ', or select fewer metrics or policies' : ''}.`,
+      `${tests > 1 && seeds >= 6 ? ', or test fewer metrics or policies' : ''}.`,
   ];
 }
 
@@ -118,12 +118,12 @@ function formatCount(count: number): string {
   return String(count >= 100 ? Math.round(count) : Number(count.toPrecision(count >= 1 ? 3 : 2)));
 }
 
-function formatNumber(value: number): string {
+export function formatNumber(value: number): string {
   if (Math.abs(value) < 1e-9) return '0';
   return Math.abs(value) >= 999.5 ? value.toFixed(0) : value.toPrecision(3);
 }
 
-function signed(value: number): string {
+export function signed(value: number): string {
   return value >= 1e-9 ? `+${formatNumber(value)}` : formatNumber(value);
 }
 

@@ -1,10 +1,9 @@
 import type { RowCount } from '../replay/trace.ts';
 import type { RunResult } from '../runs/task.ts';
+import { WarningFilter } from '../runs/warnings.ts';
 import { accountingLines } from '../traces/ledger.ts';
 import { capitalized } from './figure.ts';
 import { counted } from './tables.ts';
-
-const warningsMax = 20;
 
 /** Describes the trace of a run in one line: its size, and how many rows were dropped or changed. */
 export function traceSummary({ trace: { nodes, jobs, accounting } }: RunResult): string {
@@ -26,10 +25,9 @@ export function traceSummary({ trace: { nodes, jobs, accounting } }: RunResult):
 export function traceNotes(runs: readonly RunResult[]): readonly string[] {
   const { accounting } = runs[0]!.trace;
   const reasons = accounting === undefined ? [] : accountingLines(accounting);
-  const warnings = [...new Set(runs.flatMap((run) => run.warnings))].filter(
-    (warning) => !reasons.some((reason) => warning.endsWith(reason)),
-  );
-  const omitted =
-    warnings.length > warningsMax ? [`${warnings.length - warningsMax} more warnings are not shown.`] : [];
-  return [traceSummary(runs[0]!), ...reasons.map(capitalized), ...warnings.slice(0, warningsMax), ...omitted];
+  const filter = new WarningFilter();
+  const warnings = runs
+    .flatMap((run) => filter.select(run))
+    .filter((warning) => !reasons.some((reason) => warning.endsWith(reason)));
+  return [traceSummary(runs[0]!), ...reasons, ...warnings, ...filter.closingLines()].map(capitalized);
 }

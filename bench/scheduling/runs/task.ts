@@ -1,12 +1,13 @@
 /** One replay as a unit of work for a thread. Tasks and their results are small, plain data. */
 
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../../src/base/user-error.ts';
 import { policyFileNameOf, policyNameOf } from '../../../src/host/policies/policy-text.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
 import type { ReplayReport } from '../replay/replay.ts';
-import { runPlan, type RunPlan } from '../replay/run.ts';
+import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
 import type { Trace, TraceAccounting } from '../replay/trace.ts';
 import { BufferedFile } from './buffered-file.ts';
 import { courseOf, type Course } from './course.ts';
@@ -46,12 +47,11 @@ export async function runTask(task: RunTask): Promise<TaskOutcome> {
   const { plan, outDirectory } = task;
   const warnings = new Set<string>();
   try {
-    const log =
-      outDirectory === undefined ? undefined : new BufferedFile(join(outDirectory, logNameOf(plan)));
+    const logs = outDirectory === undefined ? undefined : openLogs(outDirectory, plan);
     const { report, trace } = await runPlan(plan, {
       warn: (line) => void (warnings.size < warningsMax && warnings.add(line)),
-      ...(log !== undefined && { write: (line: string) => log.write(line) }),
-    }).finally(() => log?.close());
+      ...logs?.hooks,
+    }).finally(() => logs?.close());
     return { ...summarizeRun(report, trace, task), warnings: [...warnings] };
   } catch (error) {
     return failureOf(plan, error);
@@ -95,6 +95,26 @@ export function failureOf(plan: RunPlan, cause: unknown): TaskOutcome {
   };
 }
 
-function logNameOf({ policy, seed, withFaults }: RunPlan): string {
-  return `decisions-${policyFileNameOf(policy)}-${seed}${withFaults ? '-faults' : ''}.jsonl`;
+/** Returns the hooks that write a run's decisions, and the explanations of those that have one. */
+function openLogs(
+  directory: string,
+  { policy, seed, withFaults }: RunPlan,
+): { readonly hooks: Omit<RunHooks, 'warn'>; close(): void } {
+  const name = `${policyFileNameOf(policy)}-${seed}${withFaults ? '-faults' : ''}.jsonl`;
+  const decisions = new BufferedFile(join(directory, `decisions-${name}`));
+  const explanationsPath = join(directory, `explanations-${name}`);
+  // A file from an earlier run would explain other decisions.
+  rmSync(explanationsPath, { force: true });
+  let explanations: BufferedFile | undefined;
+  return {
+    hooks: {
+      write: (line) => decisions.write(line),
+      onDecision: (record) =>
+        (explanations ??= new BufferedFile(explanationsPath)).write(`${JSON.stringify(record)}\n`),
+    },
+    close() {
+      decisions.close();
+      explanations?.close();
+    },
+  };
 }

@@ -59,7 +59,7 @@ export function sweepSections(
   return [...sections, { title: 'Omitted figures', notes: [note] }];
 }
 
-/** Returns the load and the parameters, or the other settings if none of those varies. */
+/** Returns the numeric settings and the parameters, or the other settings if none of those varies. */
 function variablesOf({ settings, parameters }: Grid): readonly Variable[] {
   const varied = (lists: Grid['settings']): [string, readonly string[]][] =>
     Object.entries(lists).filter(([, values]) => values.length > 1);
@@ -85,7 +85,10 @@ function variablesOf({ settings, parameters }: Grid): readonly Variable[] {
       };
     },
   }));
-  const preferred = [...bySetting.filter(({ name }) => name === 'load'), ...byParameter];
+  const preferred = [
+    ...bySetting.filter(({ name, values }) => name === 'load' || values.map(Number).every(Number.isFinite)),
+    ...byParameter,
+  ];
   return preferred.length > 0 ? preferred : bySetting;
 }
 

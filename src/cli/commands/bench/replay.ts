@@ -151,6 +151,10 @@ async function writeOut(
     policies: [...new Set(runs.map(({ report }) => report.policy))],
     seeds: [...new Set(runs.map(({ report }) => report.seed))],
     withFaults: plan.withFaults,
+    tieBreak: plan.tieBreak,
+    lateAfterMillis: plan.lateAfterMillis,
+    preemption: plan.preemption,
+    speedModel: plan.speedModel,
     metrics,
   };
   await writeResults(out, manifest, runs, sections);

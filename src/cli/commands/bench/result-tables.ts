@@ -23,21 +23,21 @@ export function renderMeans(runs: readonly RunResult[], comparison: Comparison):
   );
   const { head, rows } = meansTable(comparison);
   const table = { head, rows: [...rows, ['decisions/s', ...speeds], ['decision hash', ...hashes]] };
-  return render(table, [traceSummary(runs[0]!), ...meansNotes(comparison)]);
+  return renderTable(table, [traceSummary(runs[0]!), ...meansNotes(comparison)]);
 }
 
 /** Renders the first policy's means, and every other policy's paired difference from it. */
 export function renderDifferences(runs: readonly RunResult[], comparison: Comparison): string {
   const notes = [traceSummary(runs[0]!), ...meansNotes(comparison), ...significanceNotes(comparison)];
-  return render(differencesTable(comparison, comparison.policies[0]!.policy), notes);
+  return renderTable(differencesTable(comparison, comparison.policies[0]!.policy), notes);
 }
 
 /** Renders the paired difference that faults make to each policy on the same traces. */
 export function renderFaultEffects(effects: Comparison): string {
-  return `Effect of faults:\n${render(differencesTable(effects, undefined), significanceNotes(effects))}`;
+  return `Effect of faults:\n${renderTable(differencesTable(effects, undefined), significanceNotes(effects))}`;
 }
 
-function render({ head, rows }: Table, notes: readonly string[]): string {
+export function renderTable({ head, rows }: Table, notes: readonly string[]): string {
   const table = textTable(
     head.map((name) => name.toUpperCase()),
     rows,

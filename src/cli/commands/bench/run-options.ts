@@ -9,6 +9,7 @@ import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
 import { partsDirectory } from '../../../../bench/scheduling/runs/table-parts.ts';
 import type { RunResult, RunTask, TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
+import { WarningFilter } from '../../../../bench/scheduling/runs/warnings.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { UserError } from '../../../base/user-error.ts';
@@ -32,8 +33,6 @@ export const threadsOption = [
   '--jobs <n>',
   'number of threads, which does not affect the results (default: one per core)',
 ] as const;
-
-const warningsShownMax = 20;
 
 export function addRunOptions(command: Command): Command {
   for (const setting of runSettings) command.addOption(setting.option());
@@ -118,20 +117,14 @@ export async function runTasks(
   const progress = process.stderr.isTTY && tasks.length > 1 ? await import('cli-progress') : undefined;
   const format = '{bar} {value}/{total} replays, {eta_formatted} left';
   const bar = progress && new progress.default.SingleBar({ format, clearOnComplete: true });
-  const warnings = new Set<string>();
+  const warnings = new WarningFilter();
   bar?.start(tasks.length, 0);
   try {
     await runInPool(tasks, {
       workerScript: scriptPath('bench-worker'),
       threads,
       onOutcome(outcome, index) {
-        for (const line of 'error' in outcome ? [] : outcome.warnings) {
-          if (warnings.has(line) || warnings.size > warningsShownMax) continue;
-          warnings.add(line);
-          process.stderr.write(
-            `${warnings.size > warningsShownMax ? 'further warnings are not shown' : line}\n`,
-          );
-        }
+        if (!('error' in outcome)) printLines(warnings.select(outcome));
         onOutcome(outcome, index);
         bar?.increment();
       },
@@ -139,4 +132,9 @@ export async function runTasks(
   } finally {
     bar?.stop();
   }
+  printLines(warnings.closingLines());
+}
+
+function printLines(lines: readonly string[]): void {
+  for (const line of lines) process.stderr.write(`${line}\n`);
 }

@@ -2,6 +2,7 @@
 
 import { Option } from 'commander';
 
+import { modelFlags, parseModelOptions } from '../../../../bench/scheduling/replay/model-options.ts';
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
 import { parseLoad } from '../../../../bench/scheduling/traces/registry.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
@@ -66,6 +67,21 @@ export const runSettings: readonly RunSetting[] = [
         '300',
       ),
     apply: (plan, text) => ({ ...plan, lateAfterMillis: integerOption('--late-after', text, 0, 1e9) * 1000 }),
+  },
+  {
+    option: () => new Option(...modelFlags[0]),
+    apply: (plan, preemption) => ({ ...plan, ...parseModelOptions({ preemption }) }),
+  },
+  {
+    option: () => new Option(...modelFlags[1]),
+    apply: (plan, preemptionOverhead) => ({
+      ...plan,
+      ...parseModelOptions({ preemption: plan.preemption?.progress, preemptionOverhead }),
+    }),
+  },
+  {
+    option: () => new Option(...modelFlags[2]),
+    apply: (plan, speedModel) => ({ ...plan, ...parseModelOptions({ speedModel }) }),
   },
 ];
 
