@@ -9,6 +9,7 @@ import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import { serverCommitMillis } from '../../src/etcd/member/options.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { PolicySource } from '../../src/scheduler/framework.ts';
+import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { Host, HostMain } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 import { AgentHost } from './agent-host.ts';
@@ -122,7 +123,7 @@ export class Cluster {
 
 /**
  * Exits the host's process after a graceful shutdown or a UserError, as `drydock` does. Other errors fail the
- * run.
+ * run, and so does the error of a policy.
  */
 function asProcess(host: Host, main: HostMain): HostMain {
   return async (platform, signal) => {
@@ -130,7 +131,7 @@ function asProcess(host: Host, main: HostMain): HostMain {
     try {
       await main(platform, signal);
     } catch (error) {
-      if (!(error instanceof UserError)) throw error;
+      if (!(error instanceof UserError) || error instanceof PolicyError) throw error;
       platform.logger.error('process exited', { error: error.message });
     }
     if (host.epoch === epoch) host.kill();

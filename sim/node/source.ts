@@ -12,7 +12,7 @@ import { scenarioText } from '../swarm/generate-scenario.ts';
 import { generateScenario, swarmScopes, type SwarmScope } from '../swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
-import { quote } from '../../src/kubelet/runtime/shell.ts';
+import { quoteWord } from '../../src/host/policies/policy-text.ts';
 import { fileReader } from './manifest-files.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
@@ -21,13 +21,15 @@ import { shippedScenarioPath } from './shipped-scenarios.ts';
 export type ScenarioSource = {
   /** The value of `--policy`, which overrides the scenario's. Its paths are relative to the working directory. */
   readonly policy?: string;
-} & (
+} &
   /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
-  | { readonly type: 'file'; readonly file: string }
-  /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
-  | { readonly type: 'swarm'; readonly scope?: SwarmScope }
-  /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
-  | { readonly type: 'application'; readonly application: Application; readonly words: string });
+  (
+    | { readonly type: 'file'; readonly file: string }
+    /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
+    | { readonly type: 'swarm'; readonly scope?: SwarmScope }
+    /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
+    | { readonly type: 'application'; readonly application: Application; readonly words: string }
+  );
 
 /** The flags that select generated scenarios, and the policy. */
 export interface SwarmFlags {
@@ -45,7 +47,9 @@ export function selectSource(
 ): ScenarioSource {
   if (policy !== undefined) {
     if (scope === 'store') {
-      throw new UserError('--policy cannot be combined with --scope store, which has no scheduler', { exitCode: 2 });
+      throw new UserError('--policy cannot be combined with --scope store, which has no scheduler', {
+        exitCode: 2,
+      });
     }
     return { ...selectSource(file, swarm, file === undefined ? (scope ?? 'cluster') : scope), policy };
   }
@@ -70,7 +74,7 @@ export function selectSource(
 
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
-  const policy = source.policy === undefined ? '' : ` --policy ${quote(source.policy)}`;
+  const policy = source.policy === undefined ? '' : ` --policy ${quoteWord(source.policy)}`;
   if (source.type === 'file') return source.file + policy;
   if (source.type === 'application') return `test ${source.words}${policy}`;
   return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}${policy}`;
@@ -81,10 +85,17 @@ export function loadScenario(source: ScenarioSource, seed: number): Scenario {
   const scenario = loadWithOwnPolicy(source, seed);
   if (source.policy === undefined) return scenario;
   if (scenario.cluster.agents === undefined) {
-    throw new UserError(`--policy has no effect on ${scenario.file}, whose cluster is only a store: remove it`, { exitCode: 2 });
+    throw new UserError(
+      `--policy has no effect on ${scenario.file}, whose cluster is only a store: remove it`,
+      { exitCode: 2 },
+    );
   }
   const policy = readScenarioPolicy(source.policy, process.cwd());
-  return { ...scenario, cluster: { ...scenario.cluster, policy }, notices: [...scenario.notices, ...policy.notices] };
+  return {
+    ...scenario,
+    cluster: { ...scenario.cluster, policy },
+    notices: [...scenario.notices, ...policy.notices],
+  };
 }
 
 function loadWithOwnPolicy(source: ScenarioSource, seed: number): Scenario {
@@ -95,16 +106,23 @@ function loadWithOwnPolicy(source: ScenarioSource, seed: number): Scenario {
 }
 
 function generate(source: Exclude<ScenarioSource, { type: 'file' }>, seed: number): RawScenario {
-  return source.type === 'swarm' ? generateScenario(seed, source.scope) : applicationScenario(source.application, seed);
+  return source.type === 'swarm'
+    ? generateScenario(seed, source.scope)
+    : applicationScenario(source.application, seed);
 }
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
   if (source.type === 'file') loadScenario(source, seed);
   const raw =
-    source.type === 'file' ? (parseYaml(readText(locateScenario(source.file).path)) as RawScenario) : generate(source, seed);
+    source.type === 'file'
+      ? (parseYaml(readText(locateScenario(source.file).path)) as RawScenario)
+      : generate(source, seed);
   if (source.policy === undefined) return raw;
-  return { ...raw, cluster: { ...raw.cluster, policy: rebasePolicy(source.policy, process.cwd(), baseDirectoryOf(source)) } };
+  return {
+    ...raw,
+    cluster: { ...raw.cluster, policy: rebasePolicy(source.policy, process.cwd(), baseDirectoryOf(source)) },
+  };
 }
 
 /** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
@@ -130,7 +148,9 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
 export function readScenario(text: string, file: string, directory: string): Scenario {
-  const parsed = parseScenario(text, file, fileReader(directory), (policy) => readScenarioPolicy(policy, directory));
+  const parsed = parseScenario(text, file, fileReader(directory), (policy) =>
+    readScenarioPolicy(policy, directory),
+  );
   if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
 }
@@ -156,7 +176,9 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
   const { cluster, objects, timeline } = scenario;
   return {
     ...scenario,
-    ...(cluster.policy !== undefined && { cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) } }),
+    ...(cluster.policy !== undefined && {
+      cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) },
+    }),
     ...(objects && { objects: objects.map(rebase) }),
     ...(timeline && {
       timeline: timeline.map((step) => ('apply' in step ? { ...step, apply: rebase(step['apply']) } : step)),

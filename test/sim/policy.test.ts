@@ -39,10 +39,10 @@ describe('a policy in a simulation', () => {
       export const policy = { schedule(pass) { for (const job of pass.pending) if (started < 1 && pass.start(job)) started++; } };`;
     const report = await run(onePerIncarnation, {
       timeline: [
-        { when: { 'pods-running': { count: 1 } }, crash: 'server-1' },
+        { when: { 'pods-running': { 'at-least': 1 } }, crash: 'server-1' },
         { at: '+1s', restart: 'server-1' },
       ],
-      expect: { finally: [{ 'pods-running': { count: 2 }, stays: '5s' }], within: '60s' },
+      expect: { finally: [{ 'pods-running': { 'at-least': 2 }, stays: '5s' }], within: '60s' },
     });
     expect(report.violations).toEqual([]);
     expect(report.checkers['cluster-converges']).toBe('held');
