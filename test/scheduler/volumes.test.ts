@@ -43,6 +43,7 @@ function claim(
   name: string,
   volumeName = '',
   more: Partial<PersistentVolumeClaim['spec']> = {},
+  ownerUid?: string,
 ): void {
   const annotations = { ...(volumeName !== '' && { 'pv.kubernetes.io/bind-completed': 'yes' }) };
   const spec = {
@@ -54,7 +55,14 @@ function claim(
   const value = {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { ...metadata(name), namespace: 'default', annotations },
+    metadata: {
+      ...metadata(name),
+      namespace: 'default',
+      annotations,
+      ...(ownerUid !== undefined && {
+        ownerReferences: [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid: ownerUid, controller: true }],
+      }),
+    },
     spec,
   };
   setObject(host, { kind: 'claims', name: `default/${name}`, value });
@@ -119,6 +127,18 @@ describe('a pod with volumes', () => {
     make(host);
     host.pod('p', using('data'));
     expect(host.decide()).toEqual([unschedulableMessage(reason)]);
+  });
+
+  it('waits for an ephemeral claim of its own', () => {
+    const host = world();
+    volume(host, 'v', 'b');
+    claim(host, 'p-disk', 'v', {}, 'earlier');
+    host.pod('p', holding('ephemeral', {}), { uid: 'later' });
+    expect(host.decide()).toEqual([
+      unschedulableMessage('PVC default/p-disk was not created for pod default/p (pod is not owner)'),
+    ]);
+    claim(host, 'p-disk', 'v', {}, 'later');
+    expect(host.decide()).toEqual(['p → b']);
   });
 
   it('is bound to an available volume, and no volume is bound twice', () => {

@@ -1,11 +1,13 @@
 import { persistentVolumeClaims, persistentVolumes } from '../../../src/client/resources.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
+import { isForeignClaim } from '../workloads/objects.ts';
 import { BindingChecker, type Decision, type Misplacement } from './binding-checker.ts';
 import { hostPortConflict, nodeProblem, topologyConflict, volumeProblem } from './scheduling-rules.ts';
 
 /**
  * Checks that the scheduler respects node selectors, required node and pod affinity and anti-affinity, topology
- * spread with DoNotSchedule, taints, cordons, host ports and the node affinity of volumes.
+ * spread with DoNotSchedule, taints, cordons, host ports, the node affinity of volumes and the owners of
+ * ephemeral claims.
  */
 export class ValidPlacement extends BindingChecker {
   readonly name = 'valid-placement';
@@ -13,10 +15,15 @@ export class ValidPlacement extends BindingChecker {
   protected check(decision: Decision, state: ClusterState): Misplacement | undefined {
     const { pod, node, nodeVersions, neighbours, knewTopology, claims } = decision;
     this.exercised = true;
-    const volumes = claims.flatMap((name) => {
-      const volumeName = state.get(persistentVolumeClaims, pod.metadata.namespace, name)?.spec.volumeName;
-      return state.get(persistentVolumes, undefined, volumeName ?? '') ?? [];
-    });
+    const stored = claims.flatMap(
+      (name) => state.get(persistentVolumeClaims, pod.metadata.namespace, name) ?? [],
+    );
+    const foreign = stored.find((claim) => isForeignClaim(pod, claim));
+    if (foreign !== undefined)
+      return { detail: `but it does not own the ephemeral claim ${foreign.metadata.name}`, others: [] };
+    const volumes = stored.flatMap(
+      ({ spec }) => state.get(persistentVolumes, undefined, spec.volumeName ?? '') ?? [],
+    );
     const problems = nodeVersions.map(
       (version) =>
         nodeProblem(pod, version) ?? volumes.map((volume) => volumeProblem(volume, version)).find(Boolean),

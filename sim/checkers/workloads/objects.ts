@@ -100,3 +100,25 @@ export function ownerOf(
 export function controllerUidsOf(history: ObjectHistory, { metadata }: ApiObject): readonly string[] {
   return [...new Set(history.track(metadata.uid)?.flatMap(({ object }) => controllerUidOf(object) ?? []))];
 }
+
+/** Reports whether a claim has the name of one of the pod's ephemeral volumes. */
+function isEphemeralClaim({ metadata, spec }: Pod, claim: ApiObject): boolean {
+  return (spec.volumes ?? []).some(
+    ({ name, ephemeral }) => ephemeral !== undefined && claim.metadata.name === `${metadata.name}-${name}`,
+  );
+}
+
+/** Reports whether the pod may not use the claim for its ephemeral volume, because it does not control it. */
+export function isForeignClaim(pod: Pod, claim: ApiObject): boolean {
+  return isEphemeralClaim(pod, claim) && controllerUidOf(claim) !== pod.metadata.uid;
+}
+
+/** Reports whether a pod of the claim's namespace may keep the claim from being deleted. */
+export function protectsClaim(pod: Pod, claim: ApiObject): boolean {
+  if (pod.spec.nodeName === undefined) return false;
+  if (isEphemeralClaim(pod, claim))
+    return !isForeignClaim(pod, claim) && pod.metadata.deletionGracePeriodSeconds !== 0;
+  return (pod.spec.volumes ?? []).some(
+    (one) => mapOf(one['persistentVolumeClaim'])['claimName'] === claim.metadata.name,
+  );
+}

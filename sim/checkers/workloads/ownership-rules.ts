@@ -1,5 +1,4 @@
 import { isPodTerminal } from '../../../src/api/pods/state.ts';
-import { claimsOf } from '../../../src/api/storage/binding.ts';
 import type { ApiObject, OwnerReference } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { namespaces, persistentVolumeClaims, pods } from '../../../src/client/resources.ts';
@@ -7,7 +6,14 @@ import { electedComponentOf } from '../../cluster/api-request.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import type { Track } from '../../cluster/object-history.ts';
 import type { AuthorView } from './author-view.ts';
-import { controllerUidOf, hasFinalizer, isTerminating, ownerOf, versionsSince } from './objects.ts';
+import {
+  controllerUidOf,
+  hasFinalizer,
+  isTerminating,
+  ownerOf,
+  versionsSince,
+  protectsClaim,
+} from './objects.ts';
 import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 /** The finalizer with which the API server implements each propagation policy. */
@@ -64,13 +70,13 @@ function checkDeleteRequest({ object, previous, isRemoval, isDeletion, request, 
 }
 
 function checkFinalizer({ object, request, view, state }: Write, finalizer: string): Problem {
-  const { uid, name, namespace } = object.metadata;
+  const { uid, namespace } = object.metadata;
   if (finalizer === 'kubernetes.io/pvc-protection' && isKind(object, persistentVolumeClaims)) {
     const isUser = (pod: Pod | undefined): boolean =>
-      pod?.spec.nodeName !== undefined &&
+      pod !== undefined &&
       pod.metadata.namespace === namespace &&
       !isPodTerminal(pod) &&
-      claimsOf(pod).includes(name);
+      protectsClaim(pod, object);
     // The controller must confirm with the API server that no pod uses the claim.
     const user = view
       .tracks(pods)

@@ -125,3 +125,17 @@ export function claimsOf({ metadata, spec }: Pick<Pod, 'metadata' | 'spec'>): re
     return volume['ephemeral'] === undefined ? [] : [`${metadata.name}-${volume.name}`];
   });
 }
+
+/** Returns the names of the claims of a pod's generic ephemeral volumes. */
+export function ephemeralClaimsOf({ metadata, spec }: Pick<Pod, 'metadata' | 'spec'>): readonly string[] {
+  return (spec.volumes ?? []).flatMap(({ name, ephemeral }) =>
+    ephemeral === undefined ? [] : [`${metadata.name}-${name}`],
+  );
+}
+
+/** Reports whether the pod with this UID controls the claim. An ephemeral volume may only use such a claim. */
+export function isClaimForPod({ metadata }: PersistentVolumeClaim, podUid: string): boolean {
+  return (
+    metadata.ownerReferences?.some(({ uid, controller }) => controller === true && uid === podUid) === true
+  );
+}

@@ -1,7 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
 import { isPodTerminal } from '../../api/pods/state.ts';
-import { claimsOf } from '../../api/storage/binding.ts';
+import { claimsOf, ephemeralClaimsOf, isClaimForPod } from '../../api/storage/binding.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { Node } from '../../api/types/node.ts';
@@ -51,7 +51,11 @@ export const attachDetach: Controller = reconcilingController(
         if (pod.spec.nodeName !== nodeName || isPodTerminal(pod)) continue;
         for (const name of claimsOf(pod)) {
           const claim = claims.get(`${pod.metadata.namespace ?? ''}/${name}`);
-          const volume = volumes.get(claim?.spec.volumeName ?? '');
+          const isForeign =
+            claim !== undefined &&
+            ephemeralClaimsOf(pod).includes(name) &&
+            !isClaimForPod(claim, pod.metadata.uid);
+          const volume = isForeign ? undefined : volumes.get(claim?.spec.volumeName ?? '');
           if (volume === undefined) queue.addAfter(nodeName, unboundMillis);
           const csi = volume?.spec.csi;
           if (volume === undefined || csi === undefined) continue;

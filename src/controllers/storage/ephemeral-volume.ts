@@ -1,6 +1,6 @@
 import { isApiError } from '../../api/meta/status.ts';
+import { ephemeralClaimsOf, isClaimForPod } from '../../api/storage/binding.ts';
 import type { ObjectMeta } from '../../api/types/meta.ts';
-import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import { keyOf } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';
@@ -27,20 +27,14 @@ export const ephemeralVolume: Controller = reconcilingController(
     const informer = informers.get(pods);
     informer.addHandler({
       added: (pod) => {
-        if ((pod.spec.volumes ?? []).some((volume) => volume['ephemeral'] !== undefined))
-          queue.add(keyOf(pod));
+        if (ephemeralClaimsOf(pod).length > 0) queue.add(keyOf(pod));
       },
     });
     // A pod's claim may have been deleted, or that of an earlier pod of the same name may have been in the way.
     informers.get(persistentVolumeClaims).addHandler({
       deleted: ({ metadata: { name, namespace = '' } }) => {
-        for (const pod of listNamespace(informer.lister, namespace)) {
-          const { volumes = [] } = pod.spec;
-          if (
-            volumes.some((volume) => volume['ephemeral'] !== undefined && claimNameOf(pod, volume) === name)
-          )
-            queue.add(keyOf(pod));
-        }
+        for (const pod of listNamespace(informer.lister, namespace))
+          if (ephemeralClaimsOf(pod).includes(name)) queue.add(keyOf(pod));
       },
     });
     return async (key) => {
@@ -50,7 +44,7 @@ export const ephemeralVolume: Controller = reconcilingController(
       for (const volume of pod.spec.volumes ?? []) {
         const template = (volume['ephemeral'] as EphemeralSource | undefined)?.volumeClaimTemplate;
         if (template === undefined) continue;
-        const name = claimNameOf(pod, volume);
+        const name = `${podName}-${volume.name}`;
         const { labels, annotations } = template.metadata ?? {};
         const metadata = {
           name,
@@ -69,8 +63,7 @@ export const ephemeralVolume: Controller = reconcilingController(
           });
         } catch (error) {
           if (!isApiError(error, 'AlreadyExists')) throw error;
-          const { ownerReferences = [] } = (await claims.get(name, namespace)).metadata;
-          if (ownerReferences.some((owner) => owner.uid === uid)) continue;
+          if (isClaimForPod(await claims.get(name, namespace), uid)) continue;
           const message = `PVC ${namespace}/${name} was not created for pod ${namespace}/${podName} (pod is not owner)`;
           recorder.record(pod, 'Warning', 'FailedBinding', `ephemeral volume ${volume.name}: ${message}`);
         }
@@ -78,7 +71,3 @@ export const ephemeralVolume: Controller = reconcilingController(
     };
   },
 );
-
-function claimNameOf(pod: Pod, volume: { readonly name: string }): string {
-  return `${pod.metadata.name}-${volume.name}`;
-}

@@ -1,5 +1,6 @@
-import { claimsOf } from '../../api/storage/binding.ts';
+import { claimsOf, ephemeralClaimsOf, isClaimForPod } from '../../api/storage/binding.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import {
   persistentVolumeClaims,
@@ -36,9 +37,9 @@ export const claimProtection: Controller = reconcilingController(
     return async (key) => {
       const claim = claims.get(key);
       if (claim?.metadata.deletionTimestamp === undefined) return;
-      const { name, namespace = '' } = claim.metadata;
+      const { namespace = '' } = claim.metadata;
       const isUser = (pod: Pod): boolean =>
-        pod.spec.nodeName !== undefined && !isPodTerminal(pod) && claimsOf(pod).includes(name);
+        pod.spec.nodeName !== undefined && !isPodTerminal(pod) && holdsClaim(pod, claim);
       if (listNamespace(users, namespace).some(isUser)) return;
       // Confirm with the server, because the data is at stake and the cache may miss a new pod (M3 in
       // controller-manager.ts).
@@ -49,6 +50,16 @@ export const claimProtection: Controller = reconcilingController(
   },
   'pvc-protection-controller',
 );
+
+/**
+ * An ephemeral volume holds only a claim that its pod controls, and only until the pod is shut down. Otherwise
+ * the pod could wait for a deletion that it prevents: of its predecessor's claim, or of its own as a dependent.
+ */
+function holdsClaim(pod: Pod, claim: PersistentVolumeClaim): boolean {
+  const { name } = claim.metadata;
+  if (!ephemeralClaimsOf(pod).includes(name)) return claimsOf(pod).includes(name);
+  return isClaimForPod(claim, pod.metadata.uid) && pod.metadata.deletionGracePeriodSeconds !== 0;
+}
 
 /** Removes a terminating volume's finalizer once it is not bound. */
 export const volumeProtection: Controller = reconcilingController(

@@ -3,6 +3,7 @@ import {
   bestVolume,
   bindVolumeToClaim,
   isBound,
+  isClaimForPod,
   isVolumeBoundToClaim,
   isAccessibleFrom,
   noProvisioner,
@@ -112,6 +113,11 @@ function claimsOf(pod: PodView, objects: ClusterObjects): readonly PersistentVol
   const claims: PersistentVolumeClaim[] = [];
   for (const name of pod.claims) {
     const claim = objects.claims.get(`${pod.shape.namespace}/${name}`);
+    const isEphemeral = pod.ephemeralClaims?.includes(name) === true;
+    if (claim === undefined && isEphemeral)
+      return unresolvable(
+        `waiting for ephemeral volume controller to create the persistentvolumeclaim "${name}"`,
+      );
     if (claim === undefined) return unresolvable(`persistentvolumeclaim "${name}" not found`);
     if (claim.metadata.deletionTimestamp !== undefined)
       return unresolvable(`persistentvolumeclaim "${name}" is being deleted`);
@@ -121,6 +127,10 @@ function claimsOf(pod: PodView, objects: ClusterObjects): readonly PersistentVol
         `persistentvolumeclaim "${name}" bound to non-existent persistentvolume "${volumeName}"`,
       );
     }
+    if (isEphemeral && !isClaimForPod(claim, pod.uid))
+      return unresolvable(
+        `PVC ${pod.shape.namespace}/${name} was not created for pod ${pod.key} (pod is not owner)`,
+      );
     const storageClass = objects.storageClasses.get(claim.spec.storageClassName ?? '');
     const waitsForConsumer = storageClass?.volumeBindingMode === 'WaitForFirstConsumer';
     if (!isBound(claim) && !waitsForConsumer) return unboundImmediate;

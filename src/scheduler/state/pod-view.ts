@@ -2,7 +2,7 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import { hostPortsOf, type HostPort } from '../../api/pods/host-ports.ts';
 import { podTotals, type Totals } from '../../api/pods/totals.ts';
 import { mustParseQuantity } from '../../api/formats/quantity.ts';
-import { claimsOf } from '../../api/storage/binding.ts';
+import { claimsOf, ephemeralClaimsOf } from '../../api/storage/binding.ts';
 import type { Toleration } from '../../api/types/node.ts';
 import type { Affinity, Pod, PodSpec, TopologySpreadConstraint } from '../../api/types/pod.ts';
 import { jobAnnotations } from '../jobs/annotations.ts';
@@ -79,6 +79,8 @@ export interface PodView {
   readonly terminating: boolean;
   /** Names of the pod's PersistentVolumeClaims. */
   readonly claims: readonly string[];
+  /** Those of `claims` that belong to generic ephemeral volumes. Absent if there are none. */
+  readonly ephemeralClaims?: readonly string[];
   readonly shape: PodShape;
 }
 
@@ -100,6 +102,7 @@ export class PodViews {
     const { metadata, spec, status } = pod;
     const namespace = metadata.namespace ?? '';
     const estimateSeconds = Number(metadata.annotations?.[jobAnnotations.estimate]);
+    const ephemeralClaims = ephemeralClaimsOf(pod);
     return {
       key: `${namespace}/${metadata.name}`,
       uid: metadata.uid,
@@ -113,6 +116,7 @@ export class PodViews {
       nominatedNode: status?.nominatedNodeName === '' ? undefined : status?.nominatedNodeName,
       terminating: metadata.deletionTimestamp !== undefined,
       claims: claimsOf(pod),
+      ...(ephemeralClaims.length > 0 && { ephemeralClaims }),
       shape: this.intern(shapeOf(pod)),
     };
   }

@@ -138,6 +138,25 @@ describe('the volume binder', () => {
 });
 
 describe('deleted claims and volumes', () => {
+  it.each([
+    ['its own', 'uid-of-p', {}, 1],
+    ["its predecessor's", 'earlier', {}, 0],
+    ['its own after its shutdown', 'uid-of-p', { deletionGracePeriodSeconds: 0 }, 0],
+  ])(
+    'remain for an ephemeral volume only while its pod needs them: %s',
+    async (_, uid, metadata, finalizers) => {
+      lab = new ControllerHarness(claimProtection);
+      lab.server.put(
+        '/api/v1/pods',
+        pod('p', { node: 'n1', metadata, spec: { volumes: [{ name: 'data', ephemeral: {} }] } }),
+      );
+      const ownerReferences = [{ apiVersion: 'v1', kind: 'Pod', name: 'p', uid, controller: true }];
+      claim('p-data', {}, { ownerReferences, deletionTimestamp: '2026-11-23T00:00:00Z' });
+      await lab.advanceSeconds(2);
+      expect(claimNamed('p-data')?.metadata.finalizers ?? []).toHaveLength(finalizers);
+    },
+  );
+
   it('remain while a pod or a claim uses them', async () => {
     lab = new ControllerHarness(claimProtection, volumeProtection);
     const using: Pod = pod('p', {

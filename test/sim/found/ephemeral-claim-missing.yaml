@@ -1,5 +1,6 @@
-# A bug in the ephemeral volume controller, reproduced by seed 1. A pod was recreated while the claim of its
-# predecessor still existed. After the garbage collector had deleted that claim, the new pod never got its own.
+# Bugs with generic ephemeral volumes, reproduced by seed 1. A pod was recreated while the claim of its
+# predecessor still existed. The scheduler accepted that claim, and claim protection kept it for the new pod. If it was
+# deleted all the same, the new pod never got a claim of its own.
 name: ephemeral-claim-missing
 cluster: {servers: 1, agents: 1}
 objects:

@@ -1,6 +1,5 @@
 import { builtinResources } from '../../../../src/api/meta/resources.ts';
 import { isPodTerminal } from '../../../../src/api/pods/state.ts';
-import { claimsOf } from '../../../../src/api/storage/binding.ts';
 import type { ApiObject, OwnerReference } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { PersistentVolume } from '../../../../src/api/types/storage.ts';
@@ -9,7 +8,7 @@ import { mapOf } from '../../../../src/api/formats/json.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
 import { mayBeRejected } from './admission.ts';
 import { trackingFinalizer } from '../../workloads/job-pods.ts';
-import { isTerminating } from '../../workloads/objects.ts';
+import { isTerminating, protectsClaim } from '../../workloads/objects.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 /** Deletions complete unless something legitimately holds them up, and no object outlives all its owners. */
@@ -64,7 +63,7 @@ function* terminatingDiscrepancies(object: ApiObject, snapshot: Snapshot): Itera
 
 /** A finalizer that no built-in controller removes is always needed. */
 function isNeeded(finalizer: string, object: ApiObject, snapshot: Snapshot): boolean {
-  const { uid, name, namespace } = object.metadata;
+  const { uid, namespace } = object.metadata;
   switch (finalizer) {
     case 'orphan':
       return false;
@@ -75,9 +74,7 @@ function isNeeded(finalizer: string, object: ApiObject, snapshot: Snapshot): boo
           metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true),
         );
     case 'kubernetes.io/pvc-protection':
-      return snapshot
-        .podsIn(namespace)
-        .some((pod) => pod.spec.nodeName !== undefined && claimsOf(pod).includes(name));
+      return snapshot.podsIn(namespace).some((pod) => protectsClaim(pod, object));
     case 'kubernetes.io/pv-protection':
       return (object as PersistentVolume).status?.phase === 'Bound';
     case trackingFinalizer: {

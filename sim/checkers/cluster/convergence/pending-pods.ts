@@ -12,7 +12,7 @@ import {
   volumeProblem,
   type Placed,
 } from '../scheduling-rules.ts';
-import { isTerminating } from '../../workloads/objects.ts';
+import { isTerminating, isForeignClaim } from '../../workloads/objects.ts';
 import { discrepancy, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { isProvisionable } from './volumes.ts';
 
@@ -113,7 +113,8 @@ function fits(pod: Pod, node: Node, placed: readonly Placed[], snapshot: Snapsho
     resourceProblem(pod, node, onNode) === undefined &&
     (hostPortConflict(pod, name, placed) ?? topologyConflict(pod, node, neighbours)) === undefined &&
     claimObjectsOf(pod, snapshot).every(
-      (claim) => claim !== undefined && isUsable(claim, node, placed, snapshot),
+      (claim) =>
+        claim !== undefined && !isForeignClaim(pod, claim) && isUsable(claim, node, placed, snapshot),
     )
   );
 }
