@@ -11,6 +11,7 @@ import { PendingJobs } from './pending-jobs.ts';
 import { restartFromZero } from './progress.ts';
 import type { PreemptionCost } from './queue-policy.ts';
 import { isSamePlacement, SchedulingPass, type JobChange, type PassOutput } from './scheduling-pass.ts';
+import { JobTimeline } from './timeline.ts';
 
 export interface JobSchedulerOptions extends JobPlacerOptions {
   /** The cost of a preemption for which the policy states none. Defaults to a restart without overhead. */
@@ -46,6 +47,7 @@ export class JobScheduler {
   #policy!: CheckedPolicy;
   #placer!: JobPlacer;
   #pending!: PendingJobs;
+  #timeline!: JobTimeline;
   readonly #jobs = new Map<JobSpec, Job>();
   readonly #running = new Set<Job>();
   /** The jobs that cannot fit the empty cluster. They are hidden from the policy, so that they block no queue. */
@@ -73,6 +75,7 @@ export class JobScheduler {
     this.#context.policyName = policy.name;
     this.#context.clairvoyant = policy.clairvoyant;
     this.#placer = new JobPlacer(this.cluster, { ...this.#options, profile });
+    this.#timeline = new JobTimeline(this.cluster, policy);
     this.#pending = new PendingJobs(policy.order, (method) =>
       policy.fail(`called ${method} on pass.pending, which must not be modified: copy it first`),
     );
@@ -181,6 +184,7 @@ export class JobScheduler {
       placer: this.#placer,
       pending: this.#pending.jobs,
       running: this.#running,
+      timeline: this.#timeline,
       ...this.#takeEvents(),
     };
     this.#policy.schedule(new SchedulingPass(input, output));

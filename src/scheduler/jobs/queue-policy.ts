@@ -86,6 +86,32 @@ export interface Candidate {
 }
 
 /**
+ * The future use of the nodes: each running job until its expected end, and reservations. A reservation holds room
+ * for all pods of a job, on nodes that are eligible for it. It lasts across passes, until the job starts or ends. If
+ * it no longer fits, because its time has passed, a job overruns or a node is gone, it moves to the next time at
+ * which it does. Every method ignores the job's own reservation. Durations may be Infinity.
+ */
+export interface Timeline {
+  /** Returns the earliest time from now at which the job fits for the duration, or Infinity if there is none. */
+  earliestStart(job: JobInfo, durationMillis: number): number;
+  /** Reports whether the job fits for the duration. `startMillis` defaults to now. */
+  fits(job: JobInfo, durationMillis: number, startMillis?: number): boolean;
+  /**
+   * Makes or replaces the reservation of a job that is not running, or returns false and changes nothing.
+   * `startMillis` defaults to the earliest start. It does not start the job, and does not restrict `pass.start`.
+   */
+  reserve(job: JobInfo, durationMillis: number, startMillis?: number): boolean;
+  /** Removes the job's reservation, if it has one. */
+  release(job: JobInfo): void;
+  /** Returns the start of the job's reservation, or Infinity if it has none. */
+  reservedStart(job: JobInfo): number;
+  /** Moves each reservation forward to its earliest start, in the order in which they were first made. */
+  compress(): void;
+  /** Like `pass.start`, but only on nodes where the job delays no reservation if it runs for the duration. */
+  start(job: JobInfo, durationMillis: number): boolean;
+}
+
+/**
  * One call of `schedule`: the state of the cluster, and the actions on it. An action changes `free`, `nodes` and
  * the job at once, so that later actions see it. The arrays of jobs do not change during the pass, and must not
  * be modified.
@@ -120,6 +146,11 @@ export interface Pass {
   candidates(job: JobInfo): readonly Candidate[];
   /** Returns the nodes and their room for the job's pods if no job ran, in name order. */
   eligible(job: JobInfo): readonly Candidate[];
+  /**
+   * Returns the policy's timeline, for use in this pass. `expectedEnd` is called for each running job, and defaults
+   * to its start plus its estimate. A job whose expected end has passed counts as ending at any moment.
+   */
+  timeline(expectedEnd?: (job: JobInfo) => number): Timeline;
   /**
    * Starts all pods of a pending job, or returns false and starts none. The placement policy selects the nodes
    * unless `placement` is given. A job that is preempted and started on the same nodes in one pass keeps running

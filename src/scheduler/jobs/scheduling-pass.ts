@@ -2,7 +2,17 @@ import { describe, type CheckedPolicy } from './checked-policy.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { JobPlacer, NodeLimit } from './job-placer.ts';
 import { Job, placementOf, type Allocation, type JobContext } from './job.ts';
-import type { Candidate, JobInfo, NodeInfo, Pass, Placement, PreemptionCost, Size } from './queue-policy.ts';
+import type {
+  Candidate,
+  JobInfo,
+  NodeInfo,
+  Pass,
+  Placement,
+  PreemptionCost,
+  Size,
+  Timeline,
+} from './queue-policy.ts';
+import type { JobTimeline } from './timeline.ts';
 
 /** The scheduler's state, and its changes since the last pass. */
 export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' | 'requeued'> {
@@ -11,6 +21,7 @@ export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' 
   readonly cluster: JobCluster;
   readonly placer: JobPlacer;
   readonly running: ReadonlySet<Job>;
+  readonly timeline: JobTimeline;
 }
 
 /** What a pass did to one job. The job's own fields hold the outcome. */
@@ -41,6 +52,8 @@ export class SchedulingPass implements Pass {
   readonly #input: PassInput;
   readonly #output: PassOutput;
   #running: readonly JobInfo[] | undefined;
+  /** Set once the policy has asked for it. From then on, it follows the starts and preemptions of this pass. */
+  #timeline: JobTimeline | undefined;
 
   constructor(input: PassInput, output: PassOutput) {
     this.#input = input;
@@ -83,6 +96,21 @@ export class SchedulingPass implements Pass {
     return this.#input.placer.eligible(Job.specOf(this.#jobIn(undefined, info, 'eligible')));
   }
 
+  timeline(expectedEnd?: (job: JobInfo) => number): Timeline {
+    const { policy, running, timeline } = this.#input;
+    this.#checkIsCurrent('timeline');
+    if (expectedEnd !== undefined && typeof expectedEnd !== 'function')
+      policy.fail(`timeline received ${describe(expectedEnd)}: expected a function that returns a job's end`);
+    this.#timeline = timeline.open({
+      pass: this,
+      expectedEnd,
+      jobs: [...running, ...this.#output.changes.keys()],
+      checkJob: (action, job) => this.#jobIn(undefined, job, action),
+      checkPass: (action) => this.#checkIsCurrent(action),
+    });
+    return this.#timeline;
+  }
+
   start(info: JobInfo, placement?: Placement): boolean {
     const { policy, cluster } = this.#input;
     const job = this.#jobIn('pending', info, 'start');
@@ -96,6 +124,7 @@ export class SchedulingPass implements Pass {
       before !== undefined && isSamePlacement(before.placement, job.placement)
         ? before.startMillis
         : this.nowMillis;
+    this.#timeline?.update(job);
     return true;
   }
 
@@ -107,6 +136,7 @@ export class SchedulingPass implements Pass {
     Job.setAllocations(job, []);
     job.state = 'pending';
     job.startMillis = undefined;
+    this.#timeline?.update(job);
   }
 
   charge(info: JobInfo, millis: number): void {

@@ -14,7 +14,7 @@ const indexKey = 'alibabacloud.com/gpu-index';
 
 /** Whole GPUs follow NVIDIA's device plugin, which selects the devices itself on the node. */
 export const nvidiaGpu = 'nvidia.com/gpu';
-const nvidiaModelKey = 'nvidia.com/gpu.product';
+export const nvidiaModelKey = 'nvidia.com/gpu.product';
 
 type Labels = Readonly<Record<string, string>>;
 

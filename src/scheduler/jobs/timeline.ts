@@ -1,0 +1,402 @@
+import { describe, type CheckedPolicy } from './checked-policy.ts';
+import type { JobCluster } from './job-cluster.ts';
+import type { JobInfo, Pass, Placement, Timeline } from './queue-policy.ts';
+import { TimelineNodes, type Bin, type PodKind, type Share } from './timeline-nodes.ts';
+import type { Amounts } from './usage-profile.ts';
+
+/** The current pass, as the timeline needs it. */
+export interface TimelinePass {
+  readonly pass: Pass;
+  readonly expectedEnd: ((job: JobInfo) => number) | undefined;
+  /** Includes all running jobs. */
+  readonly jobs: readonly JobInfo[];
+  /** Fails if the pass is over. */
+  checkPass(action: string): void;
+  /** Fails if the pass is over or the value is not one of its jobs. */
+  checkJob(action: string, job: JobInfo): void;
+}
+
+/** Resources that a job holds for an interval. */
+interface Claim {
+  readonly startMillis: number;
+  readonly durationMillis: number;
+  readonly endMillis: number;
+  readonly demand: Amounts;
+  readonly shares: readonly Share[];
+  /** Undefined for a reservation in the pool. */
+  readonly placement: Placement | undefined;
+}
+
+/** The timeline of one policy. It lasts across passes, so that a pass pays only for what has changed. */
+export class JobTimeline implements Timeline {
+  readonly #cluster: JobCluster;
+  readonly #policy: CheckedPolicy;
+  #current!: TimelinePass;
+  #nodes: TimelineNodes;
+  readonly #runs = new Map<JobInfo, Claim>();
+  /** In the order in which they were first made. */
+  readonly #reservations = new Map<JobInfo, Claim>();
+  /** Whether reservations may lie in the past or overlap running jobs. */
+  #needsRepair = false;
+  /** Whether no reservation can move forward. */
+  #isCompact = true;
+  /** The job that `start` is starting, which records the run itself. */
+  #starting: JobInfo | undefined;
+
+  constructor(cluster: JobCluster, policy: CheckedPolicy) {
+    this.#cluster = cluster;
+    this.#policy = policy;
+    // A `place` hook tells nodes apart, so they cannot be pooled.
+    this.#nodes = new TimelineNodes(cluster, [], !policy.placesJobs);
+  }
+
+  /** Brings the timeline up to date. */
+  open(current: TimelinePass): this {
+    this.#current = current;
+    for (const [job, { startMillis }] of this.#reservations) {
+      if (job.state !== 'pending') this.#free(this.#reservations, job);
+      else if (startMillis < this.#nowMillis) this.#needsRepair = true;
+    }
+    for (const job of this.#runs.keys()) if (job.state !== 'running') this.#free(this.#runs, job);
+    if (this.#nodes.version !== this.#cluster.version)
+      this.#rebuild(new TimelineNodes(this.#cluster, [], !this.#policy.placesJobs));
+    for (const job of current.jobs) this.update(job);
+    return this;
+  }
+
+  /** Records that a job has started or stopped, or that its expected end may have changed. */
+  update(job: JobInfo): void {
+    if (job === this.#starting) return;
+    if (job.state !== 'running') return this.#free(this.#runs, job);
+    const { expectedEnd } = this.#current;
+    const endMillis: unknown =
+      expectedEnd === undefined ? job.startMillis! + job.estimateMillis : expectedEnd(job);
+    if (typeof endMillis !== 'number' || Number.isNaN(endMillis))
+      return this.#policy.fail(
+        `the expected end of job ${job.name} is ${describe(endMillis)}: expected a time or Infinity`,
+      );
+    const run = this.#runs.get(job);
+    if (run?.endMillis === endMillis && run.placement === job.placement) return;
+    this.#free(this.#runs, job);
+    this.#free(this.#reservations, job);
+    this.#addRun(job, endMillis);
+    this.#needsRepair ||= this.#reservations.size > 0;
+  }
+
+  earliestStart(job: JobInfo, durationMillis: number): number {
+    const kind = this.#prepare('earliestStart', job, durationMillis);
+    return this.#without(job, () => this.#earliest(job, kind, durationMillis, this.#nowMillis));
+  }
+
+  fits(job: JobInfo, durationMillis: number, startMillis = this.#nowMillis): boolean {
+    const kind = this.#prepare('fits', job, durationMillis, startMillis);
+    return this.#without(job, () => this.#claimAt(job, kind, durationMillis, startMillis)) !== undefined;
+  }
+
+  reserve(job: JobInfo, durationMillis: number, startMillis?: number): boolean {
+    const kind = this.#prepare('reserve', job, durationMillis, startMillis);
+    if (job.state === 'running')
+      this.#policy.fail(`reserve needs a job that is not running, but job ${job.name} is`);
+    const claim = this.#without(job, () =>
+      this.#claimAt(
+        job,
+        kind,
+        durationMillis,
+        startMillis ?? this.#earliest(job, kind, durationMillis, this.#nowMillis),
+      ),
+    );
+    if (claim === undefined) return false;
+    if (startMillis !== undefined || this.#reservations.has(job)) this.#isCompact = false;
+    this.#setReservation(job, claim);
+    return true;
+  }
+
+  release(job: JobInfo): void {
+    this.#current.checkJob('release', job);
+    this.#free(this.#reservations, job);
+  }
+
+  reservedStart(job: JobInfo): number {
+    this.#current.checkJob('reservedStart', job);
+    this.#repair();
+    return this.#reservations.get(job)?.startMillis ?? Infinity;
+  }
+
+  compress(): void {
+    this.#current.checkPass('compress');
+    this.#repair();
+    if (this.#isCompact) return;
+    this.#isCompact = true;
+    for (const [job, { startMillis: latestMillis, durationMillis }] of this.#reservations) {
+      if (latestMillis <= this.#nowMillis) continue;
+      const kind = this.#kindOf(job);
+      const claim = this.#without(job, () => {
+        const startMillis = this.#earliest(job, kind, durationMillis, this.#nowMillis, latestMillis);
+        return startMillis < latestMillis ? this.#claimAt(job, kind, durationMillis, startMillis) : undefined;
+      });
+      if (claim === undefined) continue;
+      this.#setReservation(job, claim);
+      this.#isCompact = false;
+    }
+  }
+
+  start(job: JobInfo, durationMillis: number): boolean {
+    const { demand, bins } = this.#prepare('start', job, durationMillis);
+    const { pass } = this.#current;
+    const endMillis = pass.nowMillis + durationMillis;
+    const isAlone = this.#reservations.size === (this.#reservations.has(job) ? 1 : 0);
+    let placement: Placement | undefined;
+    if (!isAlone) {
+      const rooms = this.#without(job, () =>
+        bins.map((bin) => roomIn(bin, pass.nowMillis, endMillis, demand)),
+      );
+      if (sumOf(rooms) < job.podCount) return false;
+      if (bins.length > 1) {
+        const limits = new Map(bins.map(({ node }, i) => [node!.name, rooms[i]!]));
+        placement = pass.findPlacement(job, ({ name }) => limits.get(name) ?? 0);
+        if (placement === undefined) return false;
+      }
+    }
+    this.#starting = job;
+    const hasStarted = pass.start(job, placement);
+    this.#starting = undefined;
+    if (!hasStarted) return false;
+    const reservation = this.#reservations.get(job);
+    const staysCompact =
+      this.#isCompact && bins.length === 1 && (reservation?.endMillis ?? endMillis) === endMillis;
+    this.#free(this.#reservations, job);
+    this.#addRun(job, endMillis);
+    this.#isCompact = staysCompact;
+    return true;
+  }
+
+  get #nowMillis(): number {
+    return this.#current.pass.nowMillis;
+  }
+
+  /** Validates the arguments of a method, and makes the timeline consistent. */
+  #prepare(action: string, job: JobInfo, durationMillis: number, startMillis = Infinity): PodKind {
+    this.#current.checkJob(action, job);
+    if (typeof durationMillis !== 'number' || !(durationMillis >= 0))
+      this.#policy.fail(
+        `invalid duration ${describe(durationMillis)} for ${action}: expected a number that is not negative`,
+      );
+    if (typeof startMillis !== 'number' || !(startMillis >= this.#nowMillis))
+      this.#policy.fail(
+        `invalid start ${describe(startMillis)} for ${action}: expected a time from ${this.#nowMillis} on`,
+      );
+    this.#kindOf(job);
+    this.#repair();
+    return this.#kindOf(job);
+  }
+
+  #kindOf(job: JobInfo): PodKind {
+    for (;;) {
+      const kind = this.#nodes.kindOf(job, this.#eligibleFor);
+      if (kind !== undefined) return kind;
+      this.#rebuild(this.#nodes.widenedFor(job));
+    }
+  }
+
+  readonly #eligibleFor = (job: JobInfo): ReturnType<Pass['eligible']> => this.#current.pass.eligible(job);
+
+  /** Moves all claims to new profiles. Reservations hold nothing until `#repair` has placed them again. */
+  #rebuild(empty: TimelineNodes): void {
+    const jobs = [...this.#runs.keys(), ...this.#reservations.keys()];
+    let nodes = empty;
+    for (;;) {
+      const unknown = jobs.find((job) => nodes.kindOf(job, this.#eligibleFor) === undefined);
+      if (unknown === undefined) break;
+      nodes = nodes.widenedFor(unknown);
+    }
+    this.#nodes = nodes;
+    for (const [job, { endMillis }] of this.#runs) this.#addRun(job, endMillis);
+    for (const [job, claim] of this.#reservations) this.#reservations.set(job, { ...claim, shares: [] });
+    this.#needsRepair = true;
+    this.#isCompact = false;
+  }
+
+  /** Places the reservations again in the order of their starts. One that no longer fits moves to a later time. */
+  #repair(): void {
+    if (!this.#needsRepair) return;
+    this.#needsRepair = false;
+    this.#isCompact = false;
+    const byStart = [...this.#reservations].toSorted(([, a], [, b]) => a.startMillis - b.startMillis);
+    for (const [, claim] of byStart) apply(claim, -1);
+    for (const [job, before] of byStart) {
+      const { durationMillis } = before;
+      const kind = this.#kindOf(job);
+      const fromMillis = Math.max(this.#nowMillis, before.startMillis);
+      const claim =
+        this.#claimOn(before.placement, kind, durationMillis, fromMillis) ??
+        this.#claimAt(job, kind, durationMillis, this.#earliest(job, kind, durationMillis, fromMillis));
+      if (claim === undefined) {
+        this.#reservations.delete(job);
+        continue;
+      }
+      this.#reservations.set(job, claim);
+      apply(claim, 1);
+    }
+  }
+
+  /** Returns the earliest start from `fromMillis`, or `limitMillis` if that is earlier. */
+  #earliest(
+    job: JobInfo,
+    kind: PodKind,
+    durationMillis: number,
+    fromMillis: number,
+    limitMillis = Infinity,
+  ): number {
+    const { podCount } = job;
+    const { bins, demand } = kind;
+    if (kind.room < podCount) return limitMillis;
+    if ((bins.length === 1 || podCount === 1) && !this.#policy.placesJobs) {
+      let bestMillis = limitMillis;
+      for (const { profile } of bins)
+        bestMillis = profile.firstFit(fromMillis, durationMillis, demand, podCount, bestMillis);
+      return bestMillis;
+    }
+    // Until `gains[i]`, bin i offers at most `rooms[i]` pods, or too few for the job to fit at all.
+    const rooms = bins.map(() => 0);
+    const gains = bins.map(() => fromMillis);
+    const refresh = (i: number, atMillis: number): void => {
+      const bin = bins[i]!;
+      rooms[i] = roomIn(bin, atMillis, atMillis + durationMillis, demand);
+      const wanted = Math.max(rooms[i] + 1, podCount - (kind.room - bin.room));
+      gains[i] =
+        wanted > bin.room
+          ? Infinity
+          : bin.profile.firstFit(atMillis, durationMillis, demand, wanted, limitMillis);
+    };
+    for (
+      let atMillis = fromMillis;
+      atMillis < limitMillis;
+      atMillis = gains.reduce((a, b) => Math.min(a, b))
+    ) {
+      for (let i = 0; i < bins.length; i++) if (gains[i]! <= atMillis) refresh(i, atMillis);
+      if (sumOf(rooms) < podCount) continue;
+      if (this.#claimAt(job, kind, durationMillis, atMillis) !== undefined) return atMillis;
+      for (let i = 0; i < bins.length; i++) refresh(i, atMillis);
+    }
+    return limitMillis;
+  }
+
+  /** Selects nodes for an interval. It prefers those with the least room now, which leaves the others to backfill. */
+  #claimAt(job: JobInfo, kind: PodKind, durationMillis: number, startMillis: number): Claim | undefined {
+    if (startMillis === Infinity) return undefined;
+    const { bins, demand } = kind;
+    const endMillis = startMillis + durationMillis;
+    const offers = bins
+      .map((bin) => ({ bin, room: roomIn(bin, startMillis, endMillis, demand) }))
+      .filter(({ room }) => room > 0);
+    if (sumOf(offers.map(({ room }) => room)) < job.podCount) return undefined;
+    const { profile, node: first } = bins[0]!;
+    if (first === undefined) {
+      const shares = [{ profile, podCount: job.podCount }];
+      return { startMillis, durationMillis, endMillis, demand, shares, placement: undefined };
+    }
+    let placement: Placement | undefined;
+    if (this.#policy.placesJobs) {
+      const candidates = offers.map(({ bin, room }) => ({ node: bin.node!, room }));
+      placement = this.#policy.place(job, candidates, this.#cluster.snapshot());
+    } else {
+      let left = job.podCount;
+      placement = offers
+        .map((offer) => ({ ...offer, roomNow: roomIn(offer.bin, this.#nowMillis, this.#nowMillis, demand) }))
+        .toSorted((a, b) => a.roomNow - b.roomNow)
+        .flatMap(({ bin, room }) => {
+          const podCount = Math.min(left, room);
+          left -= podCount;
+          return podCount === 0 ? [] : { node: bin.node!.name, podCount };
+        });
+    }
+    return (
+      placement && {
+        startMillis,
+        durationMillis,
+        endMillis,
+        demand,
+        shares: this.#nodes.sharesOf(placement),
+        placement,
+      }
+    );
+  }
+
+  /** Returns a claim on the given nodes, if they are still eligible and free. */
+  #claimOn(
+    placement: Placement | undefined,
+    { bins, demand }: PodKind,
+    durationMillis: number,
+    startMillis: number,
+  ): Claim | undefined {
+    const endMillis = startMillis + durationMillis;
+    const isFree = ({ node, podCount }: Placement[number]): boolean => {
+      const bin = bins.find((each) => each.node?.name === node);
+      return bin !== undefined && roomIn(bin, startMillis, endMillis, demand) >= podCount;
+    };
+    if (placement?.every(isFree) !== true) return undefined;
+    return {
+      startMillis,
+      durationMillis,
+      endMillis,
+      demand,
+      shares: this.#nodes.sharesOf(placement),
+      placement,
+    };
+  }
+
+  /** Runs `compute` as if the job had no reservation. */
+  #without<T>(job: JobInfo, compute: () => T): T {
+    const own = this.#reservations.get(job);
+    if (own === undefined) return compute();
+    apply(own, -1);
+    const result = compute();
+    apply(own, 1);
+    return result;
+  }
+
+  #setReservation(job: JobInfo, claim: Claim): void {
+    const before = this.#reservations.get(job);
+    if (before !== undefined) apply(before, -1);
+    this.#reservations.set(job, claim);
+    apply(claim, 1);
+  }
+
+  #addRun(job: JobInfo, endMillis: number): void {
+    const { demand } = this.#kindOf(job);
+    const { placement } = job;
+    // All runs begin at the same time, which saves the profiles a step for each.
+    const claim = {
+      startMillis: -Infinity,
+      durationMillis: Infinity,
+      endMillis,
+      demand,
+      shares: this.#nodes.sharesOf(placement),
+      placement,
+    };
+    this.#runs.set(job, claim);
+    apply(claim, 1);
+  }
+
+  #free(claims: Map<JobInfo, Claim>, job: JobInfo): void {
+    const claim = claims.get(job);
+    if (claim === undefined) return;
+    claims.delete(job);
+    apply(claim, -1);
+    if (claim.endMillis > this.#nowMillis) this.#isCompact = false;
+  }
+}
+
+function apply({ startMillis, endMillis, demand, shares }: Claim, sign: 1 | -1): void {
+  for (const { profile, podCount } of shares) profile.add(startMillis, endMillis, demand, sign * podCount);
+}
+
+function roomIn({ profile, room }: Bin, startMillis: number, endMillis: number, demand: Amounts): number {
+  return Math.min(room, profile.room(startMillis, endMillis, demand));
+}
+
+function sumOf(numbers: readonly number[]): number {
+  let sum = 0;
+  for (const number of numbers) sum += number;
+  return sum;
+}
