@@ -5,6 +5,7 @@ import { addFgdCommand } from './fgd.ts';
 import { addPerfCommand } from './perf.ts';
 import { addPodsCommand } from './pods.ts';
 import { addCompareCommand, addReplayCommand } from './replay.ts';
+import { addReproduceCommand } from './reproduce.ts';
 import { addTraceCommand } from './trace.ts';
 import { addWhatIfCommand } from './whatif.ts';
 
@@ -16,6 +17,7 @@ export function addBenchCommand(program: Command): void {
   addWhatIfCommand(bench);
   addTraceCommand(bench);
   addReplayRecordingCommand(bench);
+  addReproduceCommand(bench);
   addFgdCommand(bench);
   addPerfCommand(bench);
   addPodsCommand(bench);
