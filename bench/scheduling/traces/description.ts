@@ -39,7 +39,7 @@ export type DistributionName =
   | 'interarrivalSeconds';
 
 /** Percentiles are by nearest rank. */
-export type Distribution = Readonly<Record<'count' | 'min' | 'p50' | 'mean' | 'p90' | 'p99' | 'max', number>>;
+type Distribution = Readonly<Record<'count' | 'min' | 'p50' | 'mean' | 'p90' | 'p99' | 'max', number>>;
 
 interface TenantShare {
   readonly name: string;

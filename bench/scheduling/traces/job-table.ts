@@ -28,7 +28,7 @@ export interface SizedJob extends JobRow {
 }
 
 /** Returns a row's job, or the reason for which the row is dropped. @throws RowError if it is invalid */
-export type JobReader = (row: CsvRow) => SizedJob | string;
+type JobReader = (row: CsvRow) => SizedJob | string;
 
 /** Streams a table with one job per row into the intake. */
 export function readJobTable(reading: Reading, spec: TableSpec, read: JobReader, path = reading.path): void {

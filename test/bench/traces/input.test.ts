@@ -179,11 +179,18 @@ describe('a cell', () => {
 });
 
 describe('streaming', () => {
-  it('decompresses in bounded chunks', () => {
-    const sizes = [...readBytes(writeFile(gzipSync('a'.repeat(20 * chunkBytes))))].map(
-      ({ length }) => length,
-    );
-    expect(sizes).toEqual(Array(20).fill(chunkBytes));
+  it.each([
+    ['large', 20, 0],
+    ['small but highly compressed', 300, 9],
+  ])('decompresses a %s file of two gzip members in bounded chunks', (_, chunks, level) => {
+    const members = [Buffer.alloc(chunks * chunkBytes, 'a'), 'end'].map((part) => gzipSync(part, { level }));
+    let [length, largest, last] = [0, 0, ''];
+    for (const chunk of readBytes(writeFile(Buffer.concat(members)))) {
+      length += chunk.length;
+      largest = Math.max(largest, chunk.buffer.byteLength);
+      last = Buffer.from(chunk.subarray(-3)).toString();
+    }
+    expect([length, largest, last]).toEqual([chunks * chunkBytes + 3, chunkBytes, 'end']);
   });
 
   it.each(['\r\n', 'ë\n'])('joins %j across two chunks', (text) => {

@@ -7,7 +7,7 @@ import {
   readOpenbNodes,
   readOpenbPods,
 } from '../../traces/openb.ts';
-import type { Rows } from '../../traces/rows.ts';
+import { validRows } from '../../traces/rows.ts';
 import { prepareTrace, runFgd, type FgdRun } from './experiment.ts';
 import { readPublishedRuns, type PublishedRun } from './published.ts';
 
@@ -43,16 +43,11 @@ export function sweepFgd(options: FgdSweepOptions): readonly NamedRun[] {
     const message = `unknown pod list ${JSON.stringify(missing)} in ${directory}: expected one of ${known.join(', ')}`;
     throw new UserError(message, { exitCode: 2 });
   }
-  const validRows = <T>(read: (path: string) => Rows<T>, path: string): readonly T[] => {
-    const { rows, bad } = read(path);
-    if (bad.count > 0) onWarning(`${path}: skipped ${bad.count} invalid rows: ${bad.examples.join('; ')}`);
-    return rows;
-  };
   const publishedRuns = publishedDirectory === undefined ? [] : readPublishedRuns(publishedDirectory);
-  const nodes = validRows(readOpenbNodes, nodeListPath(directory, 'gpu'));
+  const nodes = validRows(nodeListPath(directory, 'gpu'), readOpenbNodes, onWarning);
   // Read all lists first, so that an invalid one is not reported after an hour of runs.
   const podLists = lists.map(
-    (list) => [list, validRows(readOpenbPods, podListPath(directory, list))] as const,
+    (list) => [list, validRows(podListPath(directory, list), readOpenbPods, onWarning)] as const,
   );
   const total = lists.length * policies.length * seeds.length;
   const runs: NamedRun[] = [];

@@ -73,6 +73,9 @@ function jobOf(pod: Pod, origin: string, views: PodViews): DumpedJob {
   const knownMillis = annotatedMillis(annotations, jobAnnotations.run) ?? recordedRunMillis(pod);
   const changes = [
     ...(claims.length > 0 || shape.disks.length > 0 ? ['its volumes are left out'] : []),
+    ...(spec.priorityClassName && spec.priority === undefined
+      ? ['it has a priority class but no spec.priority, so its priority is 0']
+      : []),
     ...(shape.schedulingGates.length > 0 ? ['its scheduling gates are left out'] : []),
     ...(knownMillis === undefined && estimateMillis !== undefined ? ['its run time is its estimate'] : []),
   ];

@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib';
+import { crc32, gunzipSync, inflateRawSync } from 'node:zlib';
 
 import {
   Z_BUF_ERROR,
@@ -17,6 +17,9 @@ import { findZipMember } from './zip.ts';
 /** The values of zlib's `windowBits` that select a container. */
 const windowBits = { gzip: 31, raw: -15 } as const;
 
+/** Data up to these sizes is decompressed at once, because compiling pako takes longer than reading it. */
+const small = { storedBytes: 2 ** 20, contentBytes: 16 * 2 ** 20 } as const;
+
 /** Yields the content of a file in chunks. gzip and zip are recognized by content. @throws UserError */
 export function readBytes(path: string): Iterable<Uint8Array> {
   const location = mustLocate(path);
@@ -25,11 +28,15 @@ export function readBytes(path: string): Iterable<Uint8Array> {
   const start = magic?.toString('latin1') ?? '';
   if (start === 'PK\x03\x04') {
     const member = findZipMember(location);
-    const stored = readRange(file, member.start, member.end);
-    return verified(path, member.isDeflated ? inflate(path, stored, 'raw') : stored, member.crc);
+    const content = member.isDeflated
+      ? decompress(path, { ...member, file }, 'raw')
+      : readRange(file, member.start, member.end);
+    return verified(path, content, member.crc);
   }
   if (location.member !== undefined) throw unreadable(path, `${file} is not a directory or a zip archive`);
-  return start.startsWith('\x1f\x8b') ? inflate(path, readRange(file), 'gzip') : readRange(file);
+  return start.startsWith('\x1f\x8b')
+    ? decompress(path, { file, start: 0, end: location.sizeBytes }, 'gzip')
+    : readRange(file);
 }
 
 function* verified(path: string, chunks: Iterable<Uint8Array>, expectedCrc: number): Generator<Uint8Array> {
@@ -39,6 +46,29 @@ function* verified(path: string, chunks: Iterable<Uint8Array>, expectedCrc: numb
     yield chunk;
   }
   if (crc !== expectedCrc) throw unreadable(path, 'the compressed data is damaged (incorrect data check)');
+}
+
+function* decompress(
+  path: string,
+  { file, start, end }: { readonly file: string; readonly start: number; readonly end: number },
+  container: keyof typeof windowBits,
+): Generator<Uint8Array> {
+  const stored = (): Iterable<Buffer> => readRange(file, start, end);
+  const content =
+    end - start > small.storedBytes ? undefined : inflateAtOnce(Buffer.concat([...stored()]), container);
+  if (content === undefined) yield* inflate(path, stored(), container);
+  else for (let at = 0; at < content.length; at += chunkBytes) yield content.subarray(at, at + chunkBytes);
+}
+
+/** Returns undefined if the content is too large or the data is damaged, both of which `inflate` handles. */
+function inflateAtOnce(stored: Buffer, container: keyof typeof windowBits): Buffer | undefined {
+  try {
+    return (container === 'gzip' ? gunzipSync : inflateRawSync)(stored, {
+      maxOutputLength: small.contentBytes,
+    });
+  } catch {
+    return undefined;
+  }
 }
 
 /** Uses pako, because node:zlib can stream only asynchronously. */

@@ -3,7 +3,7 @@ import { digitsIn } from './numbers.ts';
 export type DateOrder = 'dmy' | 'mdy';
 
 /** A date and time as written. */
-export interface WrittenTime {
+interface WrittenTime {
   /** Milliseconds since 1970 if the time were in UTC. */
   readonly wallMillis: number;
   /** The zone's distance from UTC, or undefined if the text has no zone. */

@@ -4,7 +4,7 @@ import { UserError } from '../../../../src/base/user-error.ts';
 import { readLines, readText, recordLengthMax, sampleLines } from './text.ts';
 
 /** An object of a dump, and the line on which it begins. */
-export interface Located {
+interface Located {
   readonly value: unknown;
   readonly line: number;
 }

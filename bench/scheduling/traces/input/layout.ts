@@ -27,7 +27,11 @@ export function findHeader(
   sample: readonly string[],
   required: readonly RequiredColumn[],
 ): Layout | undefined {
-  for (const layout of candidateHeaders(sample))
+  // Format detection calls this for every format, so most lines are ruled out before they are split.
+  const keys = required.slice(0, 1).flat().map(columnKey);
+  const mayBeHeader = (line: string): boolean =>
+    keys.length === 0 || keys.some((key) => columnKey(line).includes(key));
+  for (const layout of candidateHeaders(sample, mayBeHeader))
     if (missingIn(layout.columns, required).length === 0) return layout;
   return undefined;
 }
@@ -56,7 +60,7 @@ export function missingHeader(
       `cannot use the trace ${path}: it is JSON or YAML, not a table; for the output of kubectl get, use kubectl:${path}`,
     );
   }
-  const [best] = [...candidateHeaders(sample)]
+  const [best] = [...candidateHeaders(sample, () => true)]
     .map((layout) => ({ layout, missing: missingIn(layout.columns, required) }))
     .toSorted(
       (a, b) =>
@@ -85,8 +89,12 @@ export function missingIn(
   return required.filter((column) => ![column].flat().some((name) => keys.has(columnKey(name))));
 }
 
-function* candidateHeaders(sample: readonly string[]): Generator<Layout> {
+function* candidateHeaders(
+  sample: readonly string[],
+  mayBeHeader: (line: string) => boolean,
+): Generator<Layout> {
   for (const [i, line] of sample.slice(0, titleLinesMax).entries()) {
+    if (!mayBeHeader(line)) continue;
     const next = sample[i + 1] ?? '';
     for (const separator of ruler.test(next) ? ['', ...separators] : separatorsFor(line)) {
       // A title is words with spaces, so white space separates columns only if the next row has as many.

@@ -23,7 +23,7 @@ export interface Notation {
 }
 
 /** The facts about a file that all its rows share. */
-export interface TableInfo {
+interface TableInfo {
   readonly path: string;
   readonly columns: readonly string[];
   readonly notation: Notation;
