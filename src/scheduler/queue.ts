@@ -32,6 +32,22 @@ const defaultBackoff: BackoffTiming = { initialMillis: 1000, maxMillis: 10_000 }
 /** Number of pods in each part of the queue. */
 export type QueueCounts = Readonly<Record<'active' | 'backoff' | 'unschedulable' | 'gated', number>>;
 
+/** What the core needs from a queue. SchedulingQueue documents the methods. */
+export interface PodQueue {
+  readonly size: number;
+  counts(): QueueCounts;
+  add(pod: PodView, nowMillis: number): void;
+  hasSameShape(pod: PodView): boolean;
+  remove(uid: string): void;
+  pop(nowMillis: number): QueuedPod | undefined;
+  take(uid: string): QueuedPod | undefined;
+  markInFlight?(entry: QueuedPod): void;
+  returnUnschedulable(entry: QueuedPod, nowMillis: number, rejectors: ReadonlySet<string>): void;
+  returnFailed(entry: QueuedPod, nowMillis: number): void;
+  onEvent(event: ClusterEvent, nowMillis: number): void;
+  nextWakeMillis?(): number | undefined;
+}
+
 interface Entry extends QueuedPod {
   /** Insertion order, which breaks ties. */
   readonly sequence: number;
@@ -62,7 +78,7 @@ const noRejectors: ReadonlySet<string> = new Set();
  * - Unschedulable: waits for an event that may satisfy the plugins that rejected it.
  * - Gated: waits for an update of the pod itself.
  */
-export class SchedulingQueue {
+export class SchedulingQueue implements PodQueue {
   readonly #rules: QueueRules;
   readonly #backoffTiming: BackoffTiming;
   readonly #active: Heap<Entry>;

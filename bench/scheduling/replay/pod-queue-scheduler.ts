@@ -7,8 +7,11 @@ import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import type { QueueRules } from '../../../src/scheduler/queue.ts';
 import type { PodShape, PodView } from '../../../src/scheduler/state/pod-view.ts';
 import type { Placed, ReplayDecision, ReplayScheduler, ReplaySchedulerOptions } from './replay-scheduler.ts';
+import { WakeConditions } from './wake-conditions.ts';
+import { WakeQueue } from './wake-queue.ts';
 
 /**
  * The maximum number of scheduling cycles per job without a start or a preemption. Only plugins that wake each
@@ -31,23 +34,32 @@ export class PodQueueScheduler implements ReplayScheduler {
   readonly #core: SchedulerCore;
   readonly #byJob = new Map<JobSpec, JobPods>();
   readonly #byUid = new Map<string, JobPods>();
+  #rules!: QueueRules;
+  #queue!: WakeQueue;
+  #conditions: WakeConditions;
   #policy: string;
   #serial = 0;
 
-  constructor(options: ReplaySchedulerOptions & Pick<CoreOptions, 'onDecision'>) {
-    const { profile, seed, onDecision } = options;
+  constructor(
+    options: ReplaySchedulerOptions & Pick<CoreOptions, 'onDecision'> & { readonly explainedMax: number },
+  ) {
+    const { profile, seed, onDecision, explainedMax } = options;
     this.#options = options;
     this.#policy = profile.name;
     this.#core = new SchedulerCore({
       profiles: profilesOf(profile),
       seed,
-      ...(onDecision && { onDecision }),
+      ...(onDecision && { onDecision, explainedMax }),
+      createQueue: (rules) => this.#createQueue(rules),
     });
+    this.#conditions = new WakeConditions(profile, this.#rules, () => this.#core.snapshot());
   }
 
   useProfile(profile: Profile): void {
     this.#policy = profile.name;
     this.#core.useProfiles(profilesOf(profile));
+    this.#conditions = new WakeConditions(profile, this.#rules, () => this.#core.snapshot());
+    this.#queue.wakeAll();
   }
 
   setNode(node: Node, atMillis: number): void {
@@ -83,7 +95,18 @@ export class PodQueueScheduler implements ReplayScheduler {
   }
 
   nextWakeMillis(): number | undefined {
-    return this.#core.nextPermitMillis();
+    return this.#core.nextWakeMillis();
+  }
+
+  #createQueue(rules: QueueRules): WakeQueue {
+    const ownerOf = ({ uid }: PodView): JobPods => must(this.#byUid.get(uid));
+    this.#rules = rules;
+    this.#queue = new WakeQueue({
+      ...rules,
+      jobOf: ownerOf,
+      conditionOf: (pod, rejectors) => this.#conditions.conditionOf(ownerOf(pod).job, pod, rejectors),
+    });
+    return this.#queue;
   }
 
   #perform(action: Action, decisions: ReplayDecision[], nowMillis: number): void {

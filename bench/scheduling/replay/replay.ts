@@ -27,7 +27,7 @@ export interface ReplayOptions extends RecorderOptions {
   /** Makes run times depend on the nodes. By default they are those of the trace. */
   readonly speedModel?: SpeedModel | undefined;
   readonly change?: ReplayChange | undefined;
-  /** Receives an explanation of each decision of a placement policy, which slows the replay down. */
+  /** Receives an explanation of each of the first scheduling cycles, unless the policy has a queue. */
   readonly onDecision?: (record: DecisionRecord) => void;
   /** Called periodically with the number of submitted jobs and the total. */
   readonly onProgress?: (done: number, total: number) => void;
@@ -44,6 +44,9 @@ export interface ReplayChange {
 }
 
 const jobsPerProgress = 100;
+/** An explanation lists every node, so only the first attempts get one: 10,000, or fewer above 100 nodes. */
+const explainedNodesMax = 1_000_000;
+const explainedNodesMin = 100;
 
 /** Replays a trace through the real scheduler in simulated time, without an API server. @throws PolicyError */
 export function replay(trace: Trace, options: ReplayOptions): ReplayReport {
@@ -114,10 +117,11 @@ class Replay {
     const profile = this.#tune(options.profile);
     const speedOf =
       speedModel && ((job: JobSpec, allocations: readonly Placed[]) => speedOn(speedModel, job, allocations));
+    const explainedMax = explainedNodesMax / Math.max(explainedNodesMin, trace.nodes.length);
     const common = { profile, seed, preemption, speedOf };
     this.#scheduler =
       profile.queue === undefined
-        ? new PodQueueScheduler({ ...common, ...(onDecision && { onDecision }) })
+        ? new PodQueueScheduler({ ...common, explainedMax, ...(onDecision && { onDecision }) })
         : new QueuePolicyScheduler({ ...common, warn });
     for (const node of trace.nodes) this.#scheduler.setNode(node, this.#nowMillis);
     this.#planFaults();

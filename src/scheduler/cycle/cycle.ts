@@ -25,6 +25,7 @@ import {
   type Trial,
   type Verdict,
 } from '../framework.ts';
+import { mayPreempt } from '../plugins/default-preemption.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
@@ -121,6 +122,8 @@ type ClusterScorer = Required<Pick<Plugin, 'preScore'>>;
  * ```
  */
 export class SchedulingCycle implements QueueRules {
+  /** The plugins that implement Reserve or Permit. */
+  readonly reservers: readonly Plugin[];
   readonly #profile: Profile;
   readonly #breakTie: TieBreaker;
   readonly #filters: readonly LocalFilter[];
@@ -129,7 +132,7 @@ export class SchedulingCycle implements QueueRules {
   readonly #clusterScorers: readonly Weighted<Plugin & ClusterScorer>[];
   readonly #sorter: Required<Pick<Plugin, 'less'>> | undefined;
   readonly #gates: readonly Required<Pick<Plugin, 'preEnqueue'>>[];
-  readonly #postFilters: readonly Required<Pick<Plugin, 'postFilter'>>[];
+  readonly #postFilters: readonly Required<Pick<Plugin, 'name' | 'postFilter'>>[];
   /** LRU cache of per-shape results, most recently used last. */
   readonly #evaluators = new Map<PodShape, NodeEvaluator>();
   readonly #seenOnce = new Set<PodShape>();
@@ -151,6 +154,9 @@ export class SchedulingCycle implements QueueRules {
     const { plugins } = profile;
     const scoring = plugins.filter(({ weight }) => weight > 0);
     this.#profile = profile;
+    this.reservers = plugins
+      .map(({ plugin }) => plugin)
+      .filter((plugin) => (plugin.reserve ?? plugin.unreserve ?? plugin.permit) !== undefined);
     this.#breakTie = createTieBreaker(profile.tieBreak, randomInteger, profile.seed);
     this.#filters = withPoint(plugins, 'filter').map(({ plugin }) => plugin);
     this.#clusterFilters = withPoint(plugins, 'preFilter').map(({ plugin }) => plugin);
@@ -231,7 +237,7 @@ export class SchedulingCycle implements QueueRules {
   runPostFilters(
     pod: PodView,
     snapshot: NodeSnapshot,
-    { resolvable }: Unschedulable,
+    { resolvable }: Pick<Unschedulable, 'resolvable'>,
   ): Nomination | undefined {
     if (this.#postFilters.length === 0) return undefined;
     const filters = this.#cycleFilters(pod, snapshot, []);
@@ -252,6 +258,11 @@ export class SchedulingCycle implements QueueRules {
       if (nomination !== undefined) return nomination;
     }
     return undefined;
+  }
+
+  /** A quick test that is false only if `runPostFilters` cannot find victims. */
+  mayPreempt(shape: PodShape, snapshot: NodeSnapshot): boolean {
+    return mayPreempt(this.#postFilters, shape, snapshot);
   }
 
   less(a: QueuedPod, b: QueuedPod): boolean {

@@ -69,6 +69,10 @@ export class Gangs {
     if (members.waiting.size + members.placed.size === 0) this.#members.delete(key);
   }
 
+  placedUids({ key }: Gang): readonly string[] {
+    return [...(this.#members.get(key)?.placed ?? [])];
+  }
+
   /** Returns the gang's pending pods, oldest first, and how many of them must be placed together. */
   state({ key, podCountMin }: Gang): { readonly waiting: readonly PodView[]; readonly needed: number } {
     const { waiting = new Map<string, PodView>(), placed = new Set() } = this.#members.get(key) ?? {};

@@ -1,5 +1,5 @@
-import { AssertionError } from '../../base/assert.ts';
 import { nodeScoreMax, type Plugin, type Rejection } from '../framework.ts';
+import { PolicyError } from '../policies/policy-error.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
 
@@ -69,7 +69,7 @@ export interface NodeEvaluator {
   /**
    * Returns the weighted sum of the scorers that need no normalization, for a node that passed the filters.
    *
-   * @throws AssertionError if a score is out of range
+   * @throws PolicyError if a score is out of range
    */
   sumOf(node: NodeView): number;
   /** Returns the feasible nodes with the highest sum, in input order. Empty if all nodes are rejected. */
@@ -186,10 +186,11 @@ export function highestScoring(
   return best;
 }
 
-/** Returns `score`. @throws AssertionError unless it is an integer from 0 to `nodeScoreMax` */
+/** Returns `score`. @throws PolicyError unless it is an integer from 0 to `nodeScoreMax` */
 export function checkScore(score: number, { name }: Plugin): number {
   if (score >= 0 && score <= nodeScoreMax && Math.trunc(score) === score) return score;
-  throw new AssertionError(
+  throw new PolicyError(
+    name,
     `plugin ${name} returned invalid score ${score}: expected an integer from 0 to ${nodeScoreMax}`,
   );
 }

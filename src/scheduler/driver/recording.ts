@@ -4,7 +4,7 @@ import { createCore, type ClusterCore } from '../create-core.ts';
 import type { PolicySource, Profile } from '../framework.ts';
 import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
-/** Version 2 added `version` and `admission` to TermStart. */
+/** Version 2 added `version` and `admission` to TermStart, and preemption for gangs. */
 export const recordingVersion = 2;
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
@@ -69,7 +69,14 @@ export class RecordingReplayer {
         this.#profile === undefined
           ? this.#options.profiles
           : new Map([['default-scheduler', this.#profile]]);
-      this.#core = createCore({ ...this.#options, ...line.admission, profiles, seed: line.seed, onDecision });
+      this.#core = createCore({
+        ...this.#options,
+        ...line.admission,
+        profiles,
+        seed: line.seed,
+        onDecision,
+        preemptsForGangs: (line.version ?? 1) > 1,
+      });
       return undefined;
     }
     // A different policy may not have called the extenders where the recorded one did.

@@ -55,6 +55,20 @@ class PriorityCounts implements PodIndex {
 
 const createPriorityCounts = (): PriorityCounts => new PriorityCounts();
 
+const pluginName = 'DefaultPreemption';
+
+/** Reports whether these PostFilter plugins may find victims for the pod. Only this plugin is predictable. */
+export function mayPreempt(
+  postFilters: readonly Pick<Plugin, 'name'>[],
+  { preempts, priority }: PodShape,
+  snapshot: NodeSnapshot,
+): boolean {
+  for (const { name } of postFilters)
+    if (name !== pluginName || (preempts && snapshot.index(createPriorityCounts).lowest < priority))
+      return true;
+  return false;
+}
+
 /**
  * Makes all priorities non-negative. Otherwise, a sum would favor many victims of negative priority over few.
  */
@@ -70,7 +84,7 @@ export function defaultPreemption({
 }: DefaultPreemptionArgs = {}): Plugin {
   const caches = new WeakMap<PodShape, CandidateCache>();
   return {
-    name: 'DefaultPreemption',
+    name: pluginName,
     uses: ['disruptionBudgets'],
     postFilter(pod, trial) {
       if (!pod.shape.preempts) return undefined;

@@ -1,0 +1,215 @@
+import { pluginsOf, type ExtenderResults } from '../extenders/extender-results.ts';
+import type { Nomination, QueuedPod } from '../framework.ts';
+import type { PodView } from '../state/pod-view.ts';
+import type { Action } from './action.ts';
+import type { DecideOptions, Decision, Unschedulable } from './cycle.ts';
+import { buildDecisionRecord, type DecisionRecord } from './decision-record.ts';
+import { planGangPreemption, withWholeGangs } from './gang-preemption.ts';
+import { gangScheduling } from './gang.ts';
+import { Reservations, type FailedPod, type ReservedPod } from './reservations.ts';
+import type { SchedulerState } from './scheduler-state.ts';
+
+export interface PlacerOptions {
+  readonly onDecision?: (record: DecisionRecord) => void;
+  /** The number of decisions after which `onDecision` is no longer called. Defaults to no limit. */
+  readonly explainedMax?: number;
+  /** Whether a gang that does not fit may preempt. Defaults to true. Recordings of version 1 need false. */
+  readonly preemptsForGangs?: boolean;
+  /**
+   * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
+   * with backoff. By default the exception propagates from `step`.
+   */
+  readonly contain?: (error: unknown, pod: string | undefined) => void;
+}
+
+/** The pods of one scheduling attempt: a gang or a single pod. */
+export interface Attempt {
+  readonly entries: readonly QueuedPod[];
+  /** Minimum number of these pods that must be placed. */
+  readonly needed: number;
+  readonly extenderResults: Map<string, ExtenderResults>;
+}
+
+/** Carries out scheduling attempts: selects and reserves nodes, or returns the pods to the queue and preempts. */
+export class Placer {
+  readonly reservations: Reservations;
+  readonly #state: SchedulerState;
+  readonly #options: PlacerOptions;
+  #decisionCount = 0;
+
+  constructor(state: SchedulerState, options: PlacerOptions) {
+    this.#state = state;
+    this.#options = options;
+    this.reservations = new Reservations(state, (failed, now) => this.reject(failed, now));
+  }
+
+  /**
+   * Places the pods in turn, each seeing the earlier reservations. Rolls back unless at least `needed` pods
+   * fit.
+   */
+  place(attempt: Attempt, now: number): readonly Action[] {
+    const { entries, needed } = attempt;
+    const placed: ReservedPod[] = [];
+    const failed: FailedPod[] = [];
+    for (const entry of entries) {
+      // The pod may have been deleted while the extenders were being called.
+      if (!this.#state.pending.has(entry.pod.uid)) continue;
+      const decision = this.#decide(entry.pod, attempt, now);
+      const outcome =
+        decision.type === 'scheduled'
+          ? this.reservations.reserve(entry, decision)
+          : toFailed(entry, decision);
+      if ('node' in outcome) placed.push(outcome);
+      else failed.push(outcome);
+    }
+    if (placed.length < needed && entries.length > 1) return this.#rejectGang(attempt, placed, failed, now);
+    const actions: Action[] = [];
+    for (const each of placed) actions.push(...this.reservations.permit(each, now));
+    for (const each of failed) actions.push(...this.reject(each, now));
+    return actions;
+  }
+
+  /** Returns a pod to the queue. If it had no feasible node, preempts other pods for it. */
+  reject(failed: FailedPod, now: number): readonly Action[] {
+    const { entry, decision } = failed;
+    const pod = this.#latestOf(entry);
+    if (pod === undefined) return [];
+    const snapshot = this.#state.cache.snapshot();
+    const nomination = decision && this.#state.cycleOf(pod.shape).runPostFilters(pod, snapshot, decision);
+    const whole = nomination && {
+      ...nomination,
+      victims: withWholeGangs(this.#state, nomination.victims, pod),
+    };
+    return this.#requeue(pod, failed, whole, now);
+  }
+
+  #rejectGang(
+    attempt: Attempt,
+    placed: readonly ReservedPod[],
+    failed: readonly FailedPod[],
+    now: number,
+  ): readonly Action[] {
+    const { needed } = attempt;
+    for (const each of placed.toReversed()) this.reservations.unreserve(each);
+    const reason = failed[0]?.message ?? 'pods were deleted in the meantime';
+    const message = `only ${placed.length} of ${needed} pods of the group fit: ${reason}`;
+    const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
+    const entries = [...placed, ...failed].map(({ entry }) => entry);
+    const pods = entries.map((entry) => this.#latestOf(entry)!);
+    const plan =
+      this.#options.preemptsForGangs === false
+        ? undefined
+        : planGangPreemption(this.#state, pods, needed, (pod) => extenderOptions(pod, attempt));
+    return entries.flatMap((entry, i) =>
+      this.#requeue(pods[i]!, { entry, message, rejectors }, plan?.get(entry.pod.uid), now),
+    );
+  }
+
+  /** Returns the pod as last observed, or undefined if it is no longer pending. */
+  #latestOf({ pod }: QueuedPod): PodView | undefined {
+    const waiting = this.#state.pending.get(pod.uid);
+    // The API may not reflect the previous nomination yet.
+    return waiting && { ...waiting, nominatedNode: pod.nominatedNode ?? waiting.nominatedNode };
+  }
+
+  #requeue(
+    pod: PodView,
+    failed: FailedPod,
+    nomination: Nomination | undefined,
+    now: number,
+  ): readonly Action[] {
+    const { cache, queue } = this.#state;
+    const nominatedNode = nomination?.node;
+    cache.nominate(pod, nominatedNode);
+    queue.returnUnschedulable({ ...failed.entry, pod: { ...pod, nominatedNode } }, now, failed.rejectors);
+    const evictions = nomination === undefined ? [] : this.#preempt(pod, nomination, now);
+    const rejection: Action = {
+      type: 'reject',
+      pod,
+      // Computed lazily, because it aggregates thousands of verdicts and not every driver reads it.
+      get message() {
+        return failed.message;
+      },
+      nominatedNode,
+    };
+    return [...evictions, rejection];
+  }
+
+  #preempt(preemptor: PodView, { node, victims }: Nomination, now: number): readonly Action[] {
+    const { cache } = this.#state;
+    // Lower-priority pods lose their nomination for this node.
+    for (const other of cache.node(node)?.nominated ?? []) {
+      if (other.shape.priority < preemptor.shape.priority) cache.nominate(other, undefined);
+    }
+    const actions: Action[] = [];
+    const victimsByNode = new Map<string, PodView[]>();
+    for (const victim of victims) {
+      // A victim that only waits at Permit is requeued instead of evicted.
+      const rejection = this.reservations.rejectIfHeld(
+        victim.uid,
+        'preempted by a pod of higher priority',
+        now,
+      );
+      if (rejection !== undefined) actions.push(...rejection);
+      if (rejection !== undefined || victim.terminating) continue;
+      const name = cache.nodeOf(victim.uid) ?? node;
+      victimsByNode.set(name, [...(victimsByNode.get(name) ?? []), victim]);
+    }
+    for (const [name, some] of victimsByNode)
+      actions.push({ type: 'evict', victims: some, preemptor, node: name });
+    return actions;
+  }
+
+  #decide(pod: PodView, attempt: Attempt, now: number): Decision {
+    const { onDecision, explainedMax = Infinity } = this.#options;
+    const { cache } = this.#state;
+    const explain = onDecision !== undefined && this.#decisionCount < explainedMax;
+    const decision = this.#decideSkippingFailingNodes(pod, { ...extenderOptions(pod, attempt), explain });
+    this.#decisionCount++;
+    if (!explain) return decision;
+    onDecision(
+      buildDecisionRecord(pod, decision, {
+        number: this.#decisionCount,
+        atMillis: now,
+        generation: cache.generation,
+        nodeCount: cache.snapshot().nodes.length,
+      }),
+    );
+    return decision;
+  }
+
+  /**
+   * Decides on a node. If a plugin throws, retries without the nodes for which it throws, so that one bad
+   * node cannot block every pod.
+   */
+  #decideSkippingFailingNodes(pod: PodView, options: DecideOptions): Decision {
+    const cycle = this.#state.cycleOf(pod.shape);
+    const snapshot = this.#state.cache.snapshot();
+    try {
+      return cycle.decide(pod, snapshot, options);
+    } catch (error) {
+      if (this.#options.contain === undefined) throw error;
+      const decision = cycle.decide(pod, snapshot, { ...options, skipFailingNodes: true });
+      // The pod itself may be the cause, so it is retried with backoff instead of waiting for an event.
+      if (decision.type !== 'scheduled') throw error;
+      this.#options.contain(error, pod.key);
+      return decision;
+    }
+  }
+}
+
+function extenderOptions({ uid }: PodView, { extenderResults }: Attempt): DecideOptions {
+  const results = extenderResults.get(uid);
+  return results === undefined ? {} : { extraPlugins: pluginsOf(results) };
+}
+
+function toFailed(entry: QueuedPod, decision: Unschedulable): FailedPod {
+  return {
+    entry,
+    get message() {
+      return decision.message;
+    },
+    rejectors: new Set(decision.rejectors.keys()),
+    decision,
+  };
+}
