@@ -1,7 +1,8 @@
 import { UserError } from '../../../src/base/user-error.ts';
-import { loadPolicy } from '../load-policy.ts';
-import type { ReplayChange, ReplayReport } from '../replay/replay.ts';
-import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
+import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
+import type { Profile } from '../../../src/scheduler/framework.ts';
+import { replay, type ReplayChange, type ReplayReport } from '../replay/replay.ts';
+import { preparePlan, type RunPlan } from '../replay/run.ts';
 import { parseCluster } from '../traces/cluster.ts';
 
 /** A change during a replay. The strings are the values of the flags of `drydock bench whatif`. */
@@ -27,16 +28,49 @@ export async function runWhatIf(
   whatIf: WhatIf,
   warn: (line: string) => void,
 ): Promise<{ readonly before: LoggedRun; readonly after: LoggedRun }> {
-  const run = async (hooks: Pick<RunHooks, 'change'>) => {
-    const decisions: string[] = [];
-    const write = (line: string): void => void decisions.push(line.trimEnd());
-    return { ...(await runPlan(plan, { warn, write, ...hooks })), decisions };
+  const { atDecision, swap } = whatIf;
+  const warned = new Set<string>();
+  const warnOnce = (line: string): void => {
+    if (!warned.has(line)) warn(line);
+    warned.add(line);
   };
-  const before = await run({});
-  const nodes = before.trace.nodes.map(({ metadata }) => metadata.name);
-  const profile = whatIf.swap === undefined ? {} : { profile: await loadPolicy(whatIf.swap) };
-  const change = { atDecision: whatIf.atDecision, ...nodeChanges(whatIf, nodes), ...profile };
-  return { before, after: await run({ change }) };
+  const swapped = swap === undefined ? undefined : (await loadPolicy(swap, { warn: warnOnce })).create();
+  const run = async (label: 'before' | 'after'): Promise<LoggedRun> => {
+    const { trace, options } = await preparePlan(plan, warnOnce);
+    try {
+      // The change is validated before the first run, which may take long.
+      const nodes = trace.nodes.map(({ metadata }) => metadata.name);
+      const profile = swapped && checkSwap(options.profile, swapped, plan);
+      const change = { atDecision, profile, ...nodeChanges(whatIf, nodes) };
+      const decisions: string[] = [];
+      const report = replay(trace, {
+        ...options,
+        change: label === 'after' ? change : undefined,
+        write: (line) => decisions.push(line.trimEnd()),
+        warn: (line) => warnOnce(`${label}: ${line}`),
+      });
+      return { report, decisions };
+    } finally {
+      options.profile.dispose?.();
+    }
+  };
+  try {
+    const before = await run('before');
+    if (atDecision > before.decisions.length)
+      throw invalid(`--at ${atDecision}: the replay has only ${before.decisions.length} decisions`);
+    return { before, after: await run('after') };
+  } finally {
+    swapped?.dispose?.();
+  }
+}
+
+/** Returns the profile to switch to. The jobs of the pod queue cannot move to a queue policy, or back. */
+function checkSwap(from: Profile, to: Profile, { tieBreak = to.tieBreak }: RunPlan): Profile {
+  if ((from.queue === undefined) === (to.queue === undefined)) return { ...to, tieBreak };
+  const { name } = from.queue === undefined ? from : to;
+  throw invalid(
+    `--swap ${to.name}: either both policies or neither must have a queue policy: write fcfs+${name} in place of ${name}`,
+  );
 }
 
 function nodeChanges(
@@ -47,17 +81,16 @@ function nodeChanges(
     const found = nodes.filter((name) =>
       pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : name === pattern,
     );
-    if (found.length === 0)
-      throw new UserError(
-        `invalid --remove ${JSON.stringify(pattern)}: no node matches; node names look like ${nodes[0]}`,
-        { exitCode: 2 },
-      );
-    return found;
+    if (found.length > 0) return found;
+    throw invalid(`--remove ${JSON.stringify(pattern)}: no node matches; node names look like ${nodes[0]}`);
   });
-  const added = add === undefined ? [] : parseCluster(add);
-  const addedNodes = added.map(({ metadata, ...node }) => {
+  const addedNodes = (add === undefined ? [] : parseCluster(add)).map(({ metadata, ...node }) => {
     const name = `added-${metadata.name}`;
     return { ...node, metadata: { ...metadata, name, uid: name } };
   });
   return { addedNodes, removedNodes: [...new Set(removed)] };
+}
+
+function invalid(problem: string): UserError {
+  return new UserError(`invalid ${problem}`, { exitCode: 2 });
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { isReplayLog, readJobHistory } from '../../../bench/scheduling/replay/job-history.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -13,6 +14,7 @@ import { connect } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { formatExplanation } from '../output/explanation.ts';
+import { formatJobHistory } from '../output/job-history.ts';
 import { defaultKubeconfigPath } from '../../host/files/kubeconfig-file.ts';
 import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
 
@@ -64,6 +66,11 @@ Examples:
       const [type = '', podName = name ?? ''] = kind.split('/');
       if (!['pod', 'pods', 'po'].includes(type) || podName === '') {
         throw new UserError('only pods can be explained: use drydock explain pod NAME', { exitCode: 2 });
+      }
+      if (options.log !== undefined && (await isReplayLog(options.log))) {
+        const history = await readJobHistory(options.log, `${options.namespace}/${podName}`);
+        const text = options.json === true ? JSON.stringify(history, null, 2) : formatJobHistory(history);
+        return void process.stdout.write(`${text}\n`);
       }
       const record = await findOrComputeDecision(podName, options);
       const text = options.json === true ? JSON.stringify(record, null, 2) : formatExplanation(record);

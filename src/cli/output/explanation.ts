@@ -6,9 +6,11 @@ import { textTable } from './tables.ts';
 const namesMax = 4;
 
 /** Formats a scheduling decision as a summary followed by score and rejection tables. */
-export function formatExplanation(record: DecisionRecord | LoggedDecision): string {
+export function formatExplanation(
+  record: DecisionRecord | LoggedDecision,
+  when = 'time' in record ? `decided at ${record.time}` : 'decided now',
+): string {
   const { pod, node, scheduler, nodeCount, feasibleCount, tieCount, scored, rejected } = record;
-  const when = 'time' in record ? `decided at ${record.time}` : 'decided now';
   const rejectedCount = rejected.reduce((sum, each) => sum + each.nodeCount, 0);
   const unevaluated = nodeCount - rejectedCount - feasibleCount;
   const sentences =

@@ -1,11 +1,15 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
 import type { Command } from 'commander';
 
 import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import { runWhatIf, type LoggedRun } from '../../../../bench/scheduling/experiments/what-if.ts';
+import { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { textTable } from '../../output/tables.ts';
-import { addRunOptions, createPlans, tracesHelp, type RunOptions } from './run-options.ts';
+import { addRunOptions, createPlans, withOutDirectory, type RunOptions } from './run-options.ts';
 
 interface WhatIfOptions extends RunOptions {
   readonly at: string;
@@ -22,13 +26,14 @@ export function addWhatIfCommand(bench: Command): void {
     .option('--swap <policy>', 'policy to switch to')
     .option(
       '--remove <nodes>',
-      'comma-separated nodes to remove; a trailing * matches a prefix, as in rack-7-*',
+      'comma-separated nodes to remove, whose jobs restart; a trailing * matches a prefix, as in rack-7-*',
     )
     .option('--add <nodes>', 'nodes to add, such as 10x32c256g8gpu')
     .addHelpText(
       'after',
       `
 The first policy and seed are replayed twice, with and without the change. The runs are identical up to --at.
+--out receives only the two decision logs.
 ${tracesHelp}
 
 Examples:
@@ -43,27 +48,48 @@ Examples:
       }
       const warn = (line: string): void => void process.stderr.write(`${line}\n`);
       const { before, after } = await runWhatIf(plan!, { ...options, atDecision }, warn);
-      process.stdout.write(`${render(before, after)}\n`);
+      const { out, json } = options;
+      if (out !== undefined) await withOutDirectory(out, async () => writeLogs(out, { before, after }));
+      process.stdout.write(`${json === true ? toJson(before, after) : render(before, after)}\n`);
     });
 }
 
+function writeLogs(directory: string, runs: Readonly<Record<string, LoggedRun>>): void {
+  for (const [name, { decisions }] of Object.entries(runs))
+    writeFileSync(join(directory, `decisions-${name}.jsonl`), decisions.map((line) => `${line}\n`).join(''));
+}
+
+/** Returns the index of the first decision that differs, or null. */
+function firstDifference({ decisions: before }: LoggedRun, { decisions: after }: LoggedRun): number | null {
+  const index = (before.length < after.length ? after : before).findIndex((_, i) => before[i] !== after[i]);
+  return index < 0 ? null : index;
+}
+
+function toJson(before: LoggedRun, after: LoggedRun): string {
+  const [beforeJson, afterJson] = [before, after].map(({ report }) => {
+    const { jobs: _jobs, samples: _samples, ...summary } = report;
+    return summary;
+  });
+  const result = { firstDifference: firstDifference(before, after), before: beforeJson, after: afterJson };
+  return JSON.stringify(result, null, 2);
+}
+
 function render(before: LoggedRun, after: LoggedRun): string {
-  const first = before.decisions.findIndex((line, i) => line !== after.decisions[i]);
+  const first = firstDifference(before, after);
   const divergence =
-    first < 0
+    first === null
       ? 'All decisions are identical.'
-      : `The first decision that differs is number ${first}:\n  before  ${before.decisions[first]!}\n  after   ${after.decisions[first] ?? 'none'}`;
+      : `The first decision that differs is number ${first}:\n  before  ${before.decisions[first] ?? 'none'}\n  after   ${after.decisions[first] ?? 'none'}`;
   const rows = metrics.flatMap(({ name, unit }) => {
     const [oldValue, newValue] = [before.report.metrics[name], after.report.metrics[name]];
-    if (oldValue === undefined || newValue === undefined || (oldValue === 0 && newValue === 0)) return [];
-    return [
-      [
-        `${name}, ${unit}`,
-        oldValue.toPrecision(4),
-        newValue.toPrecision(4),
-        (newValue - oldValue).toPrecision(3),
-      ],
-    ];
+    if (!oldValue && !newValue) return [];
+    const difference = oldValue === undefined || newValue === undefined ? undefined : newValue - oldValue;
+    return [[`${name}, ${unit}`, rounded(oldValue, 4), rounded(newValue, 4), rounded(difference, 3)]];
   });
   return `${divergence}\n\n${textTable(['', 'BEFORE', 'AFTER', 'DIFFERENCE'], rows)}`;
+}
+
+function rounded(value: number | undefined, digits: number): string {
+  if (value === undefined) return '-';
+  return Math.abs(value) < 10 ** digits ? value.toPrecision(digits) : value.toFixed(0);
 }
