@@ -1,0 +1,43 @@
+import { join } from 'node:path';
+
+export interface ReplayCase {
+  readonly name: string;
+  readonly policy: string;
+  /** The flags of `drydock bench replay` that select the trace. Undefined if the trace needs `--data`. */
+  readonly flags: readonly string[] | undefined;
+  readonly cpuSecondsMax?: number;
+  readonly megabytesMax?: number;
+  /** An earlier case with a tenth of the jobs. */
+  readonly tenthCase?: string;
+}
+
+/** Ten times the jobs may take this many times the CPU time. */
+export const growthMax = 12;
+
+/** `data` is the directory that holds the recorded traces. */
+export function casesOf(data: string | undefined): readonly ReplayCase[] {
+  const recorded = (format: string, path: string, ...more: string[]): ReplayCase['flags'] =>
+    data === undefined ? undefined : ['--trace', `${format}:${join(data, path)}`, ...more];
+  const synthetic = (jobs: number): ReplayCase['flags'] => [
+    '--trace',
+    `synthetic,nodes=1000,jobs=${jobs},load=0.95`,
+  ];
+  const kth = recorded('swf', 'queueing/easy-kth/KTH-SP2-filtered.swf.gz');
+  const philly = recorded('philly', 'sia/philly.csv', '--cluster', '64x32c256g8gpu');
+  const policies = ['fcfs', 'kube-default'];
+  return [
+    { name: 'kth-easy', policy: 'easy', flags: kth, cpuSecondsMax: 2, megabytesMax: 200 },
+    ...policies.map((policy) => ({ name: `philly-${policy}`, policy, flags: philly, cpuSecondsMax: 15 })),
+    ...policies.flatMap((policy) => [
+      { name: `100k-${policy}`, policy, flags: synthetic(100_000) },
+      {
+        name: `million-${policy}`,
+        policy,
+        flags: synthetic(1_000_000),
+        cpuSecondsMax: 60,
+        megabytesMax: 1000,
+        tenthCase: `100k-${policy}`,
+      },
+    ]),
+  ];
+}
