@@ -11,6 +11,11 @@ import {
 } from '../../../../bench/scheduling/statistics/comparison.ts';
 import { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
+import {
+  addEnvironmentOptions,
+  parseEnvironmentOptions,
+  type EnvironmentOptions,
+} from './environment-options.ts';
 import { provenance } from './provenance.ts';
 import { renderDifferences, renderFaultEffects, renderMeans } from './result-tables.ts';
 import {
@@ -30,7 +35,7 @@ interface ReplayOptions extends RunOptions {
 
 /** Adds `drydock bench replay`. */
 export function addReplayCommand(bench: Command): void {
-  addReplayOptions(bench.command('replay'))
+  addEnvironmentOptions(addReplayOptions(bench.command('replay')))
     .description('replay a trace through the scheduler in simulated time, and print metrics for each policy')
     .addHelpText(
       'after',
@@ -39,10 +44,14 @@ export function addReplayCommand(bench: Command): void {
 Examples:
   drydock bench replay
   drydock bench replay --trace openb:gpu-v2023/csv --policies fgd,best-fit --out results
-  drydock bench replay --trace swf:LCG.swf.gz,first=10000 --policies ./mine.ts,kube-default`,
+  drydock bench replay --trace swf:LCG.swf.gz,first=10000 --policies ./mine.ts,kube-default
+  drydock bench replay --trace synthetic,nodes=8,jobs=100 --policies easy --on replay,sim,live
+  drydock bench replay --trace synthetic,nodes=8,jobs=100 --on replay,live --scheduler kube-scheduler`,
     )
-    .action(async (options: ReplayOptions) => {
+    .action(async (options: ReplayOptions, command: Command) => {
+      const environments = parseEnvironmentOptions(command);
       const plans = await loadPlans(options);
+      if (environments !== undefined) return replayInEnvironments(plans, options, environments);
       const runs = await withOutDirectory(options.out, async () => {
         const results = await runAll(createTasks(plans, options.out), options);
         await writeOut(options, plans[0]!, results);
@@ -54,6 +63,28 @@ Examples:
         options.statisticsJson === true ? jsonOf(comparison) : renderMeans(runs, comparison),
       );
     });
+}
+
+async function replayInEnvironments(
+  plans: readonly RunPlan[],
+  options: ReplayOptions,
+  environments: EnvironmentOptions,
+): Promise<void> {
+  // Loaded on demand, because it includes the simulator and the API server.
+  const { runTasksInEnvironments } = await import('./environments.ts');
+  const { runs, records, text } = await withOutDirectory(options.out, async () => {
+    const results = await runTasksInEnvironments(
+      createTasks(plans, options.out),
+      environments,
+      options.metrics,
+    );
+    await writeOut(options, plans[0]!, results.runs, results.sections);
+    return results;
+  });
+  const statistics = (): string => jsonOf(comparePolicies(runs, selectMetrics(runs, options.metrics)));
+  process.stdout.write(
+    options.json === true ? jsonOf(records) : options.statisticsJson === true ? statistics() : text,
+  );
 }
 
 /** Adds `drydock bench compare`. */

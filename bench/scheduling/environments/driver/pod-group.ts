@@ -1,0 +1,70 @@
+import { formatTime } from '../../../../src/api/formats/time.ts';
+import type { NewObject } from '../../../../src/api/types/meta.ts';
+import type { Pod, PodStatus } from '../../../../src/api/types/pod.ts';
+import { must } from '../../../../src/base/assert.ts';
+import { pods } from '../../../../src/client/resources.ts';
+import type { ClusterAccess } from './fake-cluster.ts';
+import type { Requests } from './requests.ts';
+
+/** Writes one attempt's pods, as a job controller and the kubelets would. Each step waits for the previous one. */
+export class PodGroup {
+  readonly #access: ClusterAccess;
+  readonly #requests: Requests;
+  readonly #pods: readonly NewObject<Pod>[];
+  #written: Promise<unknown>;
+  #isEnding = false;
+
+  /** The first step waits for `after`. */
+  constructor(
+    access: ClusterAccess,
+    requests: Requests,
+    objects: readonly NewObject<Pod>[],
+    after: Promise<unknown>,
+  ) {
+    this.#access = access;
+    this.#requests = requests;
+    this.#pods = objects;
+    this.#written = after;
+  }
+
+  create(): Promise<unknown> {
+    return this.#forEachPod((pod, name) => {
+      const send = (): Promise<Pod> => this.#access.client.resource(pods).create(pod);
+      return this.#requests.send(`create pod ${name}`, send, 'AlreadyExists');
+    });
+  }
+
+  markRunning(): Promise<unknown> {
+    const startTime = formatTime(this.#access.platform.clock.wallMillis());
+    return this.#forEachPod(async (_, name) => {
+      if (!this.#isEnding) await this.#setStatus(name, { phase: 'Running', startTime });
+    });
+  }
+
+  /** Deletes the pods without a grace period, which also completes a graceful deletion. Waits for `after` first. */
+  end(hasSucceeded: boolean, after: Promise<unknown>): Promise<unknown> {
+    this.#isEnding = true;
+    this.#written = Promise.all([this.#written, after]);
+    if (hasSucceeded) void this.#forEachPod((_, name) => this.#setStatus(name, { phase: 'Succeeded' }));
+    return this.#forEachPod((_, name) => deletePod(this.#access, this.#requests, name));
+  }
+
+  #setStatus(name: string, status: PodStatus): Promise<unknown> {
+    const { client, scope } = this.#access;
+    const options = { type: 'merge', namespace: scope.namespace, subresource: 'status' } as const;
+    const send = (): Promise<Pod> => client.resource(pods).patch(name, { status }, options);
+    return this.#requests.send(`update the status of pod ${name}`, send, 'NotFound');
+  }
+
+  #forEachPod(write: (pod: NewObject<Pod>, name: string) => Promise<unknown>): Promise<unknown> {
+    const writeAll = (): Promise<unknown> =>
+      Promise.all(this.#pods.map((pod) => write(pod, must(pod.metadata.name))));
+    this.#written = this.#written.then(writeAll);
+    return this.#written;
+  }
+}
+
+export function deletePod({ client, scope }: ClusterAccess, requests: Requests, name: string): Promise<void> {
+  const options = { namespace: scope.namespace, gracePeriodSeconds: 0 };
+  return requests.send(`delete pod ${name}`, () => client.resource(pods).delete(name, options), 'NotFound');
+}

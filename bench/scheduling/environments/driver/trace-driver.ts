@@ -1,0 +1,368 @@
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import { must } from '../../../../src/base/assert.ts';
+import { deferred } from '../../../../src/base/deferred.ts';
+import { UserError } from '../../../../src/base/user-error.ts';
+import type { Informer } from '../../../../src/client/informer.ts';
+import type { Timer } from '../../../../src/platform/clock.ts';
+import { jobAnnotations } from '../../../../src/scheduler/jobs/annotations.ts';
+import { JobProgress, restartFromZero } from '../../../../src/scheduler/jobs/progress.ts';
+import type { PreemptionCost } from '../../../../src/scheduler/jobs/queue-policy.ts';
+import { assignedDevices } from '../../../../src/scheduler/state/gpus.ts';
+import type { PodView } from '../../../../src/scheduler/state/pod-view.ts';
+import type { Outage } from '../../replay/faults.ts';
+import type { RunRecorder } from '../../replay/run-recorder.ts';
+import { speedOn, type SpeedModel } from '../../replay/speed-model.ts';
+import type { Job, Trace } from '../../replay/trace.ts';
+import type { ClusterAccess, FakeCluster } from './fake-cluster.ts';
+import { NodeLedger } from './node-ledger.ts';
+import { deletePod, PodGroup } from './pod-group.ts';
+import type { Requests } from './requests.ts';
+import { TraceClock } from './trace-clock.ts';
+import type { TraceObjects } from './trace-objects.ts';
+
+/** A trace and the rules by which its jobs run. Times are those of the trace unless stated otherwise. */
+export interface Workload {
+  readonly trace: Trace;
+  readonly timeScale: number;
+  /** The cost of a preemption whose victims have no annotations. */
+  readonly preemption: PreemptionCost;
+  readonly speedModel: SpeedModel | undefined;
+  /** The driver injects the outages of nodes, and ignores the others. */
+  readonly outages: readonly Outage[];
+  /** Receives the starts and stops. Nodes have their names from the trace. */
+  readonly recorder: RunRecorder;
+  /** The platform's time after which the run is stopped as too long. */
+  readonly durationMillisMax: number;
+  /** The platform's time without a change after which the jobs that are still pending are given up. */
+  readonly quietMillis: number;
+}
+
+export interface DriverResult {
+  /** The number of jobs of which some pods were bound while there was no room for the others. */
+  readonly partialGangs: number;
+  /** For each job, the time from its submission in the trace until its pods existed. */
+  readonly submitDelaysMillis: readonly number[];
+  /** The number of jobs that were pending at the end although they fit, and that no scheduler had rejected. */
+  readonly ignoredJobs: number;
+  /** The keys of the labels that had to be changed or omitted to be valid. */
+  readonly changedLabels: readonly string[];
+}
+
+export interface DriverParts {
+  readonly access: ClusterAccess;
+  readonly objects: TraceObjects;
+  readonly cluster: FakeCluster;
+  readonly requests: Requests;
+  /** Watches the run's namespace, and has synced. */
+  readonly informer: Informer<Pod>;
+}
+
+/** One creation of a job's pods. */
+interface Attempt {
+  readonly job: Job;
+  /** The job's position in the trace. */
+  readonly index: number;
+  readonly number: number;
+  readonly progress: JobProgress;
+  readonly group: PodGroup;
+  readonly podNames: readonly string[];
+  /** The bound pods, by name. */
+  readonly bound: Map<string, PodView>;
+  /** Whether a scheduler has reported that one of the pods is unschedulable. */
+  isRejected: boolean;
+  completion?: Timer;
+}
+
+/**
+ * Plays a trace against an API server, as the job controller and as every kubelet. A job starts when the driver
+ * observes the binding of its last pod, so the latency of the control plane counts as waiting time. It ends exactly
+ * when its work is done, and the API server learns of that afterwards.
+ */
+export class TraceDriver {
+  readonly #parts: DriverParts;
+  readonly #workload: Workload;
+  readonly #clock: TraceClock;
+  readonly #ledger: NodeLedger;
+  readonly #recorder: RunRecorder;
+  readonly #traceNodeNames: ReadonlyMap<string | undefined, string>;
+  /** The current attempts, by the job's index. */
+  readonly #attempts = new Map<number, Attempt>();
+  readonly #byPodName = new Map<string, Attempt>();
+  /** The pods of ended attempts that are being deleted. */
+  readonly #deleting = new Set<string>();
+  /** The attempts that have both bound and pending pods. */
+  readonly #incomplete = new Set<Attempt>();
+  readonly #partialGangs = new Set<number>();
+  readonly #downNodes = new Set<string>();
+  readonly #submitDelaysMillis: number[] = [];
+  /** Jobs are created one after another, so that a scheduler observes them in the order of the trace. */
+  #submissions: Promise<unknown> = Promise.resolve();
+  #nodeWrites: Promise<unknown> = Promise.resolve();
+  #writesInFlight = 0;
+  #endedCount = 0;
+  #timer: Timer | undefined;
+  #isOver = false;
+  readonly #finished = deferred<void>();
+
+  /** Starts the trace's clock. */
+  constructor(parts: DriverParts, workload: Workload) {
+    const { trace, timeScale } = workload;
+    this.#parts = parts;
+    this.#workload = workload;
+    this.#recorder = workload.recorder;
+    this.#clock = new TraceClock(parts.access.platform.clock, timeScale, trace.jobs[0]?.submitMillis ?? 0);
+    this.#ledger = new NodeLedger(trace.nodes);
+    this.#traceNodeNames = new Map(
+      [...parts.objects.nodes].map(([name, node]) => [node.metadata.name, name]),
+    );
+  }
+
+  /** @throws UserError, or the reason with which `signal` aborts */
+  async run(signal: AbortSignal): Promise<DriverResult> {
+    const { trace, outages, durationMillisMax } = this.#workload;
+    signal.throwIfAborted();
+    signal.addEventListener('abort', () => this.#finished.reject(signal.reason), { once: true });
+    for (const [index, job] of trace.jobs.entries())
+      this.#clock.at(job.submitMillis, () => this.#submit(job, index));
+    for (const { node, fromMillis, toMillis } of outages) {
+      if (node === undefined) continue;
+      this.#clock.at(fromMillis, () => this.#failNode(node.metadata.name));
+      this.#clock.at(toMillis, () => this.#restoreNode(node.metadata.name));
+    }
+    this.#parts.informer.addHandler({
+      added: (pod) => this.#step(() => this.#observe(pod, false)),
+      updated: (_, pod) => this.#step(() => this.#observe(pod, false)),
+      deleted: (pod) => this.#step(() => this.#observe(pod, true)),
+    });
+    const deadline = this.#parts.access.platform.clock.setTimer(durationMillisMax, () => this.#giveUp());
+    try {
+      this.#step();
+      await this.#finished.promise;
+    } finally {
+      this.#isOver = true;
+      this.#timer?.cancel();
+      deadline.cancel();
+    }
+    const open = [...this.#attempts.values()];
+    for (const { index, progress } of open) this.#recorder.wasted(index, progress.wastedMillis);
+    const isIgnored = (attempt: Attempt): boolean =>
+      !attempt.isRejected && attempt.bound.size === 0 && this.#hasRoomFor(attempt);
+    return {
+      partialGangs: this.#partialGangs.size,
+      submitDelaysMillis: this.#submitDelaysMillis,
+      ignoredJobs: open.filter(isIgnored).length,
+      changedLabels: [...this.#parts.objects.changedLabels],
+    };
+  }
+
+  /** Brings the trace's clock up to date, applies a change, and waits for whatever comes next. */
+  #step(change?: () => void): void {
+    if (this.#isOver) return;
+    const { clock } = this.#parts.access.platform;
+    this.#timer?.cancel();
+    try {
+      this.#clock.advance();
+      change?.();
+    } catch (error) {
+      return this.#finished.reject(error);
+    }
+    if (this.#endedCount === this.#workload.trace.jobs.length) return this.#finished.resolve();
+    const delayMillis = this.#clock.nextDelayMillis();
+    if (delayMillis !== undefined)
+      this.#timer = clock.setTimer(delayMillis + timerSlackMillis, () => this.#step());
+    else if (this.#writesInFlight === 0)
+      this.#timer = clock.setTimer(this.#workload.quietMillis, () => this.#finished.resolve());
+  }
+
+  #giveUp(): void {
+    const { trace, durationMillisMax } = this.#workload;
+    this.#finished.reject(
+      new UserError(
+        `only ${this.#endedCount} of ${trace.jobs.length} jobs had ended after ${Math.round(durationMillisMax / 1000)} s, ` +
+          'far longer than the trace should take: lower --time-scale if the control plane cannot keep up, or check that the policy lets jobs finish',
+      ),
+    );
+  }
+
+  /** Fails the run if the write fails. The run does not count as quiet while a write is in flight. */
+  #track(write: Promise<unknown>, then?: () => void): void {
+    this.#writesInFlight++;
+    write.then(
+      () => {
+        this.#writesInFlight--;
+        this.#step(then);
+      },
+      (error: unknown) => this.#finished.reject(error),
+    );
+  }
+
+  #submit(job: Job, index: number): void {
+    this.#recorder.submitted(index, this.#clock.nowMillis);
+    const first = { job, index, number: 1, progress: new JobProgress(job.runMillis) };
+    this.#submissions = this.#createPods(first, this.#submissions);
+    this.#track(this.#submissions, () =>
+      this.#submitDelaysMillis.push(this.#clock.nowMillis - job.submitMillis),
+    );
+    if (job.leavesAtMillis !== undefined) this.#clock.at(job.leavesAtMillis, () => this.#end(index, 'left'));
+  }
+
+  #createPods(
+    { job, index, number, progress }: Pick<Attempt, 'job' | 'index' | 'number' | 'progress'>,
+    after: Promise<unknown>,
+  ): Promise<unknown> {
+    const { access, objects, requests } = this.#parts;
+    const pods = objects.podsOf(index, {
+      number,
+      attainedMillis: progress.attainedMillis(this.#clock.nowMillis),
+      submitWallMillis: this.#clock.wallMillisOf(job.submitMillis),
+    });
+    const group = new PodGroup(access, requests, pods, after);
+    const podNames = pods.map(({ metadata }) => must(metadata.name));
+    const attempt: Attempt = {
+      job,
+      index,
+      number,
+      progress,
+      group,
+      podNames,
+      bound: new Map(),
+      isRejected: false,
+    };
+    this.#attempts.set(index, attempt);
+    for (const name of podNames) this.#byPodName.set(name, attempt);
+    return group.create();
+  }
+
+  #observe(pod: Pod, isDeleted: boolean): void {
+    const { metadata, spec, status } = pod;
+    const attempt = this.#byPodName.get(metadata.name);
+    if (attempt === undefined) {
+      // A creation that timed out may take effect after the attempt's pods were deleted.
+      if (!isDeleted && !this.#deleting.has(metadata.name))
+        this.#track(deletePod(this.#parts.access, this.#parts.requests, metadata.name));
+    } else if (isDeleted || metadata.deletionTimestamp !== undefined) {
+      this.#restart(attempt, 'preempted', preemptionCostOf(pod, this.#workload.preemption));
+    } else if (spec.nodeName !== undefined && spec.nodeName !== '') {
+      if (!attempt.bound.has(metadata.name)) this.#bind(attempt, pod, spec.nodeName);
+    } else if (status?.conditions?.some(({ type }) => type === 'PodScheduled') === true) {
+      attempt.isRejected = true;
+    }
+  }
+
+  #bind(attempt: Attempt, { metadata }: Pod, nodeName: string): void {
+    const { job, index, bound } = attempt;
+    const node = this.#traceNodeNames.get(nodeName);
+    if (node === undefined)
+      throw new UserError(
+        `the scheduler bound pod ${metadata.name} to node ${nodeName}, which is not in the trace`,
+      );
+    if (this.#downNodes.has(node)) return this.#restart(attempt, 'lost a node', restartFromZero);
+    const view = { ...this.#recorder.podOf(index), uid: metadata.name, devices: assignedDevices(metadata) };
+    bound.set(metadata.name, this.#ledger.add(view, node));
+    // A relist reports its changes in any order, so the checks wait until all of them have been applied.
+    void Promise.resolve().then(() => this.#step(() => this.#checkBinding(job, node)));
+    if (bound.size < job.podCount) this.#incomplete.add(attempt);
+    else this.#start(attempt);
+  }
+
+  #checkBinding({ name }: Job, node: string): void {
+    const resource = this.#ledger.overcommittedResource(node);
+    if (resource !== undefined) {
+      throw new UserError(
+        `the scheduler overcommitted ${resource} on node ${node} by binding job ${name}, so the run has no valid result`,
+      );
+    }
+    if (this.#downNodes.size > 0) return;
+    for (const attempt of this.#incomplete)
+      if (!this.#partialGangs.has(attempt.index) && !this.#hasRoomFor(attempt))
+        this.#partialGangs.add(attempt.index);
+  }
+
+  #hasRoomFor({ job, index, bound }: Attempt): boolean {
+    return this.#ledger.hasRoom(this.#recorder.podOf(index).shape, job.podCount - bound.size);
+  }
+
+  #start(attempt: Attempt): void {
+    const { job, index, bound, progress, group } = attempt;
+    const { nowMillis } = this.#clock;
+    const { speedModel } = this.#workload;
+    const shares = [...bound.values()].map(({ nodeName, devices }) => ({
+      node: this.#ledger.node(must(nodeName)),
+      podCount: 1,
+      devices,
+    }));
+    this.#incomplete.delete(attempt);
+    this.#recorder.started(index, shares, nowMillis);
+    const pod = this.#recorder.podOf(index);
+    progress.start(nowMillis, speedModel && speedOn(speedModel, { pod, labels: job.labels }, shares));
+    if (progress.endMillis < Infinity)
+      attempt.completion = this.#clock.at(progress.endMillis, () => this.#end(index, 'completed'));
+    this.#track(group.markRunning());
+  }
+
+  #end(index: number, how: 'completed' | 'left'): void {
+    const attempt = this.#attempts.get(index);
+    if (attempt === undefined) return;
+    this.#recorder.wasted(index, attempt.progress.wastedMillis);
+    this.#recorder.ended(index, how, this.#clock.nowMillis);
+    this.#endedCount++;
+    void this.#removePods(attempt, how === 'completed');
+  }
+
+  #restart(attempt: Attempt, reason: 'preempted' | 'lost a node', cost: PreemptionCost): void {
+    const { job, index, number, progress, bound } = attempt;
+    const { nowMillis } = this.#clock;
+    if (bound.size === job.podCount) {
+      this.#recorder.interrupted(index, reason, nowMillis);
+      progress.stop(nowMillis, cost);
+    }
+    this.#track(this.#createPods({ ...attempt, number: number + 1 }, this.#removePods(attempt, false)));
+  }
+
+  #removePods(attempt: Attempt, hasSucceeded: boolean): Promise<unknown> {
+    const { index, bound, podNames, group } = attempt;
+    attempt.completion?.cancel();
+    this.#attempts.delete(index);
+    this.#incomplete.delete(attempt);
+    for (const pod of bound.values()) this.#ledger.remove(pod);
+    for (const name of podNames) {
+      this.#byPodName.delete(name);
+      this.#deleting.add(name);
+    }
+    const removed = group.end(hasSucceeded, this.#nodeWrites);
+    this.#track(removed, () => podNames.forEach((name) => this.#deleting.delete(name)));
+    return removed;
+  }
+
+  #failNode(node: string): void {
+    this.#downNodes.add(node);
+    this.#writeNode(() => this.#parts.cluster.removeNode(node));
+    const lost = [...this.#ledger.node(node).pods.keys()].map((name) => must(this.#byPodName.get(name)));
+    for (const attempt of new Set(lost)) this.#restart(attempt, 'lost a node', restartFromZero);
+  }
+
+  #restoreNode(node: string): void {
+    this.#downNodes.delete(node);
+    this.#writeNode(() => this.#parts.cluster.addNode(node));
+  }
+
+  #writeNode(write: () => Promise<void>): void {
+    this.#nodeWrites = this.#nodeWrites.then(write);
+    this.#track(this.#nodeWrites);
+  }
+}
+
+/** Keeps rounding from firing a timer just before its event is due. */
+const timerSlackMillis = 0.001;
+
+function preemptionCostOf(
+  { metadata: { annotations = {} } }: Pod,
+  byDefault: PreemptionCost,
+): PreemptionCost {
+  const progress = annotations[jobAnnotations.preemptedProgress];
+  const overheadSeconds = Number(annotations[jobAnnotations.preemptedOverhead]);
+  return {
+    progress: progress === 'keep' || progress === 'restart' ? progress : byDefault.progress,
+    overheadMillis: overheadSeconds >= 0 ? overheadSeconds * 1000 : byDefault.overheadMillis,
+  };
+}

@@ -1,0 +1,92 @@
+import { writeFileSync } from 'node:fs';
+import { basename, join, resolve } from 'node:path';
+
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import { usageError } from '../../../../src/host/options.ts';
+import { splitWords } from '../../../../src/host/policies/policy-text.ts';
+import type { Child, Children } from '../../../../src/host/supervisor/children.ts';
+import { nvidiaGpu, nvidiaModelKey, type GpuRequest } from '../../../../src/scheduler/state/gpus.ts';
+
+/** The command line of a scheduler that is not drydock's. */
+export interface SchedulerProgram {
+  /** The name in results. */
+  readonly name: string;
+  readonly command: string;
+  /** May contain placeholders. */
+  readonly args: readonly string[];
+}
+
+const placeholders = ['kubeconfig', 'config', 'scheduler-name'] as const;
+const placeholder = /\{([a-z-]+)\}/g;
+/** Suits kube-scheduler and every scheduler that is built on it. */
+const defaultArgs = ['--config={config}', '--secure-port=0'];
+/** The default of 50 requests per second would make the client's rate limiter the bottleneck. */
+const requestsPerSecond = 5000;
+
+/** Parses the value of `--scheduler`. No shell is involved. @throws UserError */
+export function parseSchedulerProgram(text: string): SchedulerProgram {
+  const invalid = (problem: string): Error =>
+    usageError(`invalid --scheduler ${JSON.stringify(text)}: ${problem}`);
+  const [command, ...args] = splitWords(text) ?? [];
+  if (command === undefined || command === '')
+    throw invalid('expected a program and its arguments, with every quote closed');
+  for (const [word, name] of text.matchAll(placeholder)) {
+    if (!placeholders.some((known) => known === name))
+      throw invalid(
+        `unknown placeholder ${word}: expected ${placeholders.map((each) => `{${each}}`).join(', ')}`,
+      );
+  }
+  return { name: basename(command), command, args: args.length === 0 ? defaultArgs : args };
+}
+
+/** Starts the program. `{config}` is a KubeSchedulerConfiguration that it writes to `directory`. */
+export function startSchedulerProgram(
+  { command, args }: SchedulerProgram,
+  children: Children,
+  run: { readonly directory: string; readonly kubeconfig: string; readonly schedulerName: string },
+): Child {
+  const { directory, schedulerName } = run;
+  const kubeconfig = resolve(run.kubeconfig);
+  const config = join(directory, 'scheduler-configuration.json');
+  const configuration = {
+    apiVersion: 'kubescheduler.config.k8s.io/v1',
+    kind: 'KubeSchedulerConfiguration',
+    clientConnection: { kubeconfig, qps: requestsPerSecond, burst: requestsPerSecond },
+    leaderElection: { leaderElect: false },
+    profiles: [{ schedulerName }],
+  };
+  writeFileSync(config, JSON.stringify(configuration));
+  const values: Record<string, string> = { kubeconfig, config, 'scheduler-name': schedulerName };
+  const words = args.map((word) => word.replaceAll(placeholder, (_, name: string) => values[name]!));
+  // With KUBECONFIG, a program that lacks the flag does not fall back to the user's own cluster.
+  return children.start('scheduler', words, { command, environment: { KUBECONFIG: kubeconfig } });
+}
+
+/**
+ * Returns the pod with its GPUs as a request for `nvidia.com/gpu` and its GPU models as node affinity, because other
+ * schedulers ignore the annotations of shared GPUs. A fraction of a GPU becomes a whole one.
+ */
+export function withDevicePluginGpus(pod: Pod, gpu: GpuRequest | undefined): Pod {
+  const { containers, affinity } = pod.spec;
+  const [first, ...others] = containers;
+  if (gpu === undefined || gpu.byDevicePlugin === true || first === undefined) return pod;
+  const requests = { ...first.resources?.requests, [nvidiaGpu]: `${gpu.count}` };
+  const model = { key: nvidiaModelKey, operator: 'In', values: gpu.models } as const;
+  const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [
+    {},
+  ];
+  const nodeSelectorTerms = terms.map((term) => ({
+    ...term,
+    matchExpressions: [...(term.matchExpressions ?? []), model],
+  }));
+  const nodeAffinity = {
+    ...affinity?.nodeAffinity,
+    requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms },
+  };
+  const spec = {
+    ...pod.spec,
+    containers: [{ ...first, resources: { requests } }, ...others],
+    ...(gpu.models.length > 0 && { affinity: { ...affinity, nodeAffinity } }),
+  };
+  return { ...pod, spec };
+}

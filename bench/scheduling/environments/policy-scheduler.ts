@@ -1,0 +1,44 @@
+import type { LeaderElectionTiming } from '../../../src/client/leader-elector.ts';
+import type { Containment } from '../../../src/platform/containment.ts';
+import type { PolicySource } from '../../../src/scheduler/framework.ts';
+import { Scheduler } from '../../../src/scheduler/scheduler.ts';
+import type { ClusterAccess } from './driver/fake-cluster.ts';
+import { scopedClient } from './driver/run-scope.ts';
+import type { Workload } from './driver/trace-driver.ts';
+
+export interface PolicySchedulerOptions {
+  readonly policy: PolicySource;
+  readonly workload: Workload;
+  /** If undefined, the scheduler runs without leader election. */
+  readonly leaderElection?: LeaderElectionTiming;
+  /** Called whenever the scheduler starts to watch pods, which only a leader does. */
+  readonly onLeading: () => void;
+  /** Receives the exceptions that a scheduler would otherwise log and survive, because they invalidate a benchmark. */
+  readonly fail: (error: unknown) => void;
+}
+
+/** Runs drydock's scheduler with a policy on the nodes and pods of a run, until `signal` aborts. */
+export function runPolicyScheduler(
+  { platform, client, scope }: ClusterAccess,
+  { policy, workload, leaderElection, onLeading, fail }: PolicySchedulerOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const containment: Containment = {
+    contain: (_site, error) => fail(error),
+    countOf: () => 0,
+  };
+  const onWatch = (resource: string): void => (resource === 'pods' ? onLeading() : undefined);
+  const scheduler = new Scheduler(
+    { ...platform, containment },
+    {
+      client: scopedClient(client, scope, onWatch),
+      identity: platform.hostname,
+      ...(leaderElection === undefined ? { lease: 'none' } : { leaderElection }),
+      policy,
+      schedulerName: scope.schedulerName,
+      timeScale: workload.timeScale,
+      preemption: workload.preemption,
+    },
+  );
+  return scheduler.run(signal);
+}

@@ -1,0 +1,186 @@
+import { join } from 'node:path';
+
+import type { Engine } from '../../../sim/core/event-loop.ts';
+import { appended } from '../../../src/base/lists.ts';
+import { policyNameOf } from '../../../src/host/policies/policy-text.ts';
+import { runPlan, type RunPlan } from '../replay/run.ts';
+import type { ReplayReport } from '../replay/run-recorder.ts';
+import type { Trace } from '../replay/trace.ts';
+import { fileNameOf } from '../report/file-name.ts';
+import { BufferedFile } from '../runs/buffered-file.ts';
+import { summarizeRun, type RunResult, type RunTask } from '../runs/task.ts';
+import { readTraceSource } from '../traces/registry.ts';
+import type { Column } from './difference-sections.ts';
+import {
+  differenceOf,
+  Placements,
+  startDifferencesOf,
+  type ComparedRun,
+  type Environment,
+  type RunDifference,
+} from './differences.ts';
+import type { ForeignScheduler } from './live/play-live.ts';
+import { runOnCluster, type ClusterFacts } from './run-on-cluster.ts';
+import { planPace, type Pace } from './time-scale.ts';
+
+export interface EnvironmentSettings {
+  /** The first is the baseline of the others. */
+  readonly environments: readonly Environment[];
+  readonly timeScale: number | undefined;
+  readonly kubeconfig: string | undefined;
+  /** Runs in `live`, and is compared with the first policy. */
+  readonly foreign: ForeignScheduler | undefined;
+  /** Whether the policies run in `live` too. */
+  readonly runsPoliciesLive: boolean;
+  readonly engine: Engine;
+  /** Calls `run` with a signal that aborts when the user interrupts the command. */
+  readonly interruptibly: <T>(run: (signal: AbortSignal) => Promise<T>) => Promise<T>;
+  readonly warn: (line: string) => void;
+  /** Called before each run on a cluster. */
+  readonly onStart: (label: string, environment: Environment, pace: Pace) => void;
+}
+
+export interface EnvironmentRun {
+  readonly policy: string;
+  readonly environment: Environment;
+  /** With several environments, its policy is labelled like `easy@sim`, so that tables and files tell the runs apart. */
+  readonly result: RunResult;
+  readonly cluster: ClusterFacts | undefined;
+  /** Undefined for the baseline. */
+  readonly difference: RunDifference | undefined;
+  readonly startDifferenceSeconds: readonly number[];
+  /** The label of the run that this one is compared with, or its own. */
+  readonly baseline: string;
+}
+
+/** A run that is yet to happen. */
+interface Entry {
+  readonly task: RunTask;
+  readonly policy: string;
+  readonly environment: Environment;
+  readonly foreign?: ForeignScheduler;
+}
+
+/**
+ * Runs each task in each environment, one run at a time, so that live runs do not compete for the processor.
+ *
+ * @throws UserError
+ */
+export async function runInEnvironments(
+  tasks: readonly RunTask[],
+  settings: EnvironmentSettings,
+): Promise<readonly EnvironmentRun[]> {
+  const bySeed = new Map<number, RunTask[]>();
+  for (const task of tasks) bySeed.set(task.plan.seed, appended(bySeed.get(task.plan.seed), task));
+  const runs: EnvironmentRun[] = [];
+  for (const [seed, ofSeed] of bySeed) {
+    const trace = readTraceSource(ofSeed[0]!.plan.trace, seed, settings.warn);
+    // A trace that is too large is rejected before anything runs.
+    for (const environment of settings.environments)
+      if (environment !== 'replay') planPace(trace, environment, settings.timeScale);
+    for (const entries of groupEntries(ofSeed, settings))
+      runs.push(...(await runGroup(entries, trace, settings)));
+  }
+  return runs;
+}
+
+/** Returns the columns of each group of runs that have the same baseline. */
+export function columnsOf(runs: readonly EnvironmentRun[]): readonly (readonly Column[])[] {
+  return [...new Set(runs.map(({ baseline }) => baseline))].map((baseline) => {
+    const group = runs.filter((run) => run.baseline === baseline);
+    return [...new Set(group.map(({ result }) => result.report.policy))].map((label) => {
+      const own = group.filter(({ result }) => result.report.policy === label);
+      return {
+        label,
+        reports: own.map(({ result }) => result.report),
+        agreements: own.flatMap(({ difference }) => difference?.jobs ?? []),
+        startDifferenceSeconds: own.flatMap((run) => run.startDifferenceSeconds),
+      };
+    });
+  });
+}
+
+/** Returns one group for each policy. The first entry of a group is its baseline. */
+function groupEntries(
+  tasks: readonly RunTask[],
+  { environments, foreign, runsPoliciesLive }: EnvironmentSettings,
+): readonly (readonly Entry[])[] {
+  const names = tasks.map(({ plan }) => policyNameOf(plan.policy));
+  return tasks.map((task, i) =>
+    environments.flatMap((environment): Entry[] => {
+      const own =
+        environment === 'live' && !runsPoliciesLive ? [] : [{ task, policy: names[i]!, environment }];
+      if (environment !== 'live' || foreign === undefined || i > 0) return own;
+      const name = foreign.program?.name ?? foreign.schedulerName;
+      return [
+        ...own,
+        { task, policy: names.includes(name) ? `${name}-foreign` : name, environment, foreign },
+      ];
+    }),
+  );
+}
+
+async function runGroup(
+  entries: readonly Entry[],
+  trace: Trace,
+  settings: EnvironmentSettings,
+): Promise<readonly EnvironmentRun[]> {
+  const runs: EnvironmentRun[] = [];
+  let first: { readonly run: ComparedRun; readonly label: string } | undefined;
+  for (const entry of entries) {
+    const { task, policy, environment } = entry;
+    const label = settings.environments.length > 1 ? `${policy}@${environment}` : policy;
+    const placements = new Placements();
+    const log = openLog(task, label);
+    const write = (line: string): void => {
+      placements.add(line);
+      log?.write(line);
+    };
+    const { cluster, ...report } = await runEntry(entry, label, trace, settings, write).finally(() =>
+      log?.close(),
+    );
+    const run = { environment, report, placements };
+    runs.push({
+      policy,
+      environment,
+      result: summarizeRun({ ...report, policy: label }, trace, task),
+      cluster,
+      difference: first && differenceOf(run, first.run),
+      startDifferenceSeconds: first === undefined ? [] : startDifferencesOf(run, first.run),
+      baseline: first?.label ?? label,
+    });
+    first ??= { run, label };
+  }
+  return runs;
+}
+
+async function runEntry(
+  { task: { plan }, policy, environment, foreign }: Entry,
+  label: string,
+  trace: Trace,
+  { timeScale, kubeconfig, engine, interruptibly, warn, onStart }: EnvironmentSettings,
+  write: (line: string) => void,
+): Promise<ReplayReport & { readonly cluster?: ClusterFacts }> {
+  const hooks = { write, warn };
+  if (environment === 'replay') return (await runPlan(plan, hooks)).report;
+  const pace = planPace(trace, environment, timeScale);
+  onStart(label, environment, pace);
+  if (environment === 'sim')
+    return runOnCluster(plan, { trace, pace, venue: { environment, engine } }, hooks);
+  const named: RunPlan = foreign === undefined ? plan : { ...plan, policy };
+  return interruptibly((signal) =>
+    runOnCluster(
+      named,
+      { trace, pace, venue: { environment, kubeconfig, scheduler: foreign, signal } },
+      hooks,
+    ),
+  );
+}
+
+function openLog(
+  { plan: { seed, withFaults }, outDirectory }: RunTask,
+  label: string,
+): BufferedFile | undefined {
+  const name = `decisions-${fileNameOf(label.replace('@', '-'))}-${seed}${withFaults ? '-faults' : ''}.jsonl`;
+  return outDirectory === undefined ? undefined : new BufferedFile(join(outDirectory, name));
+}

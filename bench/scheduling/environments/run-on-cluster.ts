@@ -1,0 +1,119 @@
+import type { Engine } from '../../../sim/core/event-loop.ts';
+import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
+import type { PolicySource } from '../../../src/scheduler/framework.ts';
+import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
+import { expecting } from '../../../src/scheduler/policies/policy.ts';
+import { nvidiaGpu, wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
+import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
+import { defaultFaults, planOutages } from '../replay/faults.ts';
+import { RunRecorder, type RecorderOptions, type ReplayReport } from '../replay/run-recorder.ts';
+import type { RunPlan } from '../replay/run.ts';
+import type { Trace } from '../replay/trace.ts';
+import { median, quantile } from '../statistics/summary.ts';
+import type { DriverResult, Workload } from './driver/trace-driver.ts';
+import { playLive, type ForeignScheduler } from './live/play-live.ts';
+import { playSimulated } from './sim/play-simulated.ts';
+import type { Pace } from './time-scale.ts';
+
+/** Where a run takes place. */
+export type Venue =
+  | { readonly environment: 'sim'; readonly engine: Engine }
+  | {
+      readonly environment: 'live';
+      readonly kubeconfig: string | undefined;
+      /** If set, this scheduler runs instead of the plan's policy, which only names the results. */
+      readonly scheduler: ForeignScheduler | undefined;
+      /** Stops the run, which then throws the signal's reason. */
+      readonly signal: AbortSignal;
+    };
+
+/** The facts that only a run with an API server has. */
+export interface ClusterFacts {
+  /** The trace's seconds per simulated or real second. */
+  readonly timeScale: number;
+  /** The trace's time from a job's submission until its pods existed. It measures the magnified latency. */
+  readonly submitDelaySeconds: { readonly median: number; readonly p99: number };
+  /** The number of jobs of which some pods were bound while there was no room for the others. */
+  readonly partialGangs: number;
+  /** The control-plane faults of a simulation, in order. */
+  readonly faults: readonly string[];
+}
+
+export interface ClusterReport extends ReplayReport {
+  readonly cluster: ClusterFacts;
+}
+
+/** A delay of this share of the median run time distorts the results enough to warn. */
+const delayShareMax = 0.05;
+
+/** Runs a plan's trace against an API server, and reports it as a replay would. @throws UserError */
+export async function runOnCluster(
+  plan: Omit<RunPlan, 'trace'>,
+  { trace, pace, venue }: { readonly trace: Trace; readonly pace: Pace; readonly venue: Venue },
+  hooks: Pick<RecorderOptions, 'write'> & { readonly warn: (line: string) => void },
+): Promise<ClusterReport> {
+  const { seed, withFaults, lateAfterMillis, preemption = restartFromZero, speedModel } = plan;
+  const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
+  const recorder = new RunRecorder(trace, { ...hooks, warn, lateAfterMillis });
+  const outages = withFaults ? planOutages(trace, defaultFaults, seed) : [];
+  const workload: Workload = { ...pace, trace, preemption, speedModel, outages, recorder };
+  const scheduler = venue.environment === 'live' ? venue.scheduler : undefined;
+  let name = plan.policy;
+  let clairvoyant = false;
+  const disposals: (() => void)[] = [];
+  const load = async (): Promise<PolicySource> => {
+    const source = await loadPolicy(plan.policy, { warn: hooks.warn });
+    ({ name } = source);
+    const create: PolicySource['create'] = () => {
+      const profile = expecting(source.create(), recorder.typicalPods());
+      clairvoyant ||= profile.queue?.clairvoyant === true;
+      // A simulated server that crashes never disposes of its policy.
+      disposals.push(() => profile.dispose?.());
+      return { ...profile, tieBreak: plan.tieBreak ?? profile.tieBreak };
+    };
+    return { name, create };
+  };
+  let result: DriverResult & { readonly faults?: readonly string[] };
+  try {
+    if (venue.environment === 'sim') {
+      const faultSpanMillis = withFaults ? pace.expectedMillis : 0;
+      result = await playSimulated(workload, { ...venue, seed, policy: await load(), faultSpanMillis });
+    } else {
+      const contestant = scheduler ?? { policy: await load() };
+      result = await playLive(workload, { ...venue, contestant }, venue.signal);
+    }
+  } finally {
+    for (const dispose of disposals) dispose();
+  }
+  const { partialGangs, submitDelaysMillis, faults = [] } = result;
+  const delays = submitDelaysMillis.length === 0 ? [0] : submitDelaysMillis.map((millis) => millis / 1000);
+  const submitDelaySeconds = { median: median(delays), p99: quantile(delays, 0.99) };
+  const cluster = { timeScale: pace.timeScale, submitDelaySeconds, partialGangs, faults };
+  for (const line of caveatsOf(trace, result, cluster, scheduler !== undefined)) warn(`${name}: ${line}`);
+  return { ...recorder.report({ policy: name, seed, clairvoyant }), cluster };
+}
+
+function* caveatsOf(
+  { jobs }: Trace,
+  { changedLabels }: DriverResult,
+  { timeScale, submitDelaySeconds, partialGangs }: ClusterFacts,
+  isForeign: boolean,
+): Iterable<string> {
+  if (partialGangs > 0) {
+    const cause = isForeign ? 'the scheduler has no gang scheduling: ' : '';
+    yield `${cause}${partialGangs} gangs started partially, and held nodes while their other pods waited`;
+  }
+  const views = new PodViews();
+  const sharing = jobs.filter(({ pod }) => (views.of(pod).shape.gpu?.milli ?? wholeGpuMilli) < wholeGpuMilli);
+  if (isForeign && sharing.length > 0)
+    yield `${sharing.length} jobs that share GPUs requested whole ones, because ${nvidiaGpu} has no fractions`;
+  const runSeconds = jobs.length === 0 ? Infinity : median(jobs.map(({ runMillis }) => runMillis)) / 1000;
+  if (timeScale > 1 && submitDelaySeconds.median > delayShareMax * runSeconds) {
+    yield (
+      `at --time-scale ${timeScale}, creating a job's pods takes ${submitDelaySeconds.median.toFixed(0)} s of the trace's ` +
+      `time and the median job runs for ${runSeconds.toFixed(0)} s, so latency distorts the results: lower --time-scale`
+    );
+  }
+  if (changedLabels.length > 0)
+    yield `changed or omitted the labels that Kubernetes rejects: ${changedLabels.slice(0, 5).join(', ')}`;
+}
