@@ -71,12 +71,17 @@ export class TimelineNodes {
   /** Returns the profiles that pods on these nodes use. Nodes that are gone are left out. */
   sharesOf(placement: Placement): readonly Share[] {
     const pool = this.#pool;
-    return placement.flatMap(({ node: name, podCount }) => {
-      if (pool !== undefined)
-        return pool.nodes.has(name) ? { profile: pool.kind.bins[0]!.profile, podCount } : [];
+    if (pool !== undefined) {
+      let podCount = 0;
+      for (const part of placement) if (pool.nodes.has(part.node)) podCount += part.podCount;
+      return [{ profile: pool.kind.bins[0]!.profile, podCount }];
+    }
+    const shares: Share[] = [];
+    for (const { node: name, podCount } of placement) {
       const node = this.#cluster.snapshot().node(name);
-      return node === undefined ? [] : { profile: this.#profileOf(node), podCount };
-    });
+      if (node !== undefined) shares.push({ profile: this.#profileOf(node), podCount });
+    }
+    return shares;
   }
 
   #newKind(demand: Amounts, eligible: readonly Candidate[]): PodKind | undefined {
