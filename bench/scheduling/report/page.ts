@@ -33,7 +33,7 @@ const style = `
   .table { overflow-x: auto; margin: 1rem 0 }
   table { border-collapse: collapse; border-block: 1.5px solid; font-size: 14px; font-variant-numeric: tabular-nums }
   thead { border-bottom: 1px solid } tbody tr:nth-child(even) { background: #f5f5f5 }
-  th, td { padding: .15rem .7rem; text-align: right } td, tbody th { white-space: nowrap }
+  th, td { padding: .15rem .7rem; text-align: right; vertical-align: baseline } td span, td small, tbody th { white-space: nowrap } small { color: #555 }
   tbody th { text-align: left; font-weight: normal }
   .figures { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 24rem), 1fr)); gap: 1.5rem 3rem }
   figure { margin: 0; max-width: 30rem; break-inside: avoid } svg { width: 100%; height: auto }
@@ -85,10 +85,15 @@ function renderNotes(notes: readonly string[]): string {
 }
 
 function renderTable({ head, rows }: Table): string {
-  const cells = (tag: string, texts: readonly string[]): string =>
-    texts.map((text) => `<${tag}>${escapeHtml(text)}</${tag}>`).join('');
-  const body = rows.map((row) => `<tr>${cells('th', row.slice(0, 1))}${cells('td', row.slice(1))}</tr>`);
-  return `<div class="table"><table><thead><tr>${cells('th', head)}</tr></thead><tbody>\n${body.join('\n')}\n</tbody></table></div>`;
+  const header = (text: string): string => `<th>${escapeHtml(text).replaceAll(/[(+,]/g, '$&<wbr>')}</th>`;
+  const body = rows.map(([name = '', ...cells]) => `<tr><th>${escapeHtml(name)}</th>${cells.map(renderCell).join('')}</tr>`);
+  return `<div class="table"><table><thead><tr>${head.map(header).join('')}</tr></thead><tbody>\n${body.join('\n')}\n</tbody></table></div>`;
+}
+
+/** Intervals and remarks are smaller than the value, and move to a line of their own in a wide table. */
+function renderCell(text: string): string {
+  const [value, ...others] = text.split(/ (?=[[(])/).map(escapeHtml);
+  return `<td><span>${value!}</span>${others.map((part) => ` <small>${part}</small>`).join('')}</td>`;
 }
 
 function renderFigure({ name, caption, svg }: Figure): string {

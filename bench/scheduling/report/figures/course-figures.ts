@@ -63,20 +63,31 @@ export function ganttFigures(runs: readonly RunResult[]): readonly Figure[] {
     windows.flatMap((each) => each[i] ?? []).reduce((sum, job) => sum + interestOf(job), 0),
   );
   const best = scores.indexOf(Math.max(...scores));
-  return shown.flatMap((run, i) =>
-    windows[i]![best] === undefined ? [] : ganttFigure(run, windows[i]![best]),
+  if (best < 0) return [];
+  const spans = windows.map((each) => spanOf(each[best]!));
+  // Charts share their axis where that leaves each of them legible.
+  return shown.map((run, i) =>
+    ganttFigure(run, windows[i]![best]!, Math.max(...spans.filter((span) => span <= 3 * spans[i]!))),
   );
+}
+
+function originOf(jobs: readonly JobHistory[]): number {
+  return extentOf(jobs.flatMap(({ periods }) => periods[0]?.fromMillis ?? []))[0];
+}
+
+/** Returns the milliseconds that a chart shows. It cuts off the longest jobs, which would squeeze all others. */
+function spanOf(jobs: readonly JobHistory[]): number {
+  const originMillis = originOf(jobs);
+  const ends = jobs.map(({ periods }) => (periods.at(-1)?.toMillis ?? originMillis) - originMillis);
+  return Math.max(1, Math.min(Math.max(...ends), 1.5 * quantile(ends, 0.85)));
 }
 
 function interestOf({ restarts, periods }: JobHistory): number {
   return restarts > 0 ? 10 : Number(periods.some(({ state }) => state === 'waiting'));
 }
 
-function ganttFigure({ report, trace }: RunResult, jobs: readonly JobHistory[]): Figure {
-  const [originMillis] = extentOf(jobs.flatMap(({ periods }) => periods[0]?.fromMillis ?? []));
-  const ends = jobs.map(({ periods }) => (periods.at(-1)?.toMillis ?? originMillis) - originMillis);
-  // A few long jobs would otherwise squeeze all others against the axis.
-  const untilMillis = Math.max(1, Math.min(Math.max(...ends), 1.5 * quantile(ends, 0.85)));
+function ganttFigure({ report, trace }: RunResult, jobs: readonly JobHistory[], untilMillis: number): Figure {
+  const originMillis = originOf(jobs);
   const unit = timeUnitFor(untilMillis);
   const [first, last] = [jobs[0]!.number, jobs.at(-1)!.number];
   const title = `Schedule of ${policyLabel(report)}`;

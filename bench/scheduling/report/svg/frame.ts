@@ -47,7 +47,7 @@ export function renderXAxis(plot: Plot, axis: Axis, title: string): Block {
   const xs = axis.ticks.map(({ value }) => xOf(plot, axis, value));
   const widest = axis.ticks.reduce((most, { label }) => Math.max(most, textWidth(label)), 0);
   const stride = xs.length < 2 ? 1 : Math.ceil((widest + 5) / (xs[1]! - xs[0]!));
-  const labelY = bottom + tickLength + 8;
+  const labelY = bottom + tickLength + 10;
   const titleLines = wrapText(title, right - left, labelLinesMax);
   const titleHeight = titleLines.length * lineHeight;
   return {

@@ -1,7 +1,7 @@
 import { linearAxis } from './axis.ts';
-import { plotRight, renderLegend, renderXAxis, svgDocument, topMargin, xOf, yTitleElement } from './frame.ts';
+import { figureWidth, plotRight, renderLegend, renderXAxis, svgDocument, topMargin, xOf, yTitleElement } from './frame.ts';
 import { colorOf } from './series-style.ts';
-import { lineHeight, round, textElement, textWidth } from './text.ts';
+import { lineHeight, round, textElement, textWidth, wrapText } from './text.ts';
 
 export interface GanttBar {
   readonly state: 'waiting' | 'running';
@@ -22,6 +22,7 @@ interface GanttChart {
 
 const plotHeightMax = 240;
 const rowHeightMax = 16;
+const titleLinesMax = 3;
 const barWidthMin = 0.8;
 const fills = { waiting: '#c4c4c4', running: colorOf(0) };
 
@@ -29,23 +30,25 @@ export function renderGanttChart({ title, xTitle, until, rows }: GanttChart): st
   const axis = linearAxis([0, until]);
   const axisEnd = axis.ticks.at(-1)!.value;
   const rowHeight = Math.min(rowHeightMax, plotHeightMax / rows.length);
+  const titleLines = wrapText(title, figureWidth - 16, titleLinesMax);
+  const top = topMargin + titleLines.length * lineHeight;
   const plot = {
     left: Math.ceil(lineHeight + 14 + textWidth(String(rows.at(-1)?.number ?? ''))),
     right: plotRight(axis),
-    top: topMargin,
-    bottom: round(topMargin + rows.length * rowHeight + 2),
+    top,
+    bottom: round(top + rows.length * rowHeight + 2),
   };
   const horizontal = renderXAxis(plot, axis, xTitle);
   const barHeight = rowHeight * 0.7;
   const bar = (state: GanttBar['state'], left: number, right: number, y: number, height: number): string =>
     `<rect class="${state}" x="${left}" y="${round(y - height / 2)}" width="${round(Math.max(barWidthMin, right - left))}" height="${round(height)}" fill="${fills[state]}"/>`;
 
-  const stride = Math.ceil((lineHeight + 4) / rowHeight);
+  const stride = [1, 2].find((each) => each * rowHeight > lineHeight + 2) ?? 5;
   const [bars, marks] = [[] as string[], [] as string[]];
   let [hasInterruptions, hasCuts] = [false, false];
   for (const [i, row] of rows.entries()) {
     const y = round(plot.top + (i + 0.5) * rowHeight);
-    if (i % stride === 0) bars.push(textElement(String(row.number), plot.left - 5, y, 'end'));
+    if (row.number % stride === 0) bars.push(textElement(String(row.number), plot.left - 5, y, 'end'));
     for (const { state, from, to, isInterrupted } of row.bars.filter((each) => each.from <= axisEnd)) {
       const right = xOf(plot, axis, to);
       bars.push(bar(state, xOf(plot, axis, from), right, y, state === 'running' ? barHeight : barHeight / 2));
@@ -82,8 +85,8 @@ export function renderGanttChart({ title, xTitle, until, rows }: GanttChart): st
     ],
     horizontal.bottom,
   );
-  const elements = [
-    ...horizontal.elements,
+  const heading = textElement(titleLines, figureWidth / 2, top / 2, 'middle');
+  const elements = [heading, ...horizontal.elements,
     yTitleElement(plot, ['Job']),
     ...bars,
     ...marks,
