@@ -44,7 +44,7 @@ describe('a line chart', () => {
     const svg = render(labels);
     expect(new Set(svg.match(/stroke="#\w+" stroke-width="1.4" stroke-dasharray="[^"]+"/g)).size).toBe(30);
     const texts = [...svg.matchAll(/<text x="([\d.]+)" y="([\d.]+)" text-anchor="start">([^<]*)/g)];
-    expect(texts.filter(([, , , text]) => /policy-\d+$|^\d+$/.test(text!))).toHaveLength(30);
+    expect(texts.filter(([, , , text]) => /policy-\d+$/.test(text!))).toHaveLength(30);
     for (const [i, [, x, y, text]] of texts.entries()) {
       expect(Number(x) + textWidth(text!)).toBeLessThanOrEqual(figureWidth);
       expect(Number(y)).toBeLessThan(Number(/height="(\d+)"/.exec(svg)![1]));

@@ -30,10 +30,10 @@ const style = `
     color: #1a1a1a; background: #fff }
   h1 { font-size: 1.5rem } h2 { font-size: 1.2rem; margin-top: 2.5rem } h1, h2, p, figcaption { overflow-wrap: anywhere }
   p { margin: .4rem 0 } a { color: #0072b2 } pre { white-space: pre-wrap; overflow-wrap: anywhere }
-  .table { overflow-x: auto; margin: 1rem 0 }
+  .table { overflow-x: auto; margin: 1rem 0; width: calc(50vw + 50% - 2rem) }
   table { border-collapse: collapse; border-block: 1.5px solid; font-size: 14px; font-variant-numeric: tabular-nums }
   thead { border-bottom: 1px solid } tbody tr:nth-child(even) { background: #f5f5f5 }
-  th, td { padding: .15rem .7rem; text-align: right; vertical-align: baseline } td span, td small, tbody th { white-space: nowrap } small { color: #555 }
+  th, td { padding: .2rem .6rem; line-height: 1.25; text-align: right; vertical-align: baseline } td span, td small, tbody th { white-space: nowrap } small { display: block; color: #555 }
   tbody th { text-align: left; font-weight: normal }
   .figures { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 24rem), 1fr)); gap: 1.5rem 3rem }
   figure { margin: 0; max-width: 30rem; break-inside: avoid } svg { width: 100%; height: auto }
@@ -85,12 +85,15 @@ function renderNotes(notes: readonly string[]): string {
 }
 
 function renderTable({ head, rows }: Table): string {
-  const header = (text: string): string => `<th>${escapeHtml(text).replaceAll(/[(+,]/g, '$&<wbr>')}</th>`;
-  const body = rows.map(([name = '', ...cells]) => `<tr><th>${escapeHtml(name)}</th>${cells.map(renderCell).join('')}</tr>`);
+  const header = (text: string): string =>
+    `<th>${escapeHtml(text).replaceAll(/(?=[(+])|(?<=,)/g, '<wbr>')}</th>`;
+  const body = rows.map(
+    ([name = '', ...cells]) => `<tr><th>${escapeHtml(name)}</th>${cells.map(renderCell).join('')}</tr>`,
+  );
   return `<div class="table"><table><thead><tr>${head.map(header).join('')}</tr></thead><tbody>\n${body.join('\n')}\n</tbody></table></div>`;
 }
 
-/** Intervals and remarks are smaller than the value, and move to a line of their own in a wide table. */
+/** Intervals and remarks go below the value, to keep the table narrow. */
 function renderCell(text: string): string {
   const [value, ...others] = text.split(/ (?=[[(])/).map(escapeHtml);
   return `<td><span>${value!}</span>${others.map((part) => ` <small>${part}</small>`).join('')}</td>`;

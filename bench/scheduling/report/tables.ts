@@ -128,5 +128,7 @@ export function signed(value: number): string {
 }
 
 function withInterval({ mean, from, to }: Estimate, format: (value: number) => string): string {
-  return from === null || to === null ? format(mean) : `${format(mean)} [${format(from)}, ${format(to)}]`;
+  return from === null || to === null || from === to
+    ? format(mean)
+    : `${format(mean)} [${format(from)}, ${format(to)}]`;
 }

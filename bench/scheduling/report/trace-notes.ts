@@ -5,9 +5,15 @@ import { accountingLines } from '../traces/ledger.ts';
 import { capitalized } from './figure.ts';
 import { counted } from './tables.ts';
 
-/** Describes the trace of a run in one line: its size, and how many rows were dropped or changed. */
-export function traceSummary({ trace: { nodes, jobs, accounting } }: RunResult): string {
-  const size = `Trace: ${counted(jobs, 'job')} on ${counted(nodes, 'node')}`;
+/** Describes the first run's trace in one line: its size, and how many rows were dropped or changed. */
+export function traceSummary(runs: readonly RunResult[]): string {
+  const text = describeTrace(runs[0]!);
+  const isCommon = runs.every((run) => describeTrace(run) === text);
+  return `Trace${isCommon ? '' : ` of seed ${runs[0]!.report.seed}`}: ${text}`;
+}
+
+function describeTrace({ trace: { nodes, jobs, accounting } }: RunResult): string {
+  const size = `${counted(jobs, 'job')} on ${counted(nodes, 'node')}`;
   if (accounting === undefined) return `${size}.`;
   const { rows, accepted, merged, dropped, changed, selected, arrivalScale } = accounting;
   const total = (counts: readonly RowCount[]): number => counts.reduce((sum, { count }) => sum + count, 0);
@@ -29,5 +35,5 @@ export function traceNotes(runs: readonly RunResult[]): readonly string[] {
   const warnings = runs
     .flatMap((run) => filter.select(run))
     .filter((warning) => !reasons.some((reason) => warning.endsWith(reason)));
-  return [traceSummary(runs[0]!), ...reasons, ...warnings, ...filter.closingLines()].map(capitalized);
+  return [traceSummary(runs), ...reasons, ...warnings, ...filter.closingLines()].map(capitalized);
 }

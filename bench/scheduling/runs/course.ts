@@ -25,7 +25,7 @@ interface Period {
   readonly isInterrupted: boolean;
 }
 
-const stepCount = 100;
+const stepCount = 50;
 const windowsMax = 16;
 const jobsPerWindow = 40;
 export const periodsPerJobMax = 100;

@@ -25,7 +25,8 @@ export function cdfFigures(runs: readonly RunResult[]): readonly Figure[] {
       curves.flatMap(({ points }) => points.map(({ x }) => x).filter((x) => x > 0)),
     );
     // Leave room on the left, so that the share of zeros is distinct from the first positive value.
-    const xAxis = logAxis([Math.max(secondsMin, min * 0.99), Math.max(1, max)]);
+    const hasZeros = curves.some(({ points }) => points[0]?.x === 0);
+    const xAxis = logAxis([Math.max(secondsMin, hasZeros ? min * 0.99 : min), Math.max(1, max)]);
     const lines = curves.map(({ label, points }) => ({
       label,
       points: [

@@ -2,11 +2,14 @@ import type { Estimate } from '../../statistics/estimate.ts';
 
 export interface Axis {
   readonly ticks: readonly { readonly value: number; readonly label: string }[];
+  /** The values of short ticks without labels. */
+  readonly minorTicks?: readonly number[];
   /** Maps a value to its position along the axis, from 0 to 1. Values beyond the axis map to its ends. */
   fraction(value: number): number;
 }
 
 const intervalsMax = 6;
+const minorDecadesMax = 5;
 /** Positive values whose largest is more than this many times the smallest get a logarithmic axis. */
 const linearRatioMax = 50;
 
@@ -31,7 +34,7 @@ export function linearAxis(values: readonly number[]): Axis {
   const intervals = Math.ceil((min + span) / step - 1e-9) - first;
   const ticks = Array.from({ length: intervals + 1 }, (_, i) => (first + i) * step);
   return {
-    ticks: ticks.map((value) => ({ value, label: tickLabel(value, step) })),
+    ticks: ticks.map((value) => ({ value, label: tickLabel(value, Math.max(-ticks[0]!, ticks.at(-1)!)) })),
     fraction: (value) => clamp((value / step - first) / intervals),
   };
 }
@@ -46,6 +49,9 @@ export function logAxis(values: readonly number[]): Axis {
       value: Number(`1e${first + i}`),
       label: `10${superscript(first + i)}`,
     })),
+    minorTicks: Array.from({ length: intervals > minorDecadesMax ? 0 : intervals }, (_, i) =>
+      [2, 3, 4, 5, 6, 7, 8, 9].map((factor) => factor * 10 ** (first + i)),
+    ).flat(),
     fraction: (value) => clamp((Math.log10(value) - first) / intervals),
   };
 }
@@ -64,9 +70,9 @@ export function extentOf(values: readonly number[]): readonly [number, number] {
   return [values.reduce((a, b) => Math.min(a, b)), values.reduce((a, b) => Math.max(a, b))];
 }
 
-function tickLabel(value: number, step: number): string {
+function tickLabel(value: number, largest: number): string {
   const [divisor, suffix] =
-    step >= 5e8 ? [1e9, 'G'] : step >= 5e5 ? [1e6, 'M'] : step >= 2e3 ? [1e3, 'k'] : [1, ''];
+    largest >= 1e9 ? [1e9, 'G'] : largest >= 1e6 ? [1e6, 'M'] : largest >= 1e4 ? [1e3, 'k'] : [1, ''];
   // Rounding removes floating-point noise, as in 0.30000000000000004.
   return value === 0 ? '0' : `${Number((value / divisor).toPrecision(12))}${suffix}`;
 }

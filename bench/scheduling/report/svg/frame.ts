@@ -56,6 +56,7 @@ export function renderXAxis(plot: Plot, axis: Axis, title: string): Block {
       strokeElement([
         `M${left} ${top}V${bottom}H${right}`,
         ...xs.map((x) => `M${x} ${bottom}v${tickLength}`),
+        ...(axis.minorTicks ?? []).map((value) => `M${xOf(plot, axis, value)} ${bottom}v${tickLength / 2}`),
       ]),
       ...axis.ticks.flatMap(({ label }, i) =>
         i % stride === 0 ? textElement(label, xs[i]!, labelY, 'middle') : [],
@@ -81,7 +82,10 @@ export function renderYAxis(
   const stride = Math.ceil((lineHeight * (ys.length - 1)) / (bottom - top));
   const elements = [
     gridElement(ys.map((y) => `M${left} ${y}H${right}`)),
-    strokeElement(ys.map((y) => `M${left} ${y}h-${tickLength}`)),
+    strokeElement([
+      ...ys.map((y) => `M${left} ${y}h-${tickLength}`),
+      ...(axis.minorTicks ?? []).map((value) => `M${left} ${yOf(value)}h-${tickLength / 2}`),
+    ]),
     ...axis.ticks.flatMap(({ label }, i) =>
       i % stride === 0 ? textElement(label, left - tickLength - 2, ys[i]!, 'end') : [],
     ),
@@ -99,24 +103,32 @@ export function yTitleElement(
   return `<g transform="rotate(-90)">${text}</g>`;
 }
 
-/** Renders a legend below `top`, in as many columns as fit. Long labels wrap. */
+/** Renders a legend below `top`, in as many columns as fit. A long label gets a row of its own, and wraps. */
 export function renderLegend(entries: readonly LegendEntry[], top: number): Block {
   const width = figureWidth - 2 * margin;
   const labelOffset = swatchWidth + 5;
-  const widest = entries.reduce((most, { label }) => Math.max(most, textWidth(label)), 0);
-  const columnWidth = Math.min(width, labelOffset + widest + 8);
+  const widths = entries.map(({ label }) => labelOffset + textWidth(label) + 8);
+  const widest = Math.min(width, Math.max(0, ...widths));
+  const columnWidth = widest <= width / 2 ? widest : width / 2;
   const columns = Math.min(entries.length, Math.floor(width / columnWidth));
-  const left = (figureWidth - columns * columnWidth) / 2;
+  const rows: number[][] = [];
+  for (const i of entries.keys()) {
+    const row = rows.at(-1);
+    const fits =
+      row !== undefined && row.length < columns && [...row, i].every((each) => widths[each]! <= columnWidth);
+    if (fits) row.push(i);
+    else rows.push([i]);
+  }
+  const left = (figureWidth - Math.max(widest, ...rows.map(({ length }) => length * columnWidth))) / 2;
   const elements: string[] = [];
   let bottom = top + 2;
-  for (let first = 0; first < entries.length; first += columns) {
-    const row = entries.slice(first, first + columns);
-    const labels = row.map(({ label }) => wrapText(label, columnWidth - labelOffset, labelLinesMax));
+  for (const row of rows) {
+    const labels = row.map((i) => wrapText(entries[i]!.label, width - labelOffset, labelLinesMax));
     const height = Math.max(...labels.map(({ length }) => length)) * lineHeight + 2;
-    for (const [column, entry] of row.entries()) {
+    for (const [column, i] of row.entries()) {
       const [x, y] = [round(left + column * columnWidth), bottom + height / 2];
       elements.push(
-        entry.swatch(x, x + swatchWidth, y),
+        entries[i]!.swatch(x, x + swatchWidth, y),
         textElement(labels[column]!, x + labelOffset, y, 'start'),
       );
     }

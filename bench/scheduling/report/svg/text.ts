@@ -23,7 +23,7 @@ export function textWidth(text: string): number {
  */
 export function wrapText(text: string, width: number, linesMax: number): readonly string[] {
   const lines = [''];
-  for (const word of text.split(/(?<=[ ,+/:-]|\S\()/)) {
+  for (const word of text.split(/(?<=[ ,/:])|(?=[(+])/)) {
     for (const piece of textWidth(word) > width ? Array.from(word) : [word]) {
       if (lines.at(-1) !== '' && textWidth((lines.at(-1) + piece).trimEnd()) > width) lines.push('');
       lines[lines.length - 1] += piece;

@@ -6,6 +6,7 @@ import { addPerfCommand } from './perf.ts';
 import { addPodsCommand } from './pods.ts';
 import { addCompareCommand, addReplayCommand } from './replay.ts';
 import { addReproduceCommand } from './reproduce.ts';
+import { addSweepCommand } from './sweep.ts';
 import { addTraceCommand } from './trace.ts';
 import { addWhatIfCommand } from './whatif.ts';
 
@@ -14,6 +15,7 @@ export function addBenchCommand(program: Command): void {
   const bench = program.command('bench').description('compare and benchmark scheduling policies');
   addReplayCommand(bench);
   addCompareCommand(bench);
+  addSweepCommand(bench);
   addWhatIfCommand(bench);
   addTraceCommand(bench);
   addReplayRecordingCommand(bench);

@@ -75,7 +75,7 @@ export async function runTasksInEnvironments(
     compared.length === 0
       ? renderMeans(runs, comparePolicies(runs, metrics))
       : groups.map((columns) => `${renderTable(differenceTable(columns, metrics), [])}\n`).join('') +
-        [traceSummary(runs[0]!), ...differenceNotes].map((line) => `${line}\n`).join('');
+        [traceSummary(runs), ...differenceNotes].map((line) => `${line}\n`).join('');
   return {
     runs,
     sections: [

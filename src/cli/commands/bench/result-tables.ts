@@ -23,12 +23,12 @@ export function renderMeans(runs: readonly RunResult[], comparison: Comparison):
   );
   const { head, rows } = meansTable(comparison);
   const table = { head, rows: [...rows, ['decisions/s', ...speeds], ['decision hash', ...hashes]] };
-  return renderTable(table, [traceSummary(runs[0]!), ...meansNotes(comparison)]);
+  return renderTable(table, [traceSummary(runs), ...meansNotes(comparison)]);
 }
 
 /** Renders the first policy's means, and every other policy's paired difference from it. */
 export function renderDifferences(runs: readonly RunResult[], comparison: Comparison): string {
-  const notes = [traceSummary(runs[0]!), ...meansNotes(comparison), ...significanceNotes(comparison)];
+  const notes = [traceSummary(runs), ...meansNotes(comparison), ...significanceNotes(comparison)];
   return renderTable(differencesTable(comparison, comparison.policies[0]!.policy), notes);
 }
 
