@@ -7,7 +7,9 @@ export const componentMutants: readonly Mutant[] = [
   {
     name: 'assumed-pods-not-counted',
     about: 'The scheduler does not count a pod on its node until the binding is confirmed.',
-    edits: [{ file: 'src/scheduler/core.ts', find: 'this.#cache.assume(pod, name, devices);', replace: '' }],
+    edits: [
+      { file: 'src/scheduler/cycle/reservations.ts', find: 'cache.assume(pod, name, devices);', replace: '' },
+    ],
     witnesses: [`${witnesses}/full-nodes.yaml`],
     witnessSeeds: 2,
   },
