@@ -63,6 +63,15 @@ describe('bench sweep', () => {
     ]);
   });
 
+  it('draws policies with equal file names as separate lines', async () => {
+    const { sweep, write, read } = setUp(
+      experiment.replace('fcfs', () => './b/mine.ts(k=$k)').replace('[2, 4]', '2'),
+    );
+    write('in/b/mine.ts', policy('-k'));
+    await sweep('out');
+    expect(read('out/figures/wait-by-k.svg')).toMatch(/>b\/mine\(k=x\)<.*>mine\(k=x\)</s);
+  });
+
   it('repeats only the runs whose result is damaged or whose inputs changed', async () => {
     const { sweep, read, write, path } = setUp();
     await sweep('out');

@@ -41,19 +41,25 @@ const style = `
 
 /** Writes a self-contained `report.html` and the files of its figures, in place of those of an earlier report. */
 export function writePage(directory: string, page: Page): void {
-  const path = join(directory, 'report.html');
+  removePage(directory);
   mkdirSync(join(directory, 'figures'), { recursive: true });
-  // Only files that the earlier report links to are removed, because the others may be the user's.
-  if (existsSync(path))
-    for (const [, file] of readFileSync(path, 'utf8').matchAll(
-      /<a class="file" href="(figures\/\w[\w.+-]*)">/g,
-    ))
-      rmSync(join(directory, file!), { force: true });
   for (const { name, svg, rows } of page.sections.flatMap(({ figures = [] }) => figures)) {
     writeFileSync(join(directory, 'figures', `${name}.svg`), svg);
     writeFileSync(join(directory, 'figures', `${name}.csv`), csvOf(rows));
   }
-  writeFileSync(path, renderPage(page));
+  writeFileSync(join(directory, 'report.html'), renderPage(page));
+}
+
+/** Removes an earlier report and what it links to. Other files stay, because they may be the user's. */
+function removePage(directory: string): void {
+  const path = join(directory, 'report.html');
+  if (!existsSync(path)) return;
+  const html = readFileSync(path, 'utf8');
+  for (const [, file] of html.matchAll(/<a class="file" href="(figures\/\w[\w.+-]*)">/g))
+    rmSync(join(directory, file!), { force: true });
+  for (const [, details] of html.matchAll(/<a href="(details\/\w[\w.+-]*)\/report.html">/g))
+    removePage(join(directory, details!));
+  rmSync(path);
 }
 
 function renderPage({ title, notes, sections, command }: Page): string {

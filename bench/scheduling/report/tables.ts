@@ -9,6 +9,8 @@ export interface Table {
   readonly rows: readonly (readonly string[])[];
 }
 
+const reliableSeedsMin = 10;
+
 export function policyLabel({ policy, clairvoyant }: Pick<PolicySummary, 'policy' | 'clairvoyant'>): string {
   return clairvoyant ? `${policy} (clairvoyant)` : policy;
 }
@@ -67,7 +69,12 @@ export function meansNotes({ policies, means }: Comparison): readonly string[] {
   const seeds = Math.max(...policies.map((each) => each.seeds));
   const repeated = policies.filter((each) => each.repeated).map(({ policy }) => policy);
   if (means.some(({ samples }) => samples > 1))
-    notes.push(`Values are means over ${seeds} seeds, with 95% confidence intervals in brackets.`);
+    notes.push(
+      `Values are means over ${seeds} seeds, with 95% confidence intervals in brackets.` +
+        (seeds < reliableSeedsMin
+          ? ` With fewer than ${reliableSeedsMin} seeds, those of skewed metrics such as wait can be too narrow.`
+          : ''),
+    );
   if (repeated.length > 0) {
     notes.push(
       `All ${seeds} seeds gave the same results for ${repeated.length === policies.length ? 'each policy' : repeated.join(', ')}. ` +

@@ -3,12 +3,12 @@ import type { Metric } from '../../replay/metrics.ts';
 import { capitalized, intervalsCaption, metricTitle, type Figure } from '../../report/figure.ts';
 import { fileNameOf } from '../../report/file-name.ts';
 import type { Section } from '../../report/page.ts';
-import { extentOf, fittingAxis, linearAxis, logAxis } from '../../report/svg/axis.ts';
+import { extentOf, fittingAxis, insetAxis, linearAxis, logAxis } from '../../report/svg/axis.ts';
 import { renderDotChart } from '../../report/svg/dot-chart.ts';
 import { renderLineChart } from '../../report/svg/line-chart.ts';
 import { exclusionsOf, policyLabel } from '../../report/tables.ts';
 import type { MetricMean } from '../../statistics/comparison.ts';
-import { policyNameOf } from '../../../../src/host/policies/policy-text.ts';
+import { distinguishPolicies, policyNameOf } from '../../../../src/host/policies/policy-text.ts';
 import { describeConditions, type ExperimentPoint } from './experiment.ts';
 import { fill, fillAll, type Grid } from './grid.ts';
 
@@ -40,7 +40,7 @@ export function sweepSections(
   points: readonly PointMeans[],
   metrics: readonly Metric[],
 ): readonly Section[] {
-  const panels = variablesOf(grid).flatMap((variable) =>
+  const panels = variablesOf(grid, points).flatMap((variable) =>
     Array.from(panelsOf(variable, points), ([title, lines]) => ({ variable, title, lines })),
   );
   const shown = panels.slice(0, Math.floor(figuresMax / Math.max(1, metrics.length)));
@@ -60,7 +60,7 @@ export function sweepSections(
 }
 
 /** Returns the numeric settings and the parameters, or the other settings if none of those varies. */
-function variablesOf({ settings, parameters }: Grid): readonly Variable[] {
+function variablesOf({ settings, parameters }: Grid, points: readonly PointMeans[]): readonly Variable[] {
   const varied = (lists: Grid['settings']): [string, readonly string[]][] =>
     Object.entries(lists).filter(([, values]) => values.length > 1);
   const bySetting = varied(settings).map(([name, values]): Variable => ({
@@ -71,20 +71,22 @@ function variablesOf({ settings, parameters }: Grid): readonly Variable[] {
       return { value: point.conditions[name], panel: describeConditions(others), line: policyLabel(policy) };
     },
   }));
-  const byParameter = varied(parameters).map(([name, values]): Variable => ({
-    name,
-    values,
-    locate({ point, policy, clairvoyant }) {
-      const others = { ...point.parameters, [name]: name };
-      const text = fill(point.policy, others);
-      const isFixed = text === fill(point.policy, point.parameters);
-      return {
+  const byParameter = varied(parameters).map(([name, values]): Variable => {
+    // A line's label has x in place of the parameter, as in `tiresias(overhead=x)`.
+    const textOf = (point: ExperimentPoint): string =>
+      fill(point.policy, { ...point.parameters, [name]: 'x' });
+    const texts = [...new Set(points.map(({ point }) => textOf(point)))];
+    const labels = new Map(distinguishPolicies(texts).map((text, i) => [texts[i]!, policyNameOf(text)]));
+    return {
+      name: bySetting.some((setting) => setting.name === name) ? `parameter-${name}` : name,
+      values,
+      locate: ({ point, clairvoyant }) => ({
         value: point.parameters[name],
-        panel: describeConditions(fillAll(point.settings, others)),
-        line: policyLabel({ policy: isFixed ? policy : policyNameOf(text), clairvoyant }),
-      };
-    },
-  }));
+        panel: describeConditions(fillAll(point.settings, { ...point.parameters, [name]: 'x' })),
+        line: policyLabel({ policy: labels.get(textOf(point))!, clairvoyant }),
+      }),
+    };
+  });
   const preferred = [
     ...bySetting.filter(({ name, values }) => name === 'load' || values.map(Number).every(Number.isFinite)),
     ...byParameter,
@@ -134,7 +136,7 @@ function figureOf(
         title,
         xTitle: variable.name === 'load' ? 'Offered load (share of capacity)' : variable.name,
         yTitle: metricTitle(metric),
-        xAxis: min > 0 && max >= logRatioMin * min ? logAxis(numbers) : linearAxis(numbers),
+        xAxis: insetAxis(min > 0 && max >= logRatioMin * min ? logAxis(numbers) : linearAxis(numbers)),
         yAxis: fittingAxis(estimates),
         shape: 'points',
         lines: series.map((each) => ({

@@ -64,6 +64,11 @@ export function categoryAxis(labels: readonly string[]): Axis {
   };
 }
 
+/** Returns the axis with a margin at both ends, so that markers stay clear of the frame. */
+export function insetAxis(axis: Axis): Axis {
+  return { ...axis, fraction: (value) => 0.04 + 0.92 * axis.fraction(value) };
+}
+
 /** Returns the smallest and the largest value, or zeros if there are none. */
 export function extentOf(values: readonly number[]): readonly [number, number] {
   if (values.length === 0) return [0, 0];

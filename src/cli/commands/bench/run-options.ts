@@ -52,8 +52,6 @@ export function addRunOptions(command: Command): Command {
     .option('--json', 'print JSON');
 }
 
-export { tracesHelp } from '../../../../bench/scheduling/traces/help.ts';
-
 /** Returns one plan for each combination of policy and seed. @throws UserError */
 export function createPlans(options: RunOptions): readonly RunPlan[] {
   const settings = parseSettings(options);
