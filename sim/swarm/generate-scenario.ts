@@ -8,16 +8,19 @@ import type { RawCluster, RawScenario } from '../scenario/raw-scenario.ts';
 import type { RawStep } from '../scenario/read-timeline.ts';
 import { formatMillis, type SwarmContext, type SwarmFault } from './fault.ts';
 import { consensusFaults } from './faults/consensus.ts';
+import { standingFaults } from './faults/standing.ts';
 import { swarmFaults } from './registry.ts';
+import { storeFocuses, type StoreFocus } from './store-focus.ts';
+import { pickWeighted } from './weights.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 
 /** Duration of the fault phase of a generated scenario. */
-export const swarmMillis = 10_000;
+const swarmMillis = 10_000;
 
 /** The share of scenarios that use the Raft timing that `drydock server` ships with. */
 const shippedTimingShare = 0.25;
-/** The share of replicated stores whose scenario concentrates on leader and membership changes. */
-const consensusShare = 0.5;
+/** The shortest mean time between two faults of one kind. */
+const kindPauseMillisMin = 1200;
 
 /**
  * Generates a seed's scenario: the enabled fault kinds and their frequency, the cluster's size and settings,
@@ -28,16 +31,18 @@ const consensusShare = 0.5;
 export function generateSwarmScenario(seed: number): RawScenario {
   const streams = new RandomStreams(seed);
   const shape = streams.stream('swarm/shape');
-  const members = shape.pick([1, 3, 3, 3, 5, 5]);
+  const focus = pickWeighted(streams.stream('swarm/focus'), Object.values(storeFocuses));
+  const members = shape.pick(focus.sizes);
   const raft = streams.stream('swarm/raft');
-  const isAboutConsensus = members > 1 && raft.chance(consensusShare);
-  const workload = generateWorkloads(streams.stream('swarm/workloads'), isAboutConsensus);
+  const workload = generateWorkloads(streams.stream('swarm/workloads'), focus, members);
   const servers = Array.from({ length: members }, (_, i) => `server-${i + 1}`);
   const timing = streams.stream('swarm/timing').chance(shippedTimingShare)
     ? timingOf.default.store
-    : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
+    : focus.electsQuickly && shape.chance(0.75)
+      ? { tickMillis: shape.pick([20, 50]), electionTicks: 5 }
+      : { tickMillis: shape.pick([20, 50, 100]), electionTicks: shape.pick([5, 10]) };
   const target = { servers, electionMillis: timing.tickMillis * timing.electionTicks };
-  const timeline = generateTimeline(streams, target, workload.membership !== undefined, isAboutConsensus);
+  const timeline = generateTimeline(streams, target, workload.membership !== undefined, focus);
   return {
     name: `swarm-${seed}`,
     cluster: {
@@ -46,8 +51,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
       ...(timeline.some((each) => 'upgrade' in each) ? { release: 'older' } : {}),
       tick: formatMillis(timing.tickMillis),
       'election-ticks': timing.electionTicks,
-      // Clients that time out early retry, so that a leader without a quorum collects uncommitted entries.
-      'request-timeout': raft.chance(isAboutConsensus ? 0.5 : 0.1) ? raft.pick(['100ms', '500ms']) : '3s',
+      'request-timeout': raft.chance(0.1) ? raft.pick(['100ms', '500ms']) : '3s',
       // Usually choose small thresholds, so that snapshots, log compaction and snapshot transfers happen
       // often.
       'snapshot-entries': shape.pick([1 + shape.integer(3), 2 + shape.integer(20), 50, 1000]),
@@ -58,6 +62,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
       // With small appends, a follower that catches up passes through states that one large append skips.
       ...(raft.chance(0.5) && { 'append-bytes': raft.pick([1, 150, 1000]) }),
       ...(raft.chance(0.4) && { 'inflight-appends': raft.pick([1, 2, 8]) }),
+      ...focus.settings?.(raft),
     },
     workload,
     timeline,
@@ -96,14 +101,14 @@ function isLong(items: number): boolean {
   return items > 8;
 }
 
-/** Generates the workloads: always `kv`, plus a random subset of the others. */
-function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Workloads {
+/** Generates the workloads: always `kv`, those of the focus, and a random subset of the others. */
+function generateWorkloads(random: RandomStream, focus: StoreFocus, members: number): Workloads {
   const mix = (): number => random.integer(6);
   const client = (): { readonly client?: 'grpc' } => (random.chance(0.25) ? { client: 'grpc' } : {});
   const kv = {
     clients: 1 + random.integer(6),
     keys: 1 + random.integer(5),
-    pause: formatMillis(random.pick(isAboutConsensus ? [20, 50, 200, 500] : [5, 20, 50, 200])),
+    pause: formatMillis(random.pick(focus.pausesMillis)),
     mix: {
       get: mix(),
       put: 1 + mix(),
@@ -119,8 +124,7 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
   };
   const some = <T>(chance: number, generate: () => T): T | undefined =>
     random.chance(chance) ? generate() : undefined;
-  // A scenario about consensus spends its CPU time on elections rather than on clients.
-  const scale = isAboutConsensus ? 0.4 : 1;
+  const scale = focus.background;
   const others = {
     watch: some(0.6 * scale, () => ({ watchers: 1 + random.integer(4), ...client() })),
     lease: some(0.5 * scale, () => ({ holders: 1 + random.integer(3), ...client() })),
@@ -132,7 +136,9 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
     })),
     auth: some(0.25 * scale, () => ({ users: 1 + random.integer(3) })),
     snapshot: some(0.2 * scale, () => ({ every: formatMillis(random.between(500, 3000)) })),
-    membership: some(isAboutConsensus ? 0.5 : 0.15, () => ({
+    // Replacing a single member passes through two voters. If the one that stays crashes before it has persisted the
+    // commit of the removal, it needs the vote of the removed one.
+    membership: some(members > 1 ? 0.2 * scale : 0, () => ({
       every: formatMillis(random.pick([30, 200, random.between(500, 3000)])),
       concurrent: random.pick([1, 2, 2, 3]),
     })),
@@ -140,6 +146,7 @@ function generateWorkloads(random: RandomStream, isAboutConsensus: boolean): Wor
   return {
     kv,
     ...(Object.fromEntries(Object.entries(others).filter(([, value]) => value !== undefined)) as Workloads),
+    ...focus.workloads?.(random),
   };
 }
 
@@ -151,24 +158,51 @@ function generateTimeline(
   streams: RandomStreams,
   target: Omit<SwarmContext, 'random' | 'atMillis'>,
   membersChange: boolean,
-  isAboutConsensus: boolean,
+  focus: StoreFocus,
 ): readonly RawStep[] {
   const chooser = streams.stream('swarm/kinds');
   const meanPauseMillis = chooser.pick([200, 500, 1500]);
   const share = chooser.pick([0.1, 0.3, 0.6]);
+  const some = (faults: readonly SwarmFault[], chance: number): readonly SwarmFault[] =>
+    faults.filter(() => chooser.chance(chance));
   const enabled = [
-    ...swarmFaults.filter(() => chooser.chance(isAboutConsensus ? share / 4 : share)),
-    ...consensusFaults.filter(
-      () => target.servers.length > 1 && chooser.chance(isAboutConsensus ? 0.5 : share / 4),
-    ),
+    ...new Set([
+      ...some(swarmFaults, share * focus.background),
+      ...some(consensusFaults, target.servers.length > 1 ? (share * focus.background) / 4 : 0),
+      ...some(focus.faults, 0.4),
+      ...(focus.faults.length > 0 ? [chooser.pick(focus.faults)] : []),
+    ]),
   ];
+  const standing = [...new Set([...some(standingFaults, 0.08), ...some(focus.standingFaults, 0.8)])];
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
   const chosen = enabled.filter(({ destroysData }) => !(membersChange && destroysData === true));
-  const steps = chosen.flatMap((fault) =>
-    generateSteps(fault, streams, target, meanPauseMillis * chosen.length),
-  );
+  // Few kinds of faults must not follow each other so quickly that the store makes no progress between them.
+  const kindPauseMillis = Math.max(kindPauseMillisMin, meanPauseMillis * chosen.length);
+  const steps = [
+    ...standing.flatMap((fault) =>
+      fault.generate({ ...target, random: streams.stream(`swarm/${fault.name}`), atMillis: 0 }),
+    ),
+    ...(chooser.chance(0.35)
+      ? generateSequence(chosen, streams.stream('swarm/sequence'), target)
+      : chosen.flatMap((fault) => generateSteps(fault, streams, target, kindPauseMillis))),
+  ];
   return steps.toSorted((a, b) => millisOf(a) - millisOf(b));
+}
+
+/** Generates faults one after another, so that none cuts short the effect or the recovery of another. */
+function generateSequence(
+  faults: readonly SwarmFault[],
+  random: RandomStream,
+  target: Omit<SwarmContext, 'random' | 'atMillis'>,
+): readonly RawStep[] {
+  const steps: RawStep[] = [];
+  for (let atMillis = random.between(500, 2000); faults.length > 0 && atMillis < swarmMillis;) {
+    const generated = random.pick(faults).generate({ ...target, random, atMillis });
+    steps.push(...generated.filter((step) => millisOf(step) < swarmMillis));
+    atMillis = Math.max(atMillis, ...generated.map(millisOf)) + random.between(200, 1200);
+  }
+  return steps;
 }
 
 function generateSteps(

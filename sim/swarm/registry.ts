@@ -1,7 +1,7 @@
 import type { SwarmFault } from './fault.ts';
 import { clockFaults } from './faults/clock.ts';
 import { diskFaults } from './faults/disk.ts';
-import { lostDisk } from './faults/lost-disk.ts';
+import { lostDiskFaults } from './faults/lost-disk.ts';
 import { networkFaults } from './faults/network.ts';
 import { releaseFaults } from './faults/release.ts';
 import { hostFaults } from './faults/host.ts';
@@ -16,5 +16,5 @@ export const swarmFaults: readonly SwarmFault[] = [
   ...diskFaults,
   ...clockFaults,
   ...releaseFaults,
-  lostDisk,
+  ...lostDiskFaults,
 ];

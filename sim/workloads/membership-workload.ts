@@ -72,7 +72,7 @@ class Operator {
     let isReplacing = false;
     while (!this.#context.stopped()) {
       const pauseMillis = isReplacing ? Math.min(stepMillisMax, this.#everyMillis) : this.#everyMillis;
-      await clock.sleep(pauseMillis * (0.5 + random.float()));
+      await clock.sleep(pauseMillis * (0.25 + random.float()));
       const listed = await Promise.race([
         this.#call(['MemberList', MemberListRequest.encode({ linearizable: true })]),
         clock.sleep(listMillisMax).then(() => undefined),
@@ -81,6 +81,9 @@ class Operator {
       const { members } = MemberListResponse.decode(listed);
       this.#updateHosts(members);
       const calls = [...this.#removals(members), ...promotions(members), ...this.#additions(members)];
+      // A list succeeds only under an established leader. After a delay, the calls can also reach a new one.
+      await clock.sleep((Math.min(stepMillisMax, pauseMillis) * random.float()) / 2);
+      if (this.#context.stopped()) return;
       // The next step does not wait, as with a client that times out and retries at another member.
       for (const call of calls) void this.#call(call);
       isReplacing = calls.some(([method]) => method !== 'MemberRemove');

@@ -119,7 +119,11 @@ export function inTurn(random: RandomStream, first: Fields, second: Fields): Act
 
 /** Performs an action, and usually reverts it after at most `millisMax`. The cluster must converge either way. */
 export function reverted(random: RandomStream, first: Fields, second: Fields, millisMax = 4000): Actions {
-  return [[0, first], ...(random.chance(0.85) ? [[random.between(300, millisMax), second] as const] : [])];
+  if (random.chance(0.15)) return [[0, first]];
+  return [
+    [0, first],
+    [random.between(100, random.chance(0.4) ? 1000 : millisMax), second],
+  ];
 }
 
 export function deletionOf(random: RandomStream, object: Manifest): Fields {

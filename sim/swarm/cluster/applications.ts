@@ -20,7 +20,7 @@ const kinds: readonly { readonly prefix: string; readonly generate: Generator; r
   { prefix: 'daemon', generate: daemonSet, weight: 3 },
   { prefix: 'set', generate: replicaSet, weight: 1.5 },
   { prefix: 'rc', generate: replicationController, weight: 1 },
-  { prefix: 'cron', generate: cronJob, weight: 2.5 },
+  { prefix: 'cron', generate: cronJob, weight: 3.5 },
   { prefix: 'pod', generate: barePod, weight: 3 },
 ];
 
@@ -54,9 +54,9 @@ export function generateApplications(
     applications.push(application);
   }
   // Applications without pods cost little CPU time.
-  if (features.has('owner graph', 0.6)) applications.push(ownerGraph(contextOf('owner')));
+  if (features.has('owner graph', 0.8)) applications.push(ownerGraph(contextOf('owner')));
   if (features.has('static volumes', 0.35)) applications.push(staticVolumes(contextOf('static')));
-  if (features.has('namespace without pods', 0.4)) {
+  if (features.has('namespace without pods', 0.6)) {
     const contents = [manifest('v1 ConfigMap', { name: 'settings', namespace: 'scratch' })];
     const namespace = deletedNamespace(contextOf('scratch'), contents);
     applications.push({ ...namespace, objects: [...namespace.objects, ...contents], settleMillis: 1500 });

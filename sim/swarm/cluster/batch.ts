@@ -76,8 +76,13 @@ export function cronJob(context: ApplicationContext): Application {
     demand,
     writers: [...jobWriters, ...writers],
     operations: {
-      wait: operation(6, () => [], writers),
-      'skip a minute': operation(2, () => [[0, setClocks({ jump: '+60s' })]], writers),
+      wait: operation(4, () => [], writers),
+      'change the concurrency policy': operation(
+        2,
+        () => [[0, mergePatch(object, { spec: { concurrencyPolicy: random.pick(['Forbid', 'Replace']) } })]],
+        writers,
+      ),
+      'skip a minute': operation(4, () => [[0, setClocks({ jump: '+60s' })]], writers),
       'change the schedule': operation(
         1,
         () => [[0, mergePatch(object, { spec: { schedule: `@every ${count(random, 2, 6)}s` } })]],
@@ -154,7 +159,9 @@ function generateJobSpec(
   };
   // After its failures, a container succeeds.
   const exit = { after: runTime, ...(fails ? { code: 1, times: count(random, 1, 3) } : { code: 0 }) };
-  return { spec, behaviour: generateBehaviour(context, exit), demand: parallelism * units };
+  // Some pods finish without ever being ready.
+  const behaviour = { ...generateBehaviour(context, exit), ...sometimes(random, 0.45, { ready: '20s' }) };
+  return { spec, behaviour, demand: parallelism * units };
 }
 
 function generateFailurePolicy(random: RandomStream, limitsIndexes: boolean): Fields {

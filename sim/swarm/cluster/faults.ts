@@ -82,23 +82,26 @@ function pickAgents({ random, shape, pods }: FaultContext): unknown {
 
 export const agentFaults: Readonly<Record<string, ClusterFault>> = {
   ...hostFaults(pickAgents),
-  'permanent loss': fault(2, (context) => {
+  // The node controller reacts after its grace period of 4 s, and evicts pods 2 s later.
+  'return before the eviction': fault(4, (context) => [
+    [-2000, { cut: pickAgents(context), as: context.name }],
+    [context.random.between(2500, 4500), { heal: context.name }],
+  ]),
+  'permanent loss': fault(3, (context) => {
     const { random, shape } = context;
-    // The node controller reacts only after its grace period, which is 4 s.
-    const perturbation = pickWeighted(random, Object.values(perturbations)).generate({
-      ...context,
-      writers: evictionWriters,
+    const reactions = evictionWriters.flatMap((writer) => {
+      const { generate } = random.chance(0.5)
+        ? perturbations['rejected write']!
+        : pickWeighted(random, Object.values(perturbations));
+      return generate({ ...context, writers: [writer] });
     });
-    return [
-      [0, { crash: shape.agents.at(-1) }],
-      ...perturbation.map(([, action]) => [3000, action] as const),
-    ];
+    return [[-3000, { crash: shape.agents.at(-1) }], ...reactions];
   }),
   'crash at a write': fault(1.5, ({ random }) => {
     const point = { component: 'kubelet', nth: count(random, 1, 4), when: random.pick(['before', 'after']) };
     return [[0, { 'crash-at-write': { ...point, 'restart-after': duration(random, 20, 2000) } }]];
   }),
-  'pods removed while their kubelet is away': fault(2, ({ random, shape, pods, name }) => {
+  'pods removed while their kubelet is away': fault(4, ({ random, shape, pods, name }) => {
     const [start, recovery] = random.pick([
       ['kill', 'restart'],
       ['kill', 'restart'],
@@ -146,22 +149,26 @@ export const serverFaults: Readonly<Record<string, ClusterFault>> = {
     [0, { 'stale-list': { component: random.pick(['controller-manager', 'scheduler']), for: '12s' } }],
     [random.between(500, 3000), { restart: 'servers' }],
   ]),
-  'write of a former leader': fault(3, (context) => {
+  'write of a former leader': fault(5, (context) => {
     const { random, name } = context;
     const component = random.pick(['controller-manager', 'controller-manager', 'scheduler']);
     const host = component === 'scheduler' ? 'scheduler-leader' : 'controller-leader';
     const atMillis = random.between(100, 500);
-    const late: Actions = [[0, { 'delay-write': { component, count: 4, by: duration(random, 7000, 9000) } }]];
+    // A late update would only conflict, whereas a late creation or binding can take effect.
+    const late: Actions = [
+      [0, { 'delay-write': { component, verb: 'create', count: 3, by: duration(random, 8000, 11_000) } }],
+    ];
     return context.shape.servers.length > 1 && random.chance(0.5)
       ? [...late, [atMillis, { pause: { host, for: '6500ms' } }]]
       : [...late, [atMillis, { kill: host, as: name }], [atMillis + 100, { restart: name }]];
   }),
   // The agent resumes its watches at servers that have no history of the events that it missed.
-  'restart while an agent is away': fault(2.5, (context) => {
-    const { random, name } = context;
+  'restart while an agent is away': fault(4, (context) => {
+    const { random, name, pods } = context;
     const atMillis = random.between(500, 2000);
     return [
       [-10, { cut: pickAgents(context), as: name }],
+      [10, { delete: { ...(pods ?? { pods: {} }), count: 3 } }],
       [atMillis, { restart: 'servers' }],
       [atMillis + random.between(500, 2000), { heal: name }],
     ];

@@ -115,7 +115,7 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
     operations: {
       'delete a namespace': operation(1, () => {
         // An attempt creates nothing while the namespace is still terminating.
-        const attempts = [gapMillis(context.random), context.random.between(500, 2500), 4000];
+        const attempts = [...Array.from({ length: 4 }, () => context.random.between(50, 2000)), 3500];
         return [
           [0, { delete: referenceTo(object) }],
           ...attempts.flatMap((millis) => [object, ...contents].map((apply) => [millis, { apply }] as const)),

@@ -81,7 +81,7 @@ export function nodeOperations(random: RandomStream, { agents }: ClusterShape): 
     // Operations that move all pods of a node have a low weight, because they cost the most CPU time.
     operations: {
       cordon: operation(1.5, onAgent('cordon', 'uncordon')),
-      drain: operation(1.5, onAgent('drain', 'uncordon')),
+      drain: operation(2, onAgent('drain', 'uncordon')),
       'drain two nodes': operation(0.4, () => [
         ...inTurn(random, { drain: agents[0] }, { drain: agents[1] }),
         [random.between(3000, 6000), { uncordon: agents.slice(0, 2) }],

@@ -3,8 +3,11 @@
 import type { RandomStream } from '../../core/random-streams.ts';
 import { formatMillis } from '../fault.ts';
 import type { Weighted } from '../weights.ts';
-import type { Actions, ClusterShape, Fields, Writer } from './application.ts';
+import { podWriters, type Actions, type ClusterShape, type Fields, type Writer } from './application.ts';
 import { count, sometimes } from './features.ts';
+
+/** More writes than a component sends during an outage. */
+const rejectedWritesMax = 200;
 
 /** The operation at which a fault is aimed. */
 export interface FaultContext {
@@ -41,7 +44,7 @@ export function someWrite({ random, writers }: FaultContext): Fields {
   };
 }
 
-function someInformer({ random, writers }: FaultContext): Fields {
+function someInformer({ random, writers }: Pick<FaultContext, 'random' | 'writers'>): Fields {
   const [component, resource = 'pods'] = random.pick(writers);
   if (component === 'kubelet')
     return random.pick([
@@ -80,6 +83,61 @@ export const perturbations: Readonly<Record<string, ClusterFault>> = {
     [0, { 'stale-list': { ...someInformer(context), for: duration(context.random, 2000, 5000) } }],
   ]),
 };
+
+/** Lets some informers lag slightly for the whole run, so that caches constantly disagree with each other. */
+export function slowInformers(random: RandomStream, writers: readonly Writer[], forMillis: number): Actions {
+  const informers = new Set(
+    writers
+      .filter(([component, resource]) => component !== 'kubelet' && resource !== undefined)
+      .map(
+        ([component, resource]) =>
+          `${component === 'scheduler' ? component : 'controller-manager'} ${resource!.split('/')[0]}`,
+      ),
+  );
+  return [...informers]
+    .filter(() => random.chance(0.35))
+    .map((informer) => {
+      const [component, resource] = informer.split(' ');
+      return [
+        0,
+        {
+          'lag-informer': {
+            component,
+            resource,
+            for: formatMillis(forMillis),
+            by: duration(random, 100, 900),
+          },
+        },
+      ];
+    });
+}
+
+/**
+ * Disturbs some writers and informers until the faults end. No later write or event then makes up for one that has
+ * failed or was missed, so the cluster converges only if its components retry and relist correctly.
+ */
+export function closingOutages(
+  random: RandomStream,
+  writers: readonly Writer[],
+  untilMillis: number,
+): Actions {
+  const distinct = [...new Map(writers.map((writer) => [writer.join(), writer])).values()];
+  return distinct.flatMap((writer): Actions => {
+    const [component, resource] = writer;
+    const millis = random.between(3000, 8000);
+    const write = { component, ...(resource !== undefined && { resource }), count: rejectedWritesMax };
+    // Every application depends on the writers of pods, so their outages have the most effect.
+    if (random.chance(podWriters.includes(writer) ? 0.5 : 0.3))
+      return [[untilMillis - millis, { 'reject-write': write }]];
+    if (random.chance(0.9)) return [];
+    return [
+      [
+        untilMillis - millis,
+        { 'skip-events': { ...someInformer({ random, writers: [writer] }), for: formatMillis(millis) } },
+      ],
+    ];
+  });
+}
 
 /**
  * Hides an operation's first action from the controllers until after its second one, so that they act on the

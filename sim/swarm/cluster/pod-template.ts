@@ -150,7 +150,7 @@ function generatePlacement({ random, features, name, neighbours, shape }: Applic
   };
   return {
     ...(Object.keys(affinity).length > 0 && { affinity }),
-    ...(uses('spread', 0.4) && { topologySpreadConstraints: [spread] }),
+    ...(random.chance(0.35) && { topologySpreadConstraints: [spread] }),
     ...(affinity.nodeAffinity === undefined &&
       uses('node selector') && { nodeSelector: { [diskLabel]: 'ssd' } }),
     tolerations: generateTolerations(random),

@@ -83,7 +83,7 @@ export function deployment(context: ApplicationContext): Application {
         ...inTurn(random, setImage(), scaleAction(context, object)),
         [3000, pause(false)],
       ]),
-      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 1),
+      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 2),
       ...(claim && {
         'replace a claim': operation(
           5,
@@ -152,7 +152,7 @@ function replicaOwner(
         [0, scaleAction(context, object)],
         ...inTurn(random, { apply: stray }, release),
       ]),
-      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 3),
+      'adopt during a deletion': adoptionDuringDeletion(context, object, stray, 5),
     },
   });
 }

@@ -37,7 +37,7 @@ export function running(
     writers: [...writers, ...writers, ...podWriters],
     operations: {
       ...podOperations(context, 0.7),
-      recreate: operation(2, () => deleteAndRecreate(context.random, object), collectorWriters),
+      recreate: operation(3, () => deleteAndRecreate(context.random, object), collectorWriters),
       ...operations,
     },
   };

@@ -25,6 +25,7 @@ export function statefulSet(context: ApplicationContext): Application {
       whenScaled: random.pick(['Retain', 'Delete']),
     },
   });
+  const isParallel = random.chance(0.5);
   const rollsOnDelete = random.chance(0.12);
   const object = manifest('apps/v1 StatefulSet', context, {
     spec: {
@@ -32,13 +33,14 @@ export function statefulSet(context: ApplicationContext): Application {
       serviceName: name,
       selector: { matchLabels: { app: name } },
       ...(start > 0 && { ordinals: { start } }),
-      ...sometimes(random, 0.45, { podManagementPolicy: 'Parallel' }),
+      ...(isParallel && { podManagementPolicy: 'Parallel' }),
       ...(rollsOnDelete
         ? { updateStrategy: { type: 'OnDelete' } }
         : sometimes(random, 0.25, {
             updateStrategy: { rollingUpdate: { maxUnavailable: random.pick([2, '50%']) } },
           })),
-      ...sometimes(random, 0.45, { minReadySeconds: count(random, 2, 3) }),
+      // An ordered set with this delay takes most of the run to start.
+      ...sometimes(random, isParallel ? 0.65 : 0.25, { minReadySeconds: 3 }),
       ...sometimes(random, 0.3, { revisionHistoryLimit: count(random, 0, 1) }),
       ...(hasClaims && {
         volumeClaimTemplates: [{ metadata: { name: 'data' }, spec: claimSpec() }],

@@ -7,7 +7,14 @@ import { pickWeighted, variedPicker } from '../weights.ts';
 import { podWriters, type Actions, type Application, type ClusterShape, type Fields } from './application.ts';
 import { agentFaults, hasServerFaults, serverFaults } from './faults.ts';
 import { count, type Features } from './features.ts';
-import { hideFirstAction, perturbations, type ClusterFault, type FaultContext } from './perturbations.ts';
+import {
+  closingOutages,
+  hideFirstAction,
+  perturbations,
+  slowInformers,
+  type ClusterFault,
+  type FaultContext,
+} from './perturbations.ts';
 
 /** Operations start in this period. By its start, the first pods are usually running. */
 const operationsMillis = { from: 3500, until: 19_000 };
@@ -93,13 +100,19 @@ function aimFaults(
   let faults = 0;
   const aim = ({ atMillis, ...target }: Planned, generate: ClusterFault['generate']): readonly TimedStep[] =>
     shifted(atMillis, generate({ ...target, random, shape, name: `fault-${++faults}` }));
-  const hostFaults = (kinds: Readonly<Record<string, ClusterFault>>, most: number): readonly TimedStep[] => {
+  // A later operation would replace the pods that a fault has left in a wrong state.
+  const last = [...new Map(operations.filter(({ pods }) => pods).map((each) => [each.pods, each])).values()];
+  const hostFaults = (
+    kinds: Readonly<Record<string, ClusterFault>>,
+    most: number,
+    lastShare: number,
+  ): readonly TimedStep[] => {
     const pick = variedPicker(random, Object.values(kinds));
-    const withPods = operations.filter(({ pods }) => pods !== undefined);
     return Array.from({ length: count(random, 1, most) }, () =>
-      aim(random.pick(random.chance(0.8) ? withPods : operations), pick().generate),
+      aim(random.pick(random.chance(lastShare) ? last : operations), pick().generate),
     ).flat();
   };
+  const writers = operations.flatMap((each) => each.writers);
   const perturbedShare = random.pick([0, 0.2, 0.4, 0.4, 0.6, 0.8]);
   return [
     ...operations.flatMap((each) => [
@@ -108,8 +121,15 @@ function aimFaults(
         : []),
       ...(random.chance(perturbedShare / 2) ? aim(each, hideFirstAction) : []),
     ]),
-    ...(features.has('agent faults', 0.55) ? hostFaults(agentFaults, 3) : []),
-    ...(hasServerFaults(features) ? hostFaults(serverFaults, 2) : []),
+    ...(features.has('slow informers', 0.6)
+      ? shifted(
+          operationsMillis.from,
+          slowInformers(random, writers, faultsEndMillis - operationsMillis.from),
+        )
+      : []),
+    ...(features.has('closing outages', 0.6) ? closingOutages(random, writers, faultsEndMillis) : []),
+    ...(features.has('agent faults', 0.7) ? hostFaults(agentFaults, 4, 0.7) : []),
+    ...(hasServerFaults(features) ? hostFaults(serverFaults, 2, 0.3) : []),
   ];
 }
 

@@ -39,6 +39,30 @@ function cutFromPeers(context: SwarmContext, host: string): readonly ReturnType<
   ];
 }
 
+/** Faults after which a leader still serves clients although it has a successor. */
+export const deposedLeaderFaults: readonly SwarmFault[] = [
+  {
+    // The leader collects a long uncommitted suffix, and returns before its successor has appended as much.
+    name: 'leader cut for one election',
+    generate: ({ random, atMillis, electionMillis = tickMillis * electionTicks }) => [
+      step(atMillis, { cut: ['leader', 'followers'] }),
+      ...healSteps(random, atMillis + electionMillis * random.between(1.1, 2.2)),
+    ],
+  },
+  {
+    // The leader resumes with its clients' requests queued, and without any message from its successor.
+    name: 'leader cut and paused',
+    generate({ random, atMillis }) {
+      const pauseMillis = random.between(600, 2500);
+      return [
+        step(atMillis, { cut: ['leader', 'followers'] }),
+        step(atMillis, { pause: { host: 'leader', for: formatMillis(pauseMillis) } }),
+        ...healSteps(random, atMillis + pauseMillis + random.between(10, 500)),
+      ];
+    },
+  },
+];
+
 /**
  * Faults that change the leader often, and that hit a member just after a step of the protocol. They leave
  * uncommitted suffixes of several terms in the logs, as in figure 8 of the Raft paper.
@@ -63,26 +87,7 @@ export const consensusFaults: readonly SwarmFault[] = [
       ...cutFromPeers(context, 'leader'),
     ],
   },
-  {
-    // The leader collects a long uncommitted suffix, and returns before its successor has appended as much.
-    name: 'leader cut for one election',
-    generate: ({ random, atMillis, electionMillis = tickMillis * electionTicks }) => [
-      step(atMillis, { cut: ['leader', 'followers'] }),
-      ...healSteps(random, atMillis + electionMillis * random.between(1.1, 2.2)),
-    ],
-  },
-  {
-    // The leader resumes with its clients' requests queued, and without any message from its successor.
-    name: 'leader cut and paused',
-    generate({ random, atMillis }) {
-      const pauseMillis = random.between(300, 2500);
-      return [
-        step(atMillis, { cut: ['leader', 'followers'] }),
-        step(atMillis, { pause: { host: 'leader', for: formatMillis(pauseMillis) } }),
-        ...healSteps(random, atMillis + pauseMillis + random.between(10, 500)),
-      ];
-    },
-  },
+  ...deposedLeaderFaults,
   { name: 'cut from peers', generate: (context) => cutFromPeers(context, pickHost(context)) },
   {
     name: 'leader without acknowledgements',

@@ -1,5 +1,18 @@
 import { pickHost, pickPair, formatMillis, step, type SwarmFault } from '../fault.ts';
 
+/** One member falls behind, while clients that have seen newer data can still reach it. */
+export const laggingMember: SwarmFault = {
+  name: 'lagging member',
+  generate({ random, servers, atMillis }) {
+    const host = random.pick(servers);
+    const peers = servers.filter((other) => other !== host);
+    const millis = random.between(300, 3000);
+    return peers.map((peer) =>
+      step(atMillis, { clog: { between: [host, peer], for: formatMillis(millis) } }),
+    );
+  },
+};
+
 /** Faults of the network paths between hosts. */
 export const networkFaults: readonly SwarmFault[] = [
   {
