@@ -127,6 +127,8 @@ describe('bench sweep', () => {
     ['$k', '1', /:9: parameter k is not used/],
     ['1..2', 'ten', /:10: invalid --seeds "ten"/],
     ['1..2', '1..20000', /:10: the experiment has more than 100000 runs/],
+    ['[wait]', '[wait]\non: [sim, lvie]', /:12: invalid --on "lvie"/],
+    ['[wait]', '[wait]\ntimeScale: 10', /:12: --time-scale does not apply to a replay/],
     ['[wait]', '[wiat]', /:11: unknown metric "wiat"/],
   ])('rejects a file with %s changed to %s', async (from, to, message) => {
     const error = await setUp(experiment.replace(from, () => to))

@@ -1,3 +1,4 @@
+import type { Environment } from '../../environments/differences.ts';
 import type { RunPlan } from '../../replay/run.ts';
 import type { Grid, GridPoint } from './grid.ts';
 
@@ -14,6 +15,10 @@ export interface ExperimentPoint extends GridPoint {
   /** The settings with their parameters filled in. Policies are compared under equal conditions. */
   readonly conditions: Readonly<Record<string, string>>;
   readonly plan: Omit<RunPlan, 'seed'>;
+  /** Where the plan runs. Undefined for a replay. */
+  readonly venue:
+    | { readonly environments: readonly Environment[]; readonly timeScale: number | undefined }
+    | undefined;
   /** The files whose contents determine the results. */
   readonly files: readonly string[];
 }

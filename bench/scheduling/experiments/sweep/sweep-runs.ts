@@ -31,7 +31,7 @@ export async function sweepRunsOf({ points, seeds }: Experiment, build: string):
       const task: RunTask = { plan: { ...point.plan, seed }, detail: i === 0 ? 'course' : 'distributions' };
       const contents = point.files.map((path) => inputs.get(path)!.hash);
       const key = createHash('sha256')
-        .update(JSON.stringify([build, task, contents]))
+        .update(JSON.stringify([build, task, point.venue, contents]))
         .digest('hex');
       return { point, task, key: key.slice(0, 32) };
     }),

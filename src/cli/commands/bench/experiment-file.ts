@@ -1,5 +1,6 @@
 /** Reads and validates the experiment file of `drydock bench sweep`. */
 
+import { Command } from 'commander';
 import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
 
 import type {
@@ -23,13 +24,20 @@ import { usageError } from '../../../host/options.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { distinguishPolicies } from '../../../host/policies/policy-text.ts';
 import { policyFiles } from '../../../host/policies/read-bundle.ts';
+import { addEnvironmentOptions, parseEnvironmentOptions } from './environment-options.ts';
 import { parseMetric } from './run-options.ts';
-import { parseSettings, settingNames } from './run-settings.ts';
+import { parseSettings, settingNames, type PlanSettings } from './run-settings.ts';
+
+interface ParsedConditions extends Pick<ExperimentPoint, 'venue' | 'files'> {
+  readonly settings: PlanSettings;
+}
 
 /** The values of a key, each with its line. */
 type Values = ReadonlyMap<string, number>;
 
-const keys = [...settingNames.keys(), 'policies', 'parameters', 'seeds', 'metrics'];
+/** The name of each setting, by its key. */
+const names = new Map([...settingNames, ['on', 'on'], ['timeScale', 'timeScale']]);
+const keys = [...names.keys(), 'policies', 'parameters', 'seeds', 'metrics'];
 
 /**
  * Parses an experiment and checks that its traces and policies exist. Its paths are relative to the working
@@ -40,7 +48,7 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
   const source = new ExperimentSource(text, file);
   const { lists, parameters } = source;
   const settings = new Map(
-    [...settingNames].flatMap(([key, name]) => (lists.has(key) ? [[name, lists.get(key)!]] : [])),
+    [...names].flatMap(([key, name]) => (lists.has(key) ? [[name, lists.get(key)!]] : [])),
   );
   const policies =
     lists.get('policies') ?? source.fail(1, 'the key policies is missing; add a list such as [fcfs, easy]');
@@ -63,25 +71,23 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
   };
   const gridPoints = source.at(seedsLine, () => pointsOf(grid, seedCount(seeds)));
   const loaded = await loadPolicies(source, gridPoints, policies);
-  const traces = new Map<string, readonly string[]>();
+  const parsed = new Map<string, ParsedConditions>();
   const seen = new Set<string>();
   const points = gridPoints.map((point): ExperimentPoint => {
     const conditions = fillAll(point.settings, point.parameters);
     const { policy, files } = loaded.get(fill(point.policy, point.parameters))!;
     const id = JSON.stringify(conditions);
-    if (!traces.has(id))
-      traces.set(
-        id,
-        checkConditions(source, conditions, (name) => settings.get(name)!.get(point.settings[name]!)!),
-      );
+    const lineOf = (name: string): number => settings.get(name)!.get(point.settings[name]!)!;
+    const own = parsed.get(id) ?? parseConditions(source, conditions, lineOf);
+    parsed.set(id, own);
     if (seen.has(id + policy))
       source.fail(
         policies.get(point.policy)!,
         `${policy} would run twice under the same conditions; remove one of the values`,
       );
     seen.add(id + policy);
-    const plan = { ...parseSettings(conditions), policy };
-    return Object.assign(point, { conditions, plan, files: [...traces.get(id)!, ...files] });
+    const plan = { ...own.settings, policy };
+    return Object.assign(point, { conditions, plan, venue: own.venue, files: [...own.files, ...files] });
   });
   return { grid, points, seeds: [...seedsIn(seeds)], metrics: metrics && [...metrics.keys()] };
 }
@@ -127,19 +133,35 @@ async function loadPolicies(
   );
 }
 
-/** Returns the files that the conditions read. Settings are added one by one, to find the line of an error. */
-function checkConditions(
+/** Settings are added one by one, to find the line of an error. */
+function parseConditions(
   source: ExperimentSource,
   conditions: ExperimentPoint['conditions'],
   lineOf: (setting: string) => number,
-): readonly string[] {
-  const checked: Record<string, string> = {};
-  let files: readonly string[] = [];
-  for (const [name, value] of Object.entries(conditions)) {
-    checked[name] = value;
-    files = source.at(lineOf(name), () => traceFiles(parseSettings(checked).trace));
-  }
-  return files;
+): ParsedConditions {
+  const values: Record<string, string> = {};
+  // A file that compares replays with other environments has its time scale for those.
+  const hasEnvironments = (source.lists.get('on')?.size ?? 0) > 1;
+  return Object.entries(conditions)
+    .map(([name, value]) => {
+      if (name !== 'timeScale' || !hasEnvironments || conditions['on'] !== 'replay') values[name] = value;
+      return source.at(lineOf(name), () => {
+        const settings = parseSettings(values);
+        return { settings, files: traceFiles(settings.trace), venue: parseVenue(values) };
+      });
+    })
+    .at(-1)!;
+}
+
+/** Validates `on` and `timeScale` as the flags of `drydock bench replay`. */
+function parseVenue({ on = 'replay', timeScale }: ExperimentPoint['conditions']): ExperimentPoint['venue'] {
+  if (on.includes(','))
+    throw usageError(`invalid on ${JSON.stringify(on)}: expected a list, such as [replay, sim]`);
+  const flags = addEnvironmentOptions(new Command())
+    .setOptionValue('on', on)
+    .setOptionValue('timeScale', timeScale);
+  const options = parseEnvironmentOptions(flags);
+  return options && { environments: options.environments, timeScale: options.timeScale };
 }
 
 /** The keys of an experiment file and their values as text. A single value is a list of one. */

@@ -6,6 +6,7 @@ import { ResultStore } from '../../../../bench/scheduling/experiments/sweep/resu
 import { writeSweepReport } from '../../../../bench/scheduling/experiments/sweep/sweep-report.ts';
 import { sweepRunsOf, type SweepRun } from '../../../../bench/scheduling/experiments/sweep/sweep-runs.ts';
 import { counted } from '../../../../bench/scheduling/report/tables.ts';
+import { failureOf, type TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
 import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { usageError } from '../../../host/options.ts';
@@ -22,6 +23,7 @@ export interface SweepOptions {
   readonly json?: boolean;
 }
 
+const interruptedExitCode = 130;
 const failuresShownMax = 10;
 const experimentBytesMax = 1 << 20;
 
@@ -59,17 +61,12 @@ async function sweep(
     if (shards !== undefined) merge(absent, shards, store);
     const missing = shards === undefined ? absent : [];
     const failures = new Map<SweepRun, string>();
-    await runTasks(
-      missing.map(({ task }) => task),
-      options.jobs,
-      (outcome, index) => {
-        const run = missing[index]!;
-        assertUnchanged(run);
-        if ('error' in outcome)
-          failures.set(run, `${describeConditions(run.point.conditions)}: ${outcome.error}`);
-        else store.write(run.key, outcome);
-      },
-    );
+    await compute(missing, options.jobs, (run, outcome) => {
+      assertUnchanged(run);
+      if ('error' in outcome)
+        failures.set(run, `${describeConditions(run.point.conditions)}: ${outcome.error}`);
+      else store.write(run.key, outcome);
+    });
 
     const finished = selected.filter((run) => !failures.has(run));
     const counts = `${missing.length - failures.size} computed, ${selected.length - missing.length} reused`;
@@ -94,6 +91,38 @@ async function sweep(
       `${failures.size} of ${counted(selected.length, 'run')} failed: fix the cause and run the command again to retry them`,
     );
   });
+}
+
+/** Runs the replays on all threads, and then the runs on clusters one at a time. */
+async function compute(
+  runs: readonly SweepRun[],
+  jobs: string | undefined,
+  onOutcome: (run: SweepRun, outcome: TaskOutcome) => void,
+): Promise<void> {
+  const replays = runs.filter(({ point }) => point.venue === undefined);
+  await runTasks(
+    replays.map(({ task }) => task),
+    jobs,
+    (outcome, index) => onOutcome(replays[index]!, outcome),
+  );
+  for (const run of runs) {
+    const {
+      point: { venue },
+      task,
+    } = run;
+    if (venue === undefined) continue;
+    // Loaded on demand, because it includes the whole control plane.
+    const { runTasksInEnvironments } = await import('./environments.ts');
+    const options = { ...venue, kubeconfig: undefined, foreign: undefined, hasPolicies: true };
+    const outcome = await runTasksInEnvironments([task], options, undefined).then(
+      (results) => results.runs[0]!,
+      (error: unknown) => {
+        if (error instanceof UserError && error.exitCode === interruptedExitCode) throw error;
+        return failureOf(task.plan, error);
+      },
+    );
+    onOutcome(run, outcome);
+  }
 }
 
 /** Copies the missing results from the shards. @throws UserError if some are in no shard */
