@@ -1,15 +1,43 @@
 // Lets Node 20 load TypeScript sources as later versions do natively. Types are replaced by spaces, so that line
 // and column numbers do not change.
-import { readFile } from 'node:fs/promises';
+import { createHash, randomUUID } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { register } from 'node:module';
+import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 
 // Node loads this file again in the thread that runs module hooks.
 if (isMainThread) register(import.meta.url);
 
+/** Stripping all sources takes several seconds in each process. The cache holds one entry per source file. */
+const cacheDirectory = join(import.meta.dirname, '../node_modules/.cache/strip-types');
+
+/** @param {string} text */
+const hashOf = (text) => createHash('sha256').update(text).digest('hex');
+
 export async function load(url, context, next) {
   if (!url.endsWith('.ts')) return next(url, context);
+  return { format: 'module', source: await loadStripped(url), shortCircuit: true };
+}
+
+/** An entry is the hash of the source followed by the stripped code. */
+async function loadStripped(url) {
+  const source = readFileSync(new URL(url), 'utf8');
+  const sourceHash = hashOf(source);
+  const path = join(cacheDirectory, hashOf(url));
+  const entry = existsSync(path) ? readFileSync(path, 'utf8') : '';
+  if (entry.startsWith(sourceHash)) return entry.slice(sourceHash.length);
+
   const { transformSync } = await import('amaro');
-  const { code } = transformSync(await readFile(new URL(url), 'utf8'), { mode: 'strip-only' });
-  return { format: 'module', source: code, shortCircuit: true };
+  const { code } = transformSync(source, { mode: 'strip-only' });
+  try {
+    // The rename keeps other workers from reading a partial entry.
+    const partial = `${path}.${randomUUID()}`;
+    mkdirSync(cacheDirectory, { recursive: true });
+    writeFileSync(partial, sourceHash + code);
+    renameSync(partial, path);
+  } catch {
+    // A read-only checkout works without the cache.
+  }
+  return code;
 }
