@@ -27,6 +27,13 @@ export interface Plugin {
   /** The kinds that the plugin reads from `snapshot.objects`. The driver watches only these. */
   readonly uses?: readonly (keyof ObjectKinds)[];
 
+  /**
+   * Limits what `filter` and `score` read, so that their results are cached longer and for more shapes.
+   * `node-spec`: the Node object, and the shape's node selector, node affinity and tolerations. `resources`: the
+   * whole node, and the shape's requests, GPUs, host ports and disks. By default they may read everything.
+   */
+  readonly reads?: 'node-spec' | 'resources';
+
   // Queueing.
 
   /** Returns a rejection if the pod must not enter the active queue yet. */

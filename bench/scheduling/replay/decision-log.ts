@@ -31,8 +31,12 @@ export class DecisionLog {
   }
 
   add({ at, pod, node, devices, nodes, reason }: LoggedDecision): void {
-    const fields = { at, pod, node, devices: devices?.length === 0 ? undefined : devices, nodes, reason };
-    const line = `${JSON.stringify(fields)}\n`;
+    // This is several times faster than serializing an object.
+    let line = `{"at":${at},"pod":${JSON.stringify(pod)},"node":${JSON.stringify(node)}`;
+    if (devices !== undefined && devices.length > 0) line += `,"devices":[${devices.join()}]`;
+    if (nodes !== undefined) line += `,"nodes":${JSON.stringify(nodes)}`;
+    if (reason !== undefined) line += `,"reason":${JSON.stringify(reason)}`;
+    line += '}\n';
     this.#write?.(line);
     this.#unhashed += line;
     if (this.#unhashed.length < chunkLength) return;

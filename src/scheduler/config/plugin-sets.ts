@@ -166,7 +166,7 @@ function checkPoint(point: ConfigurablePoint, active: readonly WeightedName[], f
 }
 
 function restrictTo(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin {
-  const { name, uses, helps } = plugin;
+  const { name, uses, reads, helps } = plugin;
   const boundMethods = methods
     .filter((method) => plugin[method] !== undefined)
     // Bind the method, because it may use `this`.
@@ -174,6 +174,7 @@ function restrictTo(plugin: Plugin, methods: readonly (keyof Plugin)[]): Plugin 
   return {
     name,
     ...(uses === undefined ? {} : { uses }),
+    ...(reads === undefined ? {} : { reads }),
     ...(helps === undefined ? {} : { helps: helps.bind(plugin) }),
     ...Object.fromEntries(boundMethods),
   } as Plugin;

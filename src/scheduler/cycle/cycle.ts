@@ -1,18 +1,16 @@
 import { must } from '../../base/assert.ts';
 import { compareStrings } from '../../base/order.ts';
 import {
-  DirectEvaluator,
   checkScore,
-  CachingEvaluator,
   TolerantEvaluator,
   type NodeEvaluator,
   type LocalFilter,
   type LocalScorer,
   RejectedNodeSet,
-  highestScoring,
   type PluginRejection,
   type FilterResult,
 } from './node-evaluator.ts';
+import { Evaluators } from './evaluators.ts';
 import { tightestDevices } from '../state/gpus.ts';
 import {
   unresolvable,
@@ -90,14 +88,6 @@ export interface NodeScore {
   readonly score: number;
 }
 
-/** Capacity of the LRU cache of per-shape results. */
-const cachedShapesMax = 256;
-/**
- * Maximum number of shapes tracked as seen once. Results are cached only from the second pod, because many
- * shapes are unique.
- */
-const seenOnceMax = 10_000;
-
 export interface DecideOptions {
   /** Additional plugins for this pod only, which carry the extenders' results. */
   readonly extraPlugins?: Profile['plugins'];
@@ -133,9 +123,9 @@ export class SchedulingCycle implements QueueRules {
   readonly #sorter: Required<Pick<Plugin, 'less'>> | undefined;
   readonly #gates: readonly Required<Pick<Plugin, 'preEnqueue'>>[];
   readonly #postFilters: readonly Required<Pick<Plugin, 'name' | 'postFilter'>>[];
-  /** LRU cache of per-shape results, most recently used last. */
-  readonly #evaluators = new Map<PodShape, NodeEvaluator>();
-  readonly #seenOnce = new Set<PodShape>();
+  readonly #evaluators: Evaluators;
+  /** Reused by every cycle, because allocating a typed array is slow. */
+  #buffer = new Float64Array(0);
   /**
    * Evaluators of shapes that had no feasible node in their last cycle. That is probably still true, and
    * checking only the changed nodes confirms it faster than a full pass.
@@ -166,6 +156,7 @@ export class SchedulingCycle implements QueueRules {
     this.#postFilters = withPoint(plugins, 'postFilter').map(({ plugin }) => plugin);
     this.#scorers = withPoint(scoring, 'score');
     this.#clusterScorers = withPoint(scoring, 'preScore');
+    this.#evaluators = new Evaluators({ filters: this.#filters, scorers: this.#scorers });
     this.#hasLocalScores =
       this.#clusterScorers.length === 0 &&
       this.#scorers.every(({ plugin }) => plugin.normalize === undefined);
@@ -179,7 +170,7 @@ export class SchedulingCycle implements QueueRules {
   ): Decision {
     const evaluator = skipFailingNodes
       ? new TolerantEvaluator(pod.shape, this.#filters, this.#scorers)
-      : this.#evaluatorFor(pod.shape);
+      : this.#evaluators.of(pod.shape);
     const filters = this.#cycleFilters(pod, snapshot, extraPlugins);
     if (
       this.#hasLocalScores &&
@@ -198,7 +189,7 @@ export class SchedulingCycle implements QueueRules {
     }
     const parts: ScorePart[] | undefined = explain ? [] : undefined;
     const totals = this.#score(pod, feasible, snapshot, evaluator, extraPlugins, parts);
-    const best = highestScoring(feasible, (_, i) => totals[i]!);
+    const best = withHighestTotal(feasible, totals);
     const decision = this.#scheduled(pod, best);
     if (parts === undefined) return decision;
     const scores = feasible.map(({ name }, i) => ({ node: name, score: totals[i]! }));
@@ -228,7 +219,7 @@ export class SchedulingCycle implements QueueRules {
   feasible(pod: PodView, snapshot: NodeSnapshot): readonly NodeView[] {
     const nextNode = this.#nextNode;
     const filters = this.#cycleFilters(pod, snapshot, []);
-    const { feasible } = this.#filter(pod, snapshot, this.#evaluatorFor(pod.shape), filters);
+    const { feasible } = this.#filter(pod, snapshot, this.#evaluators.of(pod.shape), filters);
     this.#nextNode = nextNode;
     return feasible;
   }
@@ -237,9 +228,10 @@ export class SchedulingCycle implements QueueRules {
   runPostFilters(
     pod: PodView,
     snapshot: NodeSnapshot,
-    { resolvable }: Pick<Unschedulable, 'resolvable'>,
+    decision: Pick<Unschedulable, 'resolvable'>,
   ): Nomination | undefined {
-    if (this.#postFilters.length === 0) return undefined;
+    if (!this.mayPreempt(pod.shape, snapshot)) return undefined;
+    const { resolvable } = decision;
     const filters = this.#cycleFilters(pod, snapshot, []);
     const trial: Trial = {
       snapshot,
@@ -289,27 +281,7 @@ export class SchedulingCycle implements QueueRules {
       else if (plugin.helps?.(event, shape) !== false) return true;
     }
     const node = event.type === 'node-changed' || event.type === 'pod-left' ? event.node : undefined;
-    return isLocal && node !== undefined && this.#evaluatorFor(shape).rejectionOf(node) === undefined;
-  }
-
-  #evaluatorFor(shape: PodShape): NodeEvaluator {
-    const cached = this.#evaluators.get(shape);
-    if (cached !== undefined) {
-      this.#evaluators.delete(shape);
-      this.#evaluators.set(shape, cached);
-      return cached;
-    }
-    const direct = new DirectEvaluator(shape, this.#filters, this.#scorers);
-    if (!this.#seenOnce.delete(shape)) {
-      if (this.#seenOnce.size >= seenOnceMax) this.#seenOnce.clear();
-      this.#seenOnce.add(shape);
-      return direct;
-    }
-    const caching = new CachingEvaluator(direct, this.#scorers.length);
-    if (this.#evaluators.size >= cachedShapesMax)
-      this.#evaluators.delete(must(this.#evaluators.keys().next().value));
-    this.#evaluators.set(shape, caching);
-    return caching;
+    return isLocal && node !== undefined && this.#evaluators.of(shape).rejectionOf(node) === undefined;
   }
 
   #cycleFilters(
@@ -407,21 +379,28 @@ export class SchedulingCycle implements QueueRules {
     evaluator: NodeEvaluator,
     extraPlugins: Profile['plugins'],
     parts: ScorePart[] | undefined,
-  ): readonly number[] {
+  ): Float64Array {
+    if (this.#buffer.length < 2 * nodes.length) this.#buffer = new Float64Array(4 * nodes.length);
+    const totals = this.#buffer.subarray(0, nodes.length);
+    const scores = this.#buffer.subarray(nodes.length, 2 * nodes.length);
     // Without an explanation, start from the cached sum of the scorers that need no normalization.
-    const totals = nodes.map((node) => (parts === undefined ? evaluator.sumOf(node) : 0));
-    const scores = new Float64Array(nodes.length);
+    for (let i = 0; i < nodes.length; i++) totals[i] = parts === undefined ? evaluator.sumOf(nodes[i]!) : 0;
     const count = (plugin: Plugin, weight: number): void => {
-      for (let i = 0; i < scores.length; i++) totals[i]! += weight * checkScore(scores[i]!, plugin);
+      addScores(totals, scores, weight, plugin);
       parts?.push({ plugin: plugin.name, weight, scores: scores.slice() });
     };
     for (const [scorer, { plugin, weight }] of this.#scorers.entries()) {
-      if (parts === undefined && plugin.normalize === undefined) continue;
+      if (parts === undefined && (plugin.normalize === undefined || evaluator.isNeutral?.(scorer) === true))
+        continue;
       for (let i = 0; i < nodes.length; i++) scores[i] = evaluator.scoreOf(scorer, nodes[i]!);
       plugin.normalize?.(scores);
       count(plugin, weight);
     }
-    for (const { plugin, weight } of [...this.#clusterScorers, ...withPoint(extraPlugins, 'preScore')]) {
+    const clusterScorers =
+      extraPlugins.length === 0
+        ? this.#clusterScorers
+        : [...this.#clusterScorers, ...withPoint(extraPlugins, 'preScore')];
+    for (const { plugin, weight } of clusterScorers) {
       const scorer = plugin.preScore(pod, nodes, snapshot);
       if (scorer === undefined) continue;
       for (let i = 0; i < nodes.length; i++) scores[i] = scorer.score(nodes[i]!);
@@ -439,6 +418,19 @@ export class SchedulingCycle implements QueueRules {
       ? tightestDevices(shape.gpu, node.gpus)
       : chooser.plugin.devices(shape, node);
   }
+}
+
+function addScores(totals: Float64Array, scores: Float64Array, weight: number, plugin: Plugin): void {
+  for (let i = 0; i < scores.length; i++) totals[i]! += weight * checkScore(scores[i]!, plugin);
+}
+
+/** Returns the nodes with the highest total, in input order. */
+function withHighestTotal(nodes: readonly NodeView[], totals: Float64Array): readonly NodeView[] {
+  let highest = -Infinity;
+  for (let i = 0; i < totals.length; i++) if (totals[i]! > highest) highest = totals[i]!;
+  const best: NodeView[] = [];
+  for (let i = 0; i < totals.length; i++) if (totals[i] === highest) best.push(nodes[i]!);
+  return best;
 }
 
 interface Filtered extends FilterResult {

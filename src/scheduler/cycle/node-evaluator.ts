@@ -22,6 +22,7 @@ export interface PluginRejection {
 export class RejectedNodeSet {
   readonly nodes: readonly NodeView[];
   readonly rejections: readonly PluginRejection[];
+  #distinct: readonly CountedRejection[] | undefined;
   #reasons: ReadonlyMap<string, number> | undefined;
   #rejectors: ReadonlyMap<string, number> | undefined;
   #resolvable: readonly NodeView[] | undefined;
@@ -54,10 +55,28 @@ export class RejectedNodeSet {
 
   #count(namesOf: (pluginRejection: PluginRejection) => readonly string[]): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
-    for (const pluginRejection of this.rejections)
-      for (const name of namesOf(pluginRejection)) counts.set(name, (counts.get(name) ?? 0) + 1);
+    this.#distinct ??= countDistinct(this.rejections);
+    for (const { pluginRejection, count } of this.#distinct)
+      for (const name of namesOf(pluginRejection)) counts.set(name, (counts.get(name) ?? 0) + count);
     return counts;
   }
+}
+
+interface CountedRejection {
+  readonly pluginRejection: PluginRejection;
+  count: number;
+}
+
+/** Groups the rejections by identity, in the order of their first occurrence. */
+function countDistinct(rejections: readonly PluginRejection[]): readonly CountedRejection[] {
+  const counted = new Map<PluginRejection, CountedRejection>();
+  let last: CountedRejection | undefined;
+  for (const pluginRejection of rejections) {
+    if (last?.pluginRejection !== pluginRejection) last = counted.get(pluginRejection);
+    if (last === undefined) counted.set(pluginRejection, (last = { pluginRejection, count: 0 }));
+    last.count++;
+  }
+  return [...counted.values()];
 }
 
 /** The results of the node-local plugins, which evaluate one node at a time, for one pod shape. */
@@ -66,6 +85,8 @@ export interface NodeEvaluator {
   rejectionOf(node: NodeView): PluginRejection | undefined;
   /** Returns the raw score from the scorer with this index. The node must already have passed the filters. */
   scoreOf(scorer: number, node: NodeView): number;
+  /** Reports whether the scorer is known to rate all nodes that passed the filters alike. */
+  isNeutral?(scorer: number): boolean;
   /**
    * Returns the weighted sum of the scorers that need no normalization, for a node that passed the filters.
    *
@@ -74,7 +95,7 @@ export interface NodeEvaluator {
   sumOf(node: NodeView): number;
   /** Returns the feasible nodes with the highest sum, in input order. Empty if all nodes are rejected. */
   best(nodes: readonly NodeView[]): readonly NodeView[];
-  /** Filters all the nodes. The result is immutable. */
+  /** Filters all the nodes. If some node is feasible, the result is valid only until a node changes. */
   filterAll(nodes: readonly NodeView[]): FilterResult;
 }
 
@@ -167,7 +188,7 @@ export class TolerantEvaluator extends DirectEvaluator {
 }
 
 /** Marks a rejected node. It is lower than any valid sum. */
-const rejectedSum = -1;
+export const rejectedSum = -1;
 
 /** Returns the nodes with the highest sum, in input order. Nodes with a negative sum are excluded. */
 export function highestScoring(
@@ -193,133 +214,4 @@ export function checkScore(score: number, { name }: Plugin): number {
     name,
     `plugin ${name} returned invalid score ${score}: expected an integer from 0 to ${nodeScoreMax}`,
   );
-}
-
-/**
- * Caches each node's results until the node changes, in typed arrays indexed by node slot. After a pod is
- * placed, only its node is evaluated again.
- */
-export class CachingEvaluator implements NodeEvaluator {
-  readonly #direct: NodeEvaluator;
-  /** Each node's generation at its last evaluation, or 0 if it was never evaluated. */
-  #generations: Float64Array = new Float64Array(0);
-  #rejections: (PluginRejection | undefined)[] = [];
-  /** One array per scorer. Entries of rejected nodes are meaningless. */
-  readonly #scores: Float64Array[];
-  /** The weighted sums, or a negative value for rejected nodes. */
-  #sums: Float64Array = new Float64Array(0);
-  #filterResult: CachedFilterResult | undefined;
-
-  constructor(direct: NodeEvaluator, scorerCount: number) {
-    this.#direct = direct;
-    this.#scores = Array.from({ length: scorerCount }, () => new Float64Array(0));
-  }
-
-  rejectionOf(node: NodeView): PluginRejection | undefined {
-    const { slot, generation } = node;
-    if (this.#generations[slot] !== generation) this.#evaluate(node);
-    return this.#rejections[slot];
-  }
-
-  scoreOf(scorer: number, { slot }: NodeView): number {
-    return this.#scores[scorer]![slot]!;
-  }
-
-  sumOf({ slot }: NodeView): number {
-    return this.#sums[slot]!;
-  }
-
-  best(nodes: readonly NodeView[]): readonly NodeView[] {
-    return highestScoring(nodes, (node) => {
-      const { slot, generation } = node;
-      if (this.#generations[slot] !== generation) this.#evaluate(node);
-      return this.#sums[slot]!;
-    });
-  }
-
-  filterAll(nodes: readonly NodeView[]): FilterResult {
-    const last = this.#filterResult;
-    let isSame = last?.nodes === nodes;
-    for (let i = 0; i < nodes.length; i++) {
-      const node = nodes[i]!;
-      const { slot } = node;
-      if (this.#generations[slot] !== node.generation) this.#evaluate(node);
-      if (isSame && this.#rejections[slot] !== last!.bySlot[slot]) isSame = false;
-    }
-    if (isSame) return last!;
-    this.#filterResult = new CachedFilterResult(nodes, [...this.#rejections]);
-    return this.#filterResult;
-  }
-
-  #evaluate(node: NodeView): void {
-    const { slot, generation } = node;
-    if (slot >= this.#generations.length) this.#grow(slot + 1);
-    const pluginRejection = this.#direct.rejectionOf(node);
-    const last = this.#filterResult?.bySlot[slot];
-    // Reuse an equal rejection, so that the cached survey stays valid when a node frees up and fills again.
-    this.#rejections[slot] = isSameRejection(last, pluginRejection) ? last : pluginRejection;
-    this.#sums[slot] = rejectedSum;
-    if (pluginRejection === undefined) {
-      for (const [scorer, scores] of this.#scores.entries())
-        scores[slot] = this.#direct.scoreOf(scorer, node);
-      this.#sums[slot] = this.#direct.sumOf(node);
-    }
-    // Record the generation last, so that a node for which a plugin threw is evaluated again instead of
-    // passing as feasible.
-    this.#generations[slot] = generation;
-  }
-
-  #grow(atLeast: number): void {
-    const length = Math.max(atLeast, 2 * this.#generations.length, 64);
-    this.#generations = growArray(this.#generations, length);
-    for (const [i, scores] of this.#scores.entries()) this.#scores[i] = growArray(scores, length);
-    this.#sums = growArray(this.#sums, length);
-    while (this.#rejections.length < length) this.#rejections.push(undefined);
-  }
-}
-
-/**
- * An immutable filter result for all nodes. The rejections are collected lazily, because they are rarely
- * read.
- */
-class CachedFilterResult implements FilterResult {
-  readonly nodes: readonly NodeView[];
-  /** The rejection of each node, by slot. */
-  readonly bySlot: readonly (PluginRejection | undefined)[];
-  readonly feasible: readonly NodeView[];
-  #rejected: RejectedNodeSet | undefined;
-
-  constructor(nodes: readonly NodeView[], bySlot: readonly (PluginRejection | undefined)[]) {
-    this.nodes = nodes;
-    this.bySlot = bySlot;
-    this.feasible = nodes.filter(({ slot }) => bySlot[slot] === undefined);
-  }
-
-  get rejected(): RejectedNodeSet {
-    if (this.#rejected === undefined) {
-      const infeasible = this.nodes.filter(({ slot }) => this.bySlot[slot] !== undefined);
-      this.#rejected = new RejectedNodeSet(
-        infeasible,
-        infeasible.map(({ slot }) => this.bySlot[slot]!),
-      );
-    }
-    return this.#rejected;
-  }
-}
-
-function isSameRejection(a: PluginRejection | undefined, b: PluginRejection | undefined): boolean {
-  if (a === undefined || b === undefined) return a === b;
-  const [one, other] = [a.rejection, b.rejection];
-  return (
-    a.plugin === b.plugin &&
-    one.unresolvable === other.unresolvable &&
-    one.reasons.length === other.reasons.length &&
-    one.reasons.every((reason, i) => reason === other.reasons[i])
-  );
-}
-
-function growArray(column: Float64Array, length: number): Float64Array {
-  const longer = new Float64Array(length);
-  longer.set(column);
-  return longer;
 }

@@ -33,6 +33,7 @@ const conflicting = unresolvable('pod affinity terms conflict');
 export function nodeAffinity({ addedAffinity = {} }: NodeAffinityArgs = {}): Plugin {
   return {
     name: 'NodeAffinity',
+    reads: 'node-spec',
     preFilter({ shape }) {
       const names = requiredNodeNames(shape.affinity.nodeAffinity);
       if (names === undefined) return undefined;

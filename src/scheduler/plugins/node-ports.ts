@@ -6,6 +6,7 @@ const portConflict = unschedulable("node(s) didn't have free ports for the reque
 /** Rejects nodes on which one of the pod's host ports is already in use. */
 export const nodePorts: Plugin = {
   name: 'NodePorts',
+  reads: 'resources',
   filter({ hostPorts }, node) {
     if (hostPorts.length === 0) return undefined;
     for (const { shape } of node.pods.values()) {

@@ -19,6 +19,7 @@ export function nodeResourcesBalancedAllocation({
 }: NodeResourcesBalancedAllocationArgs = {}): Plugin {
   return {
     name: 'NodeResourcesBalancedAllocation',
+    reads: 'resources',
     score(pod, node) {
       // Otherwise, all pods without requests would go to the most balanced node (kubernetes#129138).
       if (resources.every(({ name }) => amountOf(pod.requests, name) === 0)) return 0;

@@ -68,6 +68,7 @@ export function nodeResourcesFit(args: NodeResourcesFitArgs = {}): Plugin {
     (ignoredResources.includes(name) || ignoredResourceGroups.includes(name.slice(0, name.indexOf('/'))));
   return {
     name: 'NodeResourcesFit',
+    reads: 'resources',
     filter: (pod, node) => checkFit(pod, node, ignored),
     score: scorerOf(scoringStrategy),
   };

@@ -8,5 +8,6 @@ const cordoned = unresolvable('node(s) were unschedulable');
 /** Rejects cordoned nodes, unless the pod tolerates the unschedulable taint. */
 export const nodeUnschedulable: Plugin = {
   name: 'NodeUnschedulable',
+  reads: 'node-spec',
   filter: (pod, node) => (node.unschedulable && !isTolerated(cordon, pod.tolerations) ? cordoned : undefined),
 };

@@ -9,6 +9,7 @@ const untolerated = unresolvable('node(s) had untolerated taint(s)');
  */
 export const taintToleration: Plugin = {
   name: 'TaintToleration',
+  reads: 'node-spec',
   filter: (pod, node) => (hasUntoleratedTaint(pod.tolerations, node.taints) ? untolerated : undefined),
   score(pod, node) {
     let soft = 0;

@@ -13,6 +13,7 @@ const noDisk = unschedulable('node(s) had no available disk');
  */
 export const volumeRestrictions: Plugin = {
   name: 'VolumeRestrictions',
+  reads: 'resources',
   uses: ['claims'],
   filter({ disks }, node) {
     if (disks.length === 0) return undefined;

@@ -60,6 +60,7 @@ export class SchedulerCache {
     this.#countImages(images, -1);
     this.#countImages(info.images, 1);
     this.#bumpGeneration(info);
+    info.specGeneration = info.generation;
   }
 
   removeNode(name: string): void {

@@ -26,6 +26,8 @@ export interface NodeView {
   readonly nominated: readonly PodView[];
   /** Changes whenever a field above changes. No two nodes ever share a generation. */
   readonly generation: number;
+  /** The generation at the last change of the Node object. */
+  readonly specGeneration: number;
   /** A small index that is unique among the current nodes, for use in arrays. */
   readonly slot: number;
 }
@@ -45,6 +47,7 @@ export class NodeInfo implements NodeView {
   gpus: { model: string; milliLeft: number[] } = { model: '', milliLeft: [] };
   nominated: readonly PodView[] = [];
   generation = 0;
+  specGeneration = 0;
   /** False if the node is only referenced by pods and its Node object is not known. */
   known = false;
   readonly pods = new Map<string, PodView>();
