@@ -99,7 +99,7 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   },
   bench: {
     summary: 'compare and benchmark scheduling policies',
-    load: async () => (await import('./commands/bench/bench.ts')).addBenchCommand,
+    load: async () => (await import('./commands/bench/bench.ts')).loadBenchCommand(process.argv.slice(2)),
   },
   completion: {
     summary: 'print a shell completion script',

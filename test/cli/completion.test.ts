@@ -2,10 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { Command } from 'commander';
 import { describe, expect, it, vi } from 'vitest';
 
-import { addBenchCommand } from '../../src/cli/commands/bench/bench.ts';
+import { loadBenchCommand } from '../../src/cli/commands/bench/bench.ts';
 import { addCompletionCommand } from '../../src/cli/commands/completion.ts';
 import { addUpCommand } from '../../src/cli/commands/up.ts';
 import { requires } from '../requirements.ts';
+
+const addBenchCommand = await loadBenchCommand([]);
 
 /** Returns the script that the command prints. */
 function scriptFor(shell: string): string {

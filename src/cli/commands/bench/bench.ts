@@ -1,26 +1,29 @@
 import type { Command } from 'commander';
 
-import { addReplayRecordingCommand } from './replay-recording.ts';
-import { addFgdCommand } from './fgd.ts';
-import { addPerfCommand } from './perf.ts';
-import { addPodsCommand } from './pods.ts';
-import { addCompareCommand, addReplayCommand } from './replay.ts';
-import { addReproduceCommand } from './reproduce.ts';
-import { addSweepCommand } from './sweep.ts';
-import { addTraceCommand } from './trace.ts';
-import { addWhatIfCommand } from './whatif.ts';
+type AddCommand = (parent: Command) => void;
 
-/** Adds `drydock bench` and its subcommands. */
-export function addBenchCommand(program: Command): void {
-  const bench = program.command('bench').description('compare and benchmark scheduling policies');
-  addReplayCommand(bench);
-  addCompareCommand(bench);
-  addSweepCommand(bench);
-  addWhatIfCommand(bench);
-  addTraceCommand(bench);
-  addReplayRecordingCommand(bench);
-  addReproduceCommand(bench);
-  addFgdCommand(bench);
-  addPerfCommand(bench);
-  addPodsCommand(bench);
+/** The subcommands, in the order of the help. Some of them need an API server, which takes long to load. */
+const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
+  ['replay', async () => (await import('./replay.ts')).addReplayCommand],
+  ['compare', async () => (await import('./replay.ts')).addCompareCommand],
+  ['sweep', async () => (await import('./sweep.ts')).addSweepCommand],
+  ['whatif', async () => (await import('./whatif.ts')).addWhatIfCommand],
+  ['trace', async () => (await import('./trace.ts')).addTraceCommand],
+  ['replay-recording', async () => (await import('./replay-recording.ts')).addReplayRecordingCommand],
+  ['reproduce', async () => (await import('./reproduce.ts')).addReproduceCommand],
+  ['fgd', async () => (await import('./fgd.ts')).addFgdCommand],
+  ['perf', async () => (await import('./perf.ts')).addPerfCommand],
+  ['pods', async () => (await import('./pods.ts')).addPodsCommand],
+]);
+
+/** Returns a function that adds `drydock bench`: with the subcommand that `args` run, or else with all. */
+export async function loadBenchCommand([command, subcommand = '']: readonly string[]): Promise<AddCommand> {
+  const requested = command === 'bench' ? subcommands.get(subcommand) : undefined;
+  const adders = await Promise.all(
+    (requested ? [requested] : [...subcommands.values()]).map((load) => load()),
+  );
+  return (program) => {
+    const bench = program.command('bench').description('compare and benchmark scheduling policies');
+    for (const add of adders) add(bench);
+  };
 }
