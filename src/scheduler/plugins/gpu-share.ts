@@ -12,6 +12,7 @@ const devicesInUse = unschedulable('Insufficient GPUs');
  */
 export const gpuShare: Plugin = {
   name: 'GpuShare',
+  reads: 'resources',
   filter({ gpu }, { gpus: { model, milliLeft }, allocatable, requested }) {
     if (gpu === undefined) return undefined;
     if (gpu.byDevicePlugin) {
