@@ -1,7 +1,6 @@
 import { ApiServer } from '../../src/apiserver/api-server.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
-import type { LeaderElectionTiming } from '../../src/client/leader-elector.ts';
 import { withHttp2 } from '../../src/cluster/http2.ts';
 import { serviceCidrDefault } from '../../src/cluster/settings.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
@@ -19,8 +18,10 @@ export interface SchedulerCandidate {
   readonly host: Host;
   readonly platform: Platform;
   readonly client: ApiClient;
-  readonly leaderElection: LeaderElectionTiming;
 }
+
+/** The timing of the schedulers' election in a run with faults. */
+export const failoverTiming = timingOf.fast.leaderElection;
 
 const serverCount = 3;
 const requestTimeoutMillis = 3000;
@@ -37,7 +38,6 @@ export class SchedulingServers {
     world: World,
     runScheduler: (candidate: SchedulerCandidate, signal: AbortSignal) => Promise<void>,
   ) {
-    const { leaderElection } = timingOf.fast;
     this.store = new StoreHosts(world, {
       servers: serverCount,
       isStoreOnly: false,
@@ -52,7 +52,7 @@ export class SchedulingServers {
         await this.#startApiServer(host, platform);
         const identity = host.platformAs({ user: 'system:kube-scheduler', groups: [] });
         const client = this.apiClient(identity, 'drydock-scheduler', host.index);
-        await runScheduler({ host, platform, client, leaderElection }, signal);
+        await runScheduler({ host, platform, client }, signal);
       });
     }
   }

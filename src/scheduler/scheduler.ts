@@ -73,6 +73,8 @@ export interface SchedulerOptions
   readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
   readonly extenders?: readonly ExtenderConfiguration[];
   readonly metrics?: SchedulerMetrics;
+  /** Omits the writes that only inform users: events, and why a pod is unschedulable. Defaults to false. */
+  readonly isQuiet?: boolean;
   /** Receives every input and decision of the core in order, for replay with driver/recording.ts. */
   readonly record?: (line: RecordedLine) => void;
 }
@@ -214,6 +216,7 @@ class SchedulingTerm {
       clock: platform.clock,
       logger: platform.logger,
       recorder: this.#recorder,
+      isQuiet: options.isQuiet,
       podLister: this.#pods.lister,
     });
   }

@@ -35,6 +35,8 @@ export function runPolicyScheduler(
       identity: platform.hostname,
       ...(leaderElection === undefined ? { lease: 'none' } : { leaderElection }),
       policy,
+      // These writes change no decision, and would be most of a run's requests.
+      isQuiet: true,
       schedulerName: scope.schedulerName,
       timeScale: workload.timeScale,
       preemption: workload.preemption,

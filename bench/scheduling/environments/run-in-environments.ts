@@ -136,14 +136,19 @@ async function runGroup(
       placements.add(line);
       log?.write(line);
     };
-    const { cluster, ...report } = await runEntry(entry, label, trace, settings, write).finally(() =>
-      log?.close(),
+    const warnings = new Set<string>();
+    const warn = (line: string): void => {
+      warnings.add(line);
+      settings.warn(line);
+    };
+    const { cluster, ...report } = await runEntry(entry, label, trace, { ...settings, warn }, write).finally(
+      () => log?.close(),
     );
     const run = { environment, report, placements };
     runs.push({
       policy,
       environment,
-      result: summarizeRun({ ...report, policy: label }, trace, task),
+      result: { ...summarizeRun({ ...report, policy: label }, trace, task), warnings: [...warnings] },
       cluster,
       difference: first && differenceOf(run, first.run),
       startDifferenceSeconds: first === undefined ? [] : startDifferencesOf(run, first.run),

@@ -10,12 +10,12 @@ export type ClusterEnvironment = 'sim' | 'live';
 /** The limits and defaults of each environment. Times are simulated in `sim`, and real in `live`. */
 const budgets = {
   sim: {
-    podsMax: 20_000,
+    podsMax: 10_000,
     nodesMax: 2000,
-    durationMillisMax: 6 * 3_600_000,
-    targetMillis: 1_800_000,
-    medianJobMillis: 60_000,
-    millisPerPod: 100,
+    durationMillisMax: 4 * 3_600_000,
+    targetMillis: 600_000,
+    medianJobMillis: 20_000,
+    millisPerPod: 50,
     quietMillis: 60_000,
   },
   live: {

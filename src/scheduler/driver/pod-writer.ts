@@ -19,6 +19,8 @@ export interface PodWriterOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly recorder: EventRecorder;
+  /** Records no events, and updates an unschedulable pod only when its nominated node changes. */
+  readonly isQuiet?: boolean | undefined;
   /** The pods as last observed in the API. */
   readonly podLister: Lister<Pod>;
 }
@@ -56,7 +58,7 @@ export class PodWriter {
       }),
     };
     const isCurrent = conditions.some((each) => each.type === condition.type && each.message === message);
-    if (isCurrent && nominatedNodeName === nominatedNode) return;
+    if ((isCurrent || this.#options.isQuiet === true) && nominatedNodeName === nominatedNode) return;
     await this.#patchStatus(pod, {
       conditions: [condition],
       ...(nominatedNodeName === nominatedNode ? {} : { nominatedNodeName: nominatedNode || null }),
@@ -118,6 +120,7 @@ export class PodWriter {
     reason: string,
     message: string,
   ): void {
+    if (this.#options.isQuiet === true) return;
     this.#options.recorder.record(eventSubject(pod), type, reason, message, scheduledPod.shape.schedulerName);
   }
 

@@ -1,7 +1,7 @@
 import type { Engine } from '../../../../sim/core/event-loop.ts';
 import type { Host } from '../../../../sim/core/host.ts';
 import { World } from '../../../../sim/core/world.ts';
-import { SchedulingServers } from '../../../../sim/scheduling/scheduling-servers.ts';
+import { failoverTiming, SchedulingServers } from '../../../../sim/scheduling/scheduling-servers.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';
@@ -29,6 +29,8 @@ export interface SimulatedResult extends DriverResult {
 const bootMillis = 15_000;
 /** The time in which the scheduler observes the nodes. */
 const settleMillis = 1000;
+/** Without faults the leader never changes, and rare renewals save CPU time. */
+const idleTiming = { leaseDurationMillis: 30_000, renewDeadlineMillis: 20_000, retryPeriodMillis: 5000 };
 
 /** Plays a trace against three simulated servers. The seed determines the result. @throws UserError */
 export async function playSimulated(
@@ -46,10 +48,11 @@ export async function playSimulated(
   });
   const scope = privateScope;
   const failed = new AbortController();
+  const leaderElection = faultSpanMillis > 0 ? failoverTiming : idleTiming;
   const faults: string[] = [];
   let leader: Host | undefined;
   let result: DriverResult | undefined;
-  const servers = new SchedulingServers(world, ({ host, platform, client, leaderElection }, signal) => {
+  const servers = new SchedulingServers(world, ({ host, platform, client }, signal) => {
     const onLeading = (): void => {
       leader = host;
     };
