@@ -193,15 +193,16 @@ export function daemonSet(context: ApplicationContext): Application {
 
 export function barePod(context: ApplicationContext): Application {
   const { random } = context;
+  const hasVolume = random.chance(0.25);
   const isGated = random.chance(0.25);
   const spec = {
     restartPolicy: random.pick(['Always', 'Always', 'OnFailure', 'Never']),
     ...(isGated && { schedulingGates: [{ name: 'example.com/gate' }] }),
-    ...sometimes(random, 0.25, {
+    ...(hasVolume && {
       volumes: [{ name: 'data', ephemeral: { volumeClaimTemplate: { spec: claimSpec() } } }],
     }),
   };
-  const { template, units } = generatePodTemplate(context, { spec });
+  const { template, units } = generatePodTemplate(context, { spec, container: hasVolume ? dataMount : {} });
   const object = manifest('v1 Pod', context, { spec: template.spec }, template.metadata);
   const setImage = imageSetter(object);
   const label = (app: string): Fields => mergePatch(object, { metadata: { labels: { app } } });
