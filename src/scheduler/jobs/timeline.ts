@@ -162,11 +162,10 @@ export class JobTimeline implements Timeline {
     this.#starting = undefined;
     if (!hasStarted) return false;
     const reservation = this.#reservations.get(job);
-    const staysCompact =
-      this.#isCompact && bins.length === 1 && (reservation?.endMillis ?? endMillis) === endMillis;
+    const wasCompact = this.#isCompact;
     this.#free(this.#reservations, job);
-    this.#addRun(job, endMillis);
-    this.#isCompact = staysCompact;
+    const run = this.#addRun(job, endMillis);
+    this.#isCompact = wasCompact && (reservation === undefined || covers(run, reservation));
     return true;
   }
 
@@ -362,7 +361,7 @@ export class JobTimeline implements Timeline {
     apply(claim, 1);
   }
 
-  #addRun(job: JobInfo, endMillis: number): void {
+  #addRun(job: JobInfo, endMillis: number): Claim {
     const { demand } = this.#kindOf(job);
     const { placement } = job;
     // All runs begin at the same time, which saves the profiles a step for each.
@@ -376,6 +375,7 @@ export class JobTimeline implements Timeline {
     };
     this.#runs.set(job, claim);
     apply(claim, 1);
+    return claim;
   }
 
   #free(claims: Map<JobInfo, Claim>, job: JobInfo): void {
@@ -389,6 +389,13 @@ export class JobTimeline implements Timeline {
 
 function apply({ startMillis, endMillis, demand, shares }: Claim, sign: 1 | -1): void {
   for (const { profile, podCount } of shares) profile.add(startMillis, endMillis, demand, sign * podCount);
+}
+
+/** Reports whether the run holds all that the reservation held, so that its start has freed nothing. */
+function covers(run: Claim, reservation: Claim): boolean {
+  const isHeld = (share: Share): boolean =>
+    run.shares.some(({ profile, podCount }) => profile === share.profile && podCount >= share.podCount);
+  return run.endMillis >= reservation.endMillis && reservation.shares.every(isHeld);
 }
 
 function roomIn({ profile, room }: Bin, startMillis: number, endMillis: number, demand: Amounts): number {

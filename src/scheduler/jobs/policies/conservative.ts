@@ -5,7 +5,11 @@ import { predictionParameters, Predictor } from './predictor.ts';
 import { holdUntilHandled, serialEventsOf, type SerialEvents } from './serial-events.ts';
 import { fitsIn } from './sizes.ts';
 
-const parameters = { depth: 1000, ...predictionParameters, events: 'together' };
+const parameters = { depth: 0, ...predictionParameters, events: 'together' };
+
+/** The default depths. Planning takes longer once pods of different sizes must be assigned to nodes. */
+const uniformDepth = 1000;
+const mixedDepth = 100;
 
 /**
  * Conservative backfilling (Mu'alem and Feitelson, IEEE TPDS 2001). Each job gets the earliest reservation that
@@ -26,6 +30,9 @@ export const conservative: QueuePolicyDefinition<typeof parameters> = {
 /** It needs no timer, because every reservation begins at the expected end of a job, and each end causes a pass. */
 class ConservativeScheduler {
   readonly #depth: number;
+  /** The kind of the first job's pods, and whether a job with another kind has come since. */
+  #podKind: number | undefined;
+  #isMixed = false;
   readonly #predictor: Predictor;
   readonly #serial: SerialEvents | undefined;
   readonly #planned = new Set<JobInfo>();
@@ -34,8 +41,8 @@ class ConservativeScheduler {
   #before: Pick<Pass, 'nodes' | 'capacity'> | undefined;
 
   constructor(values: typeof parameters) {
-    if (!Number.isInteger(values.depth) || values.depth < 1)
-      throw invalid('depth', values.depth, 'a positive integer');
+    if (!Number.isInteger(values.depth) || values.depth < 0)
+      throw invalid('depth', values.depth, 'a positive integer, or 0 for the default');
     this.#depth = values.depth;
     this.#predictor = new Predictor(values);
     this.#serial = serialEventsOf(values.events);
@@ -71,9 +78,12 @@ class ConservativeScheduler {
     for (const job of arrivals) {
       this.#predictor.millisOf(job);
       this.#unplanned.add(job, 0);
+      this.#isMixed ||= job.podKind !== (this.#podKind ??= job.podKind);
     }
+    const depth =
+      this.#depth || (this.#isMixed && this.#before!.nodes.length > 1 ? mixedDepth : uniformDepth);
     const before = this.#planned.size;
-    while (this.#planned.size < this.#depth && this.#unplanned.size > 0) {
+    while (this.#planned.size < depth && this.#unplanned.size > 0) {
       const job = this.#unplanned.first()!;
       this.#unplanned.remove(job);
       this.#planned.add(job);
@@ -84,8 +94,9 @@ class ConservativeScheduler {
 
   #startDueJobs(pass: Pass, timeline: Timeline): void {
     for (const job of this.#planned) {
-      if (timeline.reservedStart(job) === Infinity) timeline.reserve(job, this.#predictor.millisOf(job));
-      const startMillis = timeline.reservedStart(job);
+      let startMillis = timeline.reservedStart(job);
+      if (startMillis === Infinity && timeline.reserve(job, this.#predictor.millisOf(job)))
+        startMillis = timeline.reservedStart(job);
       // The timeline overestimates a job whose pods differ in size, and may find no time for it at all.
       const hasStarted =
         startMillis === Infinity

@@ -66,7 +66,7 @@ it.each(['easy', 'easy-sjbf', 'conservative(depth=10)', 'srtf', 'tiresias', 'drf
 
 it.each([
   ['easy(order=lifo)', 'invalid order "lifo": expected one of fcfs, sjf'],
-  ['conservative(depth=0)', 'invalid depth 0: expected a positive integer'],
+  ['conservative(depth=1.5)', 'invalid depth 1.5: expected a positive integer'],
   ['srtf(overhead=-1)', 'invalid overhead -1'],
   ['tiresias(thresholds=9:3)', 'invalid thresholds "9:3"'],
   ['drf(weights=a=0)', 'invalid weights "a=0"'],

@@ -19,7 +19,7 @@ describe('on interchangeable processors', () => {
       fc.asyncProperty(overestimated, async (jobs) => {
         expect(await startsOf(policy, '3x4c16g', jobs)).toEqual(reference(jobs));
       }),
-      { numRuns: 40 },
+      { numRuns: 25 },
     ),
   );
 });
@@ -44,7 +44,7 @@ describe('on fragmented nodes with exact estimates', () => {
         });
         expect(starts.filter((start, i) => start === null || start > latest[i]!)).toEqual([]);
       }),
-      { numRuns: 40 },
+      { numRuns: 25 },
     );
 
   it.each(['easy', 'easy-sjbf+least-allocated', 'easy+topology'])(

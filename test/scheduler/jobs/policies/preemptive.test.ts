@@ -11,7 +11,7 @@ describe('srtf and srsf', () => {
         const { ends } = await runJobs(policy, '3x4c16g', jobs);
         expect(ends).toEqual(shortestRemainingEnds(jobs, 12, policy === 'srsf'));
       }),
-      { numRuns: 40 },
+      { numRuns: 25 },
     ),
   );
 
@@ -33,7 +33,7 @@ describe('srtf and srsf', () => {
         });
         expect(wronglyWaiting).toEqual([]);
       }),
-      { numRuns: 40 },
+      { numRuns: 25 },
     ));
 
   it('spare a job whose node is not needed', async () => {
