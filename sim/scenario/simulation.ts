@@ -119,8 +119,9 @@ class Simulation {
     }
     this.#expectations = new RunExpectations(scenario, this.world, () => this.#cluster);
     const defaults = scenario.cluster.agents === undefined ? [] : clusterCheckers;
+    const model = { hasOwnSchedulingRules: scenario.cluster.policy?.hasOwnRules === true };
     this.#checkers = [
-      ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name]()),
+      ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name](model)),
       ...this.#expectations.checkers,
       ...boundCheckers(scenario.expect.bounds),
     ];

@@ -48,6 +48,19 @@ describe('a policy in a simulation', () => {
     expect(report.checkers['cluster-converges']).toBe('held');
   });
 
+  it('may preempt a pod of equal priority', async () => {
+    const preemptsFirst = `export const policy = { schedule(pass) {
+      for (const job of pass.running) if (job.sequence === 0 && job.attainedMillis > 2000) pass.preempt(job);
+      for (const job of pass.submitted) pass.start(job);
+      pass.wakeAt(pass.nowMillis + 1000);
+    } };`;
+    const report = await run(preemptsFirst, {
+      duration: '10s',
+      expect: { finally: [{ 'pods-running': { count: 2 } }], within: '60s' },
+    });
+    expect([report.violations, report.checkers['justified-deletions']]).toEqual([[], 'held']);
+  });
+
   it('fails the run with its own error', async () => {
     const { violations } = await run('export const policy = { score: () => 0.5 };', { duration: '20s' });
     expect(violations).toMatchObject([

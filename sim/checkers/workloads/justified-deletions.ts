@@ -27,6 +27,13 @@ const podOwnerAccounts = [
  */
 export class JustifiedDeletions extends WorkloadChecker {
   readonly name = 'justified-deletions';
+  readonly #mayPreemptAnyPod: boolean;
+
+  /** `mayPreemptAnyPod` is for a scheduling policy that preempts by rules of its own, and not by priority. */
+  constructor(mayPreemptAnyPod = false) {
+    super();
+    this.#mayPreemptAnyPod = mayPreemptAnyPod;
+  }
 
   protected check(write: Write): Problem {
     const { object, previous, isDeletion, request } = write;
@@ -37,12 +44,14 @@ export class JustifiedDeletions extends WorkloadChecker {
     if (electedComponentOf(request) === undefined && !request.user.startsWith('system:node:'))
       return undefined;
     this.exercised = true;
-    const reason = isKind(object, pods) ? checkPod(write as Write<Pod>) : checkCleanup(write);
+    const reason = isKind(object, pods)
+      ? checkPod(write as Write<Pod>, this.#mayPreemptAnyPod)
+      : checkCleanup(write);
     return reason && `deleted ${objectLabel(object)}, but ${reason}`;
   }
 }
 
-function checkPod(write: Write<Pod>): Problem {
+function checkPod(write: Write<Pod>, mayPreemptAnyPod: boolean): Problem {
   const { object: pod, request } = write;
   if (request.user.startsWith('system:node:')) return checkKubelet(write);
   if (isFrom(request, 'pod-garbage-collector')) return checkPodCollection(write);
@@ -53,5 +62,6 @@ function checkPod(write: Write<Pod>): Problem {
     return `it may still run on ${nodeName}, and was not given its grace period of ${graceSeconds} s`;
   if (isFrom(request, ...podOwnerAccounts)) return undefined;
   if (isFrom(request, 'node-controller')) return checkTaintEviction(write);
-  return request.user === 'system:kube-scheduler' ? checkPreemption(write) : checkCleanup(write);
+  if (request.user !== 'system:kube-scheduler') return checkCleanup(write);
+  return mayPreemptAnyPod ? undefined : checkPreemption(write);
 }

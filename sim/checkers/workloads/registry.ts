@@ -1,3 +1,4 @@
+import type { ClusterModel } from '../../cluster/cluster-model.ts';
 import type { Checker } from '../../cluster/observations.ts';
 import { CronJobRules } from './cronjob-rules.ts';
 import { DaemonSetRules } from './daemonset-rules.ts';
@@ -18,6 +19,7 @@ export const workloadCheckers = {
   'job-rules': () => new JobRules(),
   'cronjob-rules': () => new CronJobRules(),
   'disruption-budgets': () => new DisruptionBudgets(),
-  'justified-deletions': () => new JustifiedDeletions(),
+  'justified-deletions': (model?: Pick<ClusterModel, 'hasOwnSchedulingRules'>) =>
+    new JustifiedDeletions(model?.hasOwnSchedulingRules),
   'ownership-rules': () => new OwnershipRules(),
 } satisfies Readonly<Record<string, () => Checker>>;
