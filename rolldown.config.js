@@ -19,9 +19,9 @@ const browserScripts = Object.entries({
 
 /**
  * Packages that are not bundled: lmdb and msgpackr have native parts, a worker thread loads bcryptjs by name,
- * and amaro is 3 MB of WebAssembly. They must be `dependencies` in package.json.
+ * and sucrase is loaded only for a policy file. They must be `dependencies` in package.json.
  */
-const external = ['lmdb', 'msgpackr', 'bcryptjs', 'amaro'];
+const external = ['lmdb', 'msgpackr', 'bcryptjs', 'sucrase'];
 
 /**
  * Rewrites `{ ...a, b }` as the equivalent `{ ...null, ...a, b }`. Node 20 creates a new hidden class for the

@@ -1,10 +1,11 @@
 /** Reads and compiles the files of a policy. */
 
 import { readFileSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, isAbsolute, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-import { transform } from 'sucrase';
+import type * as sucrase from 'sucrase';
 import { parse as parseYaml } from 'yaml';
 
 import type { BundlePart, CompiledModule, PolicyBundle } from '../../scheduler/loading/bundle.ts';
@@ -77,6 +78,8 @@ function resolveImport(path: string): string | undefined {
 }
 
 function compile(path: string, source: string): string {
+  // Loading the compiler takes 100 ms, which a run without a policy file should not pay.
+  const { transform } = createRequire(import.meta.url)('sucrase') as typeof sucrase;
   try {
     if (path.endsWith('.json')) {
       JSON.parse(source);
