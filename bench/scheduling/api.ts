@@ -28,6 +28,7 @@ export type {
   QueuePolicy,
   Resources,
   Size,
+  Timeline,
 } from '../../src/scheduler/jobs/queue-policy.ts';
 
 /** The pod that is being scheduled. It has no name, because scores are cached for all pods of one template. */

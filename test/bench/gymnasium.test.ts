@@ -42,7 +42,9 @@ it(
     expect(hash).toBe(fcfs.decisionHash);
     expect(hours).toBeGreaterThan(0);
     expect(hours * 3600).toBeCloseTo(
-      fcfs.jobs.reduce((sum, { waitMillis }) => sum + waitMillis / 1000, 0),
+      fcfs.jobs
+        .filter(({ unfinished }) => unfinished !== 'fits-no-node')
+        .reduce((sum, { waitMillis }) => sum + waitMillis / 1000, 0),
       2,
     );
   },

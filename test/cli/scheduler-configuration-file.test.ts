@@ -4,7 +4,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { FlagSet, type ExplicitFlags } from '../../src/cli/flags/flag-set.ts';
-import { readSchedulerConfiguration } from '../../src/cli/flags/scheduler-configuration-file.ts';
+import {
+  readConfigurationOrPolicy,
+  readSchedulerConfiguration,
+} from '../../src/cli/flags/scheduler-configuration-file.ts';
 import { flagGroups, type FlagName } from '../../src/cli/flags/scheduler-flag-table.ts';
 import type { SchedulerConfiguration } from '../../src/scheduler/config/configuration.ts';
 
@@ -47,5 +50,20 @@ describe("a scheduler's configuration file", () => {
       name: 'kube-scheduler',
       timing: { leaseDurationMillis: 30_000, renewDeadlineMillis: 10_000 },
     });
+  });
+});
+
+describe("a scheduler's --policy", () => {
+  it('is created for each term if it may keep state, and brings the backoff of a configuration file', async () => {
+    const path = join(directory, 'slow.yaml');
+    writeFileSync(path, `${type}podMaxBackoffSeconds: 30`);
+    const { policy, backoff } = await readConfigurationOrPolicy(undefined, `fcfs+${path}`);
+    expect([policy?.create().queue?.blocking, backoff.maxMillis]).toEqual([true, 30_000]);
+  });
+
+  it('samples and breaks ties as kube-scheduler does if it names a placement policy, as recordings expect', async () => {
+    const { profiles, policy } = await readConfigurationOrPolicy(undefined, 'best-fit');
+    expect(policy).toBeUndefined();
+    expect(profiles.get('default-scheduler')).toMatchObject({ tieBreak: 'kube', sampling: 'adaptive' });
   });
 });

@@ -97,7 +97,11 @@ describe('drydock/scheduling', () => {
   });
 
   it('accepts a queue policy as text, as an object and as a function', async () => {
-    const options = { trace: 'synthetic,nodes=5,jobs=60,load=1.5', placement: 'best-fit' };
+    const options = {
+      trace: 'synthetic,nodes=5,jobs=60,load=1.5',
+      placement: 'best-fit',
+      onWarning: () => {},
+    };
     const results = await Promise.all(
       ['fcfs', { blocking: true }, () => ({ blocking: true }), { blocking: false }].map((policy) =>
         runReplay({ ...options, policy }),
