@@ -70,6 +70,12 @@ describe('quota', () => {
     expect(restarts).toEqual([0, 0, 1, 0, 0]);
   });
 
+  it('spares a job that it considered first, if a later victim frees enough', async () => {
+    const borrowers = [3, 1].map((cpus, at) => ({ tenant: 'a', at, cpus, run: 100 }));
+    const owners = [2, 2].map((cpus) => ({ tenant: 'b', at: 10, cpus, run: 10, priority: 1 }));
+    expect((await runJobs('quota', '1x4c16g', [...borrowers, ...owners])).restarts).toEqual([1, 0, 0, 0]);
+  });
+
   it('does not preempt for a job that must borrow itself', async () => {
     const { starts } = await runJobs('quota', '1x4c16g', [
       ...times(4, { tenant: 'a', run: 100 }),
