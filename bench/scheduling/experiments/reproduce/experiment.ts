@@ -41,8 +41,11 @@ export interface Value {
   readonly withoutQuirks: number;
 }
 
-/** The rounding errors of a long simulation, which depend on the order of its floating-point operations. */
-const relativeTolerance = 1e-8;
+/**
+ * Muri's checkpoint rule amplifies rounding errors. The same simulation in seconds and in milliseconds differs by
+ * several parts in 10^8.
+ */
+const relativeTolerance = 1e-7;
 
 export function valueOf(
   metric: string,

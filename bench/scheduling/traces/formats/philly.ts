@@ -50,7 +50,9 @@ export const muri: TraceFormat = {
           tenant: 'all',
           submitMillis: row.timeMillis('submit_time'),
           ...podsFor(row, 'num_gpu', ledger),
-          runMillis: row.amount('iterations') * (row.durationMillis('iteration_time') * factor),
+          // The authors multiply in seconds. The rounding decides the order of jobs whose work is otherwise equal.
+          runMillis:
+            row.amount('iterations') * ((row.durationMillis('iteration_time') * factor) / 1000) * 1000,
           labels: { model: row.text('model_name') },
         };
       },
