@@ -62,6 +62,32 @@ describe('bench compare', () => {
 });
 
 describe('the results directory', () => {
+  it('counts dropped rows, and shows a warning of many seeds once', async () => {
+    const row = (id: number, run: number, processors: number) =>
+      `${id} ${id} -1 ${run} ${processors} -1 -1 ${processors} 60 -1 1 1 1 -1 -1 -1 -1 -1\n`;
+    const { path, read } = workspace({
+      'log.swf': `; MaxProcs: 4\n${row(1, 0, 1)}${row(2, 60, 4)}${row(3, 60, 1)}`,
+    });
+    const trace = `swf:${path('log.swf')},zero-runs=drop,resample=40`;
+    const output = await bench(
+      'replay',
+      '--trace',
+      trace,
+      '--cluster',
+      '1x2c16g',
+      '--policy',
+      'fcfs',
+      '--seeds',
+      '1..4',
+      '--out',
+      path('out'),
+    );
+    expect(output).toContain('1 of 3 rows dropped');
+    expect(read('out/report.html')).toContain('Dropped 1 row: the run time is zero');
+    expect(read('out/report.html').match(/jobs did not finish/g)).toHaveLength(1);
+    expect(read('out/report.html')).toContain('Further warnings of other runs are not shown');
+  });
+
   it('keeps policies with equal file names apart', async () => {
     const { run, path, csv } = setUp({ 'a/policy.ts': scorer('1'), 'b/policy.ts': scorer('2') });
     const output = await run('replay', `${path('a/policy.ts')},${path('b/policy.ts')}`, '--out', path('out'));

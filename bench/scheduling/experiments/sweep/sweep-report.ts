@@ -30,7 +30,7 @@ interface SweepManifest {
   readonly failures: readonly string[];
 }
 
-export interface ConditionsComparison extends Comparison {
+interface ConditionsComparison extends Comparison {
   readonly conditions: ExperimentPoint['conditions'];
 }
 

@@ -12,7 +12,7 @@ export interface SweepRun {
   readonly key: string;
 }
 
-export interface SweepRuns {
+interface SweepRuns {
   /** In a fixed order, by point and then by seed. */
   readonly runs: readonly SweepRun[];
   /** The SHA-256 hash of each input file. */

@@ -13,7 +13,7 @@ const swatchWidth = 22;
 const labelLinesMax = 4;
 
 /** The area in which data is drawn. */
-export interface Plot {
+interface Plot {
   readonly left: number;
   readonly right: number;
   readonly top: number;
@@ -26,7 +26,7 @@ interface Block {
   readonly bottom: number;
 }
 
-export interface LegendEntry {
+interface LegendEntry {
   readonly label: string;
   /** Renders a sample of the series from `left` to `right`. */
   swatch(left: number, right: number, y: number): string;

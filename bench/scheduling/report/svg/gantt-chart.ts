@@ -1,9 +1,18 @@
 import { linearAxis } from './axis.ts';
-import { figureWidth, plotRight, renderLegend, renderXAxis, svgDocument, topMargin, xOf, yTitleElement } from './frame.ts';
+import {
+  figureWidth,
+  plotRight,
+  renderLegend,
+  renderXAxis,
+  svgDocument,
+  topMargin,
+  xOf,
+  yTitleElement,
+} from './frame.ts';
 import { colorOf } from './series-style.ts';
 import { lineHeight, round, textElement, textWidth, wrapText } from './text.ts';
 
-export interface GanttBar {
+interface GanttBar {
   readonly state: 'waiting' | 'running';
   readonly from: number;
   readonly to: number;
@@ -86,7 +95,9 @@ export function renderGanttChart({ title, xTitle, until, rows }: GanttChart): st
     horizontal.bottom,
   );
   const heading = textElement(titleLines, figureWidth / 2, top / 2, 'middle');
-  const elements = [heading, ...horizontal.elements,
+  const elements = [
+    heading,
+    ...horizontal.elements,
     yTitleElement(plot, ['Job']),
     ...bars,
     ...marks,
