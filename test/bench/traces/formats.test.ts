@@ -201,10 +201,10 @@ describe('the public traces', () => {
 
   it('muri keeps fractions of a millisecond', () => {
     const table =
-      'job_id,num_gpu,submit_time,iterations,model_name,duration,iteration_time\n4,2,1500,3,dqn,9,7\n';
+      'job_id,num_gpu,submit_time,iterations,model_name,duration,iteration_time\n4,2,1500,3,dqn,9,12.5\n';
     const { trace } = read('FILE,iteration-factor=1.25', table, ownNodes);
     expect(trace.jobs).toMatchObject([
-      { name: 'job-4', submitMillis: 1500, runMillis: 26.25, labels: { model: 'dqn' } },
+      { name: 'job-4', submitMillis: 1500, runMillis: 46.875, labels: { model: 'dqn' } },
     ]);
     expect(trace.nodes).toHaveLength(8);
   });
