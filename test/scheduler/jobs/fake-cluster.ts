@@ -93,7 +93,7 @@ export class FakeCluster {
     for (const name of names) {
       const gone = this.pods.get(name)!;
       this.pods.delete(name);
-      this.send({ type: 'pod-gone', pod: { ...gone, status: { phase: 'Succeeded' } } });
+      this.send({ type: 'pod-gone', pod: gone });
     }
   }
 

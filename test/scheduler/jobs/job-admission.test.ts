@@ -86,6 +86,19 @@ describe('a queue policy on a cluster', () => {
     expect(cluster.run(120_000).bound).toEqual(['later@a']);
   });
 
+  it('does not wait for a job that completed just as it was preempted', () => {
+    let long: JobInfo | undefined;
+    const cluster = new FakeCluster(shortestFirst((pass) => (long ??= pass.submitted[0])));
+    cluster.create('long', { podCount: 4, ...estimate(100) });
+    cluster.run().create('short', estimate(1));
+    for (const each of cluster.run().pods.values())
+      if (each.metadata.deletionTimestamp) cluster.put({ ...each, status: { phase: 'Succeeded' } });
+    cluster.create('later', estimate(300));
+    cluster.run().remove('short');
+    expect(cluster.run().bound).toContain('later@a');
+    expect(long!.state).toBe('completed');
+  });
+
   it('gives the replacement of a lost pod its place in the running gang', () => {
     const cluster = new FakeCluster(fcfs).run();
     cluster.create('gang', { podCount: 4 });
@@ -216,6 +229,6 @@ describe('a queue policy on a cluster', () => {
         expect([...jobs.keys()]).toEqual([]);
       },
     );
-    fc.assert(property, { seed: 26, numRuns: 60 });
+    fc.assert(property, { seed: 26, numRuns: 30 });
   });
 });

@@ -139,6 +139,7 @@ export class JobAdmission {
     const member = this.#groups.get(uid);
     const isManaged = shape.schedulerName === this.#schedulerName && !isSystemPod(view);
     if (isGone || view.terminating || nodeName !== undefined || !isManaged) this.#send(pod, isGone);
+    if (pod.status?.phase === 'Succeeded') this.#onVictimSucceeded(this.#leaving.jobOf(uid));
     if (isGone || (isManaged && view.terminating)) {
       if (member?.job !== undefined) member.job.hasSucceeded = pod.status?.phase === 'Succeeded';
       if (member !== undefined) this.#groups.remove(member);
@@ -154,6 +155,14 @@ export class JobAdmission {
       this.#groups.add(pod, view, this.#isListing ? undefined : this.#clock.nowMillis);
       if (nodeName !== undefined) cluster.setForeignPod(view);
     }
+  }
+
+  /** A job that completed just as it was preempted gets no new pods, so it must not wait for them. */
+  #onVictimSucceeded(job: PodJob | undefined): void {
+    if (job?.awaitsPods !== true || ++job.victimsSucceeded < job.podCount || job.members.size > 0) return;
+    job.awaitsPods = false;
+    job.hasSucceeded = true;
+    this.#groups.markChanged(job);
   }
 
   #onMemberUpdate(member: Member, pod: Pod, view: PodView): void {
@@ -345,10 +354,11 @@ export class JobAdmission {
 
   /** Takes the job's pods off their nodes. The job scheduler has already returned the job to its queue. */
   #stop(job: PodJob, cost: PreemptionCost): void {
+    job.victimsSucceeded = 0;
     for (const member of job.members) {
       const { view, slot, stage } = member;
       if (view.nodeName === undefined && stage !== 'binding') continue;
-      this.#leaving.addVictim(view, must(slot).node, { policy: this.#policyName, cost });
+      this.#leaving.addVictim(view, job, must(slot).node, { policy: this.#policyName, cost });
       this.#groups.remove(member);
       job.awaitsPods = job.group.isReplaceable;
     }

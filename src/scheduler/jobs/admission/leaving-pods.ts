@@ -1,5 +1,6 @@
 import type { PodView } from '../../state/pod-view.ts';
 import type { PreemptionCost } from '../queue-policy.ts';
+import type { PodJob } from './pod-groups.ts';
 
 /** Delete a pod of a job that a queue policy has preempted. */
 export interface JobPreemption {
@@ -15,12 +16,18 @@ const retryMillis = 5000;
 /** The pods that belong to no job any more, but still occupy a node. */
 export class LeavingPods {
   readonly #nodeOf = new Map<string, string>();
+  readonly #jobOf = new Map<string, PodJob>();
   readonly #countOn = new Map<string, number>();
   /** The deletions that the API has not confirmed, by uid. */
   readonly #unconfirmed = new Map<string, { readonly action: JobPreemption; atMillis: number }>();
 
   has(uid: string): boolean {
     return this.#nodeOf.has(uid);
+  }
+
+  /** Returns the job from which the pod was preempted. */
+  jobOf(uid: string): PodJob | undefined {
+    return this.#jobOf.get(uid);
   }
 
   isAnyOn(node: string): boolean {
@@ -34,7 +41,8 @@ export class LeavingPods {
   }
 
   /** Records a pod that `takeDeletions` must delete. */
-  addVictim(pod: PodView, node: string, reason: Pick<JobPreemption, 'policy' | 'cost'>): void {
+  addVictim(pod: PodView, job: PodJob, node: string, reason: Pick<JobPreemption, 'policy' | 'cost'>): void {
+    this.#jobOf.set(pod.uid, job);
     this.#add(pod.uid, node);
     this.#unconfirmed.set(pod.uid, {
       action: { type: 'preempt', victim: pod, ...reason },
@@ -46,6 +54,7 @@ export class LeavingPods {
     const node = this.#nodeOf.get(uid);
     if (node === undefined) return;
     this.#nodeOf.delete(uid);
+    this.#jobOf.delete(uid);
     this.#unconfirmed.delete(uid);
     this.#count(node, -1);
   }

@@ -40,6 +40,8 @@ export interface PodJob {
   slots: readonly Slot[] | undefined;
   /** Whether pods of the job were preempted and have not all come back. */
   awaitsPods: boolean;
+  /** The number of the last preemption's victims that succeeded before they were stopped. */
+  victimsSucceeded: number;
   /** Whether the last pod that left the job had succeeded. */
   hasSucceeded: boolean;
 }
@@ -165,6 +167,7 @@ export class PodGroups {
       spec: undefined,
       slots: undefined,
       awaitsPods: false,
+      victimsSucceeded: 0,
       hasSucceeded: false,
     };
     group.jobs.add(job);
