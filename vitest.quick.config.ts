@@ -22,6 +22,7 @@ const integration = [
 
 /** Files that run the build in dist/. */
 const needingBuild = [
+  'bench/environments/live.test.ts',
   'bench/gymnasium.test.ts',
   'cli/check.test.ts',
   'cli/cni.test.ts',
@@ -49,6 +50,7 @@ const slow = [
   'apiserver/requests/apply.test.ts',
   'apiserver/subresources/subresources.test.ts',
   'apiserver/watch/watch.test.ts',
+  'bench/environments/simulated.test.ts',
   'bench/fgd.test.ts',
   'bench/replay.test.ts',
   'etcd/client/grpc-client.faults.test.ts',

@@ -16,7 +16,8 @@ const budgets = {
     targetMillis: 600_000,
     medianJobMillis: 20_000,
     millisPerPod: 50,
-    quietMillis: 60_000,
+    // Longer than the time after which a queue policy gives up on a start that has failed.
+    quietMillis: 150_000,
   },
   live: {
     podsMax: 100_000,

@@ -3,6 +3,7 @@ import type { Host } from '../../../../sim/core/host.ts';
 import { World } from '../../../../sim/core/world.ts';
 import { failoverTiming, SchedulingServers } from '../../../../sim/scheduling/scheduling-servers.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
+import { deferred } from '../../../../src/base/deferred.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';
 import { playTrace } from '../driver/play-trace.ts';
@@ -26,9 +27,9 @@ export interface SimulatedResult extends DriverResult {
 }
 
 /** The time in which the servers start, and elect the leaders of the store and the schedulers. */
-const bootMillis = 15_000;
+const bootMillisMax = 60_000;
 /** The time in which the scheduler observes the nodes. */
-const settleMillis = 1000;
+const settleMillis = 200;
 /** Without faults the leader never changes, and rare renewals save CPU time. */
 const idleTiming = { leaseDurationMillis: 30_000, renewDeadlineMillis: 20_000, retryPeriodMillis: 5000 };
 
@@ -50,18 +51,20 @@ export async function playSimulated(
   const failed = new AbortController();
   const leaderElection = faultSpanMillis > 0 ? failoverTiming : idleTiming;
   const faults: string[] = [];
+  const elected = deferred<void>();
   let leader: Host | undefined;
   let result: DriverResult | undefined;
   const servers = new SchedulingServers(world, ({ host, platform, client }, signal) => {
     const onLeading = (): void => {
       leader = host;
+      elected.resolve();
     };
     const fail = (error: unknown): void => failed.abort(error);
     const options = { policy, workload, leaderElection, onLeading, fail };
     return runPolicyScheduler({ platform, client, scope }, options, signal);
   });
   const drive = async (platform: Platform): Promise<void> => {
-    await platform.clock.sleep(bootMillis);
+    await Promise.race([elected.promise, platform.clock.sleep(bootMillisMax)]);
     assert(leader !== undefined, 'the simulated schedulers must elect a leader');
     const waitForScheduler = async (): Promise<void> => {
       await platform.clock.sleep(settleMillis);

@@ -1,0 +1,94 @@
+import { describe, expect, it } from 'vitest';
+
+import { runOnCluster } from '../../../bench/scheduling/environments/run-on-cluster.ts';
+import { planPace } from '../../../bench/scheduling/environments/time-scale.ts';
+import type { ReplayReport } from '../../../bench/scheduling/replay/replay.ts';
+import type { RunPlan } from '../../../bench/scheduling/replay/run.ts';
+import type { Trace } from '../../../bench/scheduling/replay/trace.ts';
+import { nodeEngine } from '../../../sim/node/node-engine.ts';
+import { workspace } from '../bench-command.ts';
+import { traceOf } from './fixtures.ts';
+
+function simulate(trace: Trace, plan: Partial<RunPlan> & { policy: string }, timeScale = 100) {
+  const pace = { ...planPace(trace, 'sim', timeScale), ...(!plan.withFaults && { quietMillis: 1000 }) };
+  const venue = { environment: 'sim', engine: nodeEngine } as const;
+  return runOnCluster({ seed: 1, withFaults: false, ...plan }, { trace, pace, venue }, { warn: () => {} });
+}
+
+/** Rounds to ten seconds, which hides the latency of the control plane. */
+const endsOf = ({ jobs }: ReplayReport) =>
+  jobs.map(({ endMillis: end }) => end && Math.round(end / 10_000) * 10);
+
+describe('a trace in the simulated cluster', () => {
+  it('preempts a gang by priority at the cost of the run, whatever the names are', async () => {
+    const trace = traceOf(
+      ['Node A', 'node_b'],
+      [
+        { name: 'Train/BERT', submit: 0, run: 100, podCount: 2, labels: { model: 'bert (large)' } },
+        { name: '训练', submit: 40, run: 20, priority: 2_000_000_000 },
+        { name: 'leaves', submit: 45, run: 100, podCount: 2, leavesAtMillis: 50_000 },
+        { name: 'too large', submit: 50, run: 10, cpus: 5 },
+      ],
+    );
+    const preemption = { progress: 'keep', overheadMillis: 10_000 } as const;
+    const report = await simulate(trace, { policy: 'kube-default', preemption }, 50);
+    expect(endsOf(report)).toEqual([130, 60, null, null]);
+    expect(report.jobs.map(({ restarts }) => restarts)).toEqual([1, 0, 0, 0]);
+    expect(report.jobs.map(({ unfinished }) => unfinished)).toEqual([
+      undefined,
+      undefined,
+      'left',
+      'fits-no-node',
+    ]);
+    expect(report.metrics['wasted']).toBeCloseTo(20 / 3600);
+    expect(report.cluster.partialGangs).toBe(0);
+  });
+
+  it('applies the preemption cost of a queue policy and the run-time model', async () => {
+    const jobs = [
+      { submit: 0, run: 100, podCount: 2 },
+      { submit: 40, run: 20 },
+    ];
+    const plan = { policy: 'srtf(overhead=10)', speedModel: { nodeSlowdown: 2 } };
+    const report = await simulate(traceOf(['a', 'b'], jobs), plan, 50);
+    // 20 s of work are done at the preemption. The other 80 s and the overhead take twice as long.
+    expect(endsOf(report)).toEqual([240, 60]);
+    expect(report.clairvoyant).toBe(true);
+  });
+
+  it('finishes every job through faults, with the same result for the same seed', async () => {
+    const jobs = Array.from({ length: 6 }, (_, i) => ({
+      submit: i * 100_000,
+      run: 150_000,
+      podCount: 1 + (i % 2),
+    }));
+    const run = () => simulate(traceOf(['a', 'b', 'c'], jobs), { policy: 'fcfs', withFaults: true }, 40_000);
+    const [first, second] = [await run(), await run()];
+    expect(first.cluster.faults.length).toBeGreaterThan(0);
+    expect(first.jobs.some(({ restarts }) => restarts > 0)).toBe(true);
+    expect(endsOf(first)).not.toContain(null);
+    expect({ ...second, decisionsPerSecond: 0 }).toEqual({ ...first, decisionsPerSecond: 0 });
+  });
+
+  it('fails if the scheduler overcommits a node', async () => {
+    const { path } = workspace({
+      'careless.yaml': `{apiVersion: kubescheduler.config.k8s.io/v1, kind: KubeSchedulerConfiguration,
+        profiles: [{plugins: {multiPoint: {disabled: [{name: NodeResourcesFit}]}}}]}`,
+    });
+    const trace = traceOf(
+      ['a'],
+      [0, 1].map((submit) => ({ submit, run: 100 })),
+    );
+    await expect(simulate(trace, { policy: path('careless.yaml') })).rejects.toThrow(
+      'the scheduler overcommitted cpu on node a by binding job job-1',
+    );
+  });
+
+  it('fails with the error of a policy, which a cluster would survive', async () => {
+    const { path } = workspace({
+      'broken.js': 'export const policy = { schedule() { throw new Error("no idea"); } };',
+    });
+    const run = simulate(traceOf(['a'], [{ submit: 0, run: 100 }]), { policy: path('broken.js') });
+    await expect(run).rejects.toThrow(/^policy broken.*no idea/);
+  });
+});
