@@ -46,7 +46,7 @@ export class JobTimeline implements Timeline {
   constructor(cluster: JobCluster, policy: CheckedPolicy) {
     this.#cluster = cluster;
     this.#policy = policy;
-    // A `place` hook tells nodes apart, so they cannot be pooled.
+    // A `place` hook distinguishes nodes, so they cannot be pooled.
     this.#nodes = new TimelineNodes(cluster, [], !policy.placesJobs);
   }
 

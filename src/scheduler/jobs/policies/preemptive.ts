@@ -19,7 +19,7 @@ export function preemptionCostOf(progress: string, overhead: number): Partial<Pr
 }
 
 /**
- * Gives the cluster to the jobs with the lowest keys. A job that does not fit is passed over. A running job is
+ * Gives the cluster to the jobs with the lowest keys. A job that does not fit is skipped. A running job is
  * preempted only if a job with a lower key needs its resources, and otherwise stays on its nodes.
  */
 export class PreemptiveScheduler {
