@@ -65,7 +65,11 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
     if ([...hookNames, ...queueSettings, 'name', 'uses'].includes(name) || name.startsWith('_')) continue;
     const isMethod = typeof policy[name] === 'function';
     const intended = nearest(name, isMethod ? hookNames : queueSettings);
-    if ((intended === undefined && (!isMethod || code === undefined)) || isUsed(name, text)) continue;
+    if (
+      (intended === undefined && (!isMethod || code === undefined)) ||
+      isUsed(name, text, code !== undefined)
+    )
+      continue;
     const remedy =
       intended === undefined ? `expected one of ${hookNames.join(', ')}` : `did you mean ${intended}?`;
     throw new Error(
@@ -104,11 +108,18 @@ function withoutComments(code: string): string {
   return code.replace(/\/\*[\s\S]*?\*\/|(?<![:/'"`])\/\/.*/g, '');
 }
 
-/** Reports whether the code reads a member of this name, or calls a function of this name. */
-function isUsed(name: string, code: string): boolean {
+/** Reports whether the code may read the policy's member of this name, or calls a function of this name. */
+function isUsed(name: string, code: string, isWholeFile: boolean): boolean {
   if (!/^\w+$/.test(name) || /\b(this|policy)\[/.test(code)) return true;
+  // `pass.start` and `job.priority` are not members of the policy. It can be only `this`, a variable that is assigned
+  // an object, or a parameter if the code passes it on.
+  const variables = [...code.matchAll(/\b(\w+)\s*=\s*(?:\{|new\b|this\b|policy\b|Object\.)/g)].map(
+    ([, variable]) => variable,
+  );
+  const mayBeAnywhere = !isWholeFile || /[(,]\s*(this|policy)\s*[,)]/.test(code);
+  const receiver = mayBeAnywhere ? '' : `\\b(${['this', 'policy', ...variables].join('|')})\\s*\\??`;
   const uses = [
-    `\\.${name}\\b(?!\\s*=[^=])`,
+    `${receiver}\\.${name}\\b(?!\\s*=[^=])`,
     `(?<!function\\s+|[\\w.])${name}\\s*\\((?![^()]*\\)\\s*\\{)`,
     `\\{[^{}]*\\b${name}\\b[^{}]*\\}\\s*=\\s*(this|(exports\\.)?policy)\\b`,
   ];

@@ -53,7 +53,7 @@ describe('a policy in another process', () => {
     [`say '{"type":"hello","version":2}'`, 'uses version 2 of the protocol: expected version 1'],
     [respond('{"type":"strat"}'), /sent the unknown type "strat".*did you mean start\?/],
     [respond('{"type":"done","wakeAt":5}'), 'sent done with the unknown field "wakeAt"'],
-    [respond('{"type":"start","job":"nobody"}'), 'sent start for job "nobody": expected the name of a job'],
+    [respond('{"type":"start","job":"other"}'), 'sent start for job "other": expected the name of a job'],
     [respond('{"type":"preempt","job":"job-0"}'), 'preempt needs a running job, but job job-0 is pending'],
     [respond('{"type":"error","message":"no model"}'), 'no model'],
   ])('fails with one line for: %s', async (script, message) => {

@@ -89,6 +89,8 @@ describe('a policy file', () => {
   it.each([
     ['{ scroe: () => 1 }', 'unknown hook scroe: did you mean score?'],
     ['{ score: () => 1, onTick() {} }', 'unknown hook onTick: expected one of order, admit'],
+    ['{ blocking: true, priority: (job) => job.priority }', 'unknown hook priority'],
+    ['{ schedule(pass) { pass.preempt(pass.running[0]); }, preempt() {} }', 'unknown hook preempt'],
     ['{ order: () => 0, clairvoyent: true }', 'unknown setting clairvoyent: did you mean clairvoyant?'],
     ['{ schedule() {}, admit: () => true }', '`admit` has no effect beside `schedule`'],
     ['{ schedule() {}, blocking: true }', '`blocking` has no effect beside `schedule`'],
@@ -115,6 +117,8 @@ describe('a policy file', () => {
     '{ scale: (x) => x * 5, score() { const { scale } = this; return [1].map(scale)[0]; } }',
     '{ five, score: () => five() }; function five() { return 5; }',
     '{ order: [5], place() { return this.order[0]; }, score() { return policy.place(); } }',
+    '{ scale: () => 5, score() { return apply(this); } }; const apply = (p) => p.scale()',
+    '(() => { const mine = { scale: () => 5, score: () => mine.scale() }; return mine; })()',
     '{ _unused() {}, score: () => 5 }',
     'new (class { #n = 5; score() { return this.#n; } })()',
   ])('may have helpers: %s', async (object) => {
