@@ -6,6 +6,7 @@ import { totalMilliLeft, wholeGpuMilli } from '../state/gpus.ts';
 import type { NodeSnapshot } from '../state/node-snapshot.ts';
 import { NodeInfo, type NodeView } from '../state/node-view.ts';
 import type { PodView } from '../state/pod-view.ts';
+import { FreeColumns } from './free-columns.ts';
 import type { Allocation } from './job.ts';
 import type { Size } from './queue-policy.ts';
 
@@ -50,6 +51,7 @@ export class JobCluster {
   /** Undefined if it must be recomputed. */
   #free: Total | undefined;
   #freeSize: Size | undefined;
+  #columns: FreeColumns | undefined;
   readonly #emptyNodes = new Map<NodeView, NodeView>();
 
   snapshot(): NodeSnapshot {
@@ -90,6 +92,10 @@ export class JobCluster {
     return (this.#freeSize ??= this.#freeTotal().toSize());
   }
 
+  get columns(): FreeColumns {
+    return (this.#columns ??= new FreeColumns(this.snapshot().nodes));
+  }
+
   get capacity(): Size {
     return this.#freeTotal().toSize(this.#allocated);
   }
@@ -99,6 +105,7 @@ export class JobCluster {
     this.#free?.addFree(node, -1);
     this.#cache.assume(entry, node.name, devices);
     this.#free?.addFree(node, 1);
+    this.#columns?.update(node);
     this.#allocated.addPod(entry, 1);
     this.#freeSize = undefined;
     return { node, podCount, devices, entry };
@@ -112,10 +119,12 @@ export class JobCluster {
   /** Removes allocations that were only just made, which frees nothing that was in use before. */
   undo(allocations: readonly Allocation[]): void {
     for (const { entry, node } of allocations) {
-      const free = this.#cache.node(node.name) === undefined ? undefined : this.#free;
+      const exists = this.#cache.node(node.name) !== undefined;
+      const free = exists ? this.#free : undefined;
       free?.addFree(node, -1);
       this.#cache.remove(entry.uid);
       free?.addFree(node, 1);
+      if (exists) this.#columns?.update(node);
       this.#allocated.addPod(entry, -1);
     }
     this.#freeSize = undefined;
@@ -145,6 +154,7 @@ export class JobCluster {
     this.releases++;
     this.#free = undefined;
     this.#freeSize = undefined;
+    this.#columns = undefined;
     this.#emptyNodes.clear();
   }
 }

@@ -226,7 +226,9 @@ export class JobPlacer {
   ): readonly Batch[] | undefined {
     const filled: Batch[] = [];
     let left = podCount;
-    for (const node of this.#cluster.snapshot().nodes) {
+    const { columns } = this.#cluster;
+    for (let i = columns.findRoom(shape.requests, 0); i >= 0; i = columns.findRoom(shape.requests, i + 1)) {
+      const node = columns.nodes[i]!;
       let count = Math.min(left, this.#room(node, shape));
       if (count > 0 && limit !== undefined) count = Math.min(count, Math.floor(limit(node)));
       if (!(count > 0)) continue;

@@ -36,7 +36,8 @@ export class PodIndexes {
 
   get<T extends PodIndex>(make: PodIndexMaker<T>, snapshot: NodeSnapshot): T {
     let cached = this.#cache.get(make);
-    if (cached !== undefined) this.#cache.delete(make);
+    // Deleting from a Map is slow, and the order matters only once the cache is about to fill.
+    if (this.#cache.size >= indexesMax / 2) this.#cache.delete(make);
     if (cached === undefined || this.#moveCount - cached.seen > movesMax) {
       cached = { index: make(snapshot), seen: this.#moveCount };
       for (const node of snapshot.nodes)

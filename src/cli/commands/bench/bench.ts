@@ -1,5 +1,7 @@
 import type { Command } from 'commander';
 
+import { disableParallelScavengeOnFewCores, limitHeapGrowth } from '../../../platform/os/engine-limits.ts';
+
 type AddCommand = (parent: Command) => void;
 
 /** The subcommands, in the order of the help. Some of them need an API server, which takes long to load. */
@@ -16,6 +18,10 @@ const subcommands: ReadonlyMap<string, () => Promise<AddCommand>> = new Map([
   ['pods', async () => (await import('./pods.ts')).addPodsCommand],
 ]);
 
+/** The subcommands that keep whole traces in memory, where V8's default would let the heap grow fourfold. */
+const replayingCommands = new Set(['replay', 'compare', 'sweep', 'whatif', 'reproduce']);
+const heapGrowthPercent = 50;
+
 /** Returns a function that adds `drydock bench`: with the subcommand that `args` run, or else with all. */
 export async function loadBenchCommand([command, subcommand = '']: readonly string[]): Promise<AddCommand> {
   const requested = command === 'bench' ? subcommands.get(subcommand) : undefined;
@@ -25,5 +31,10 @@ export async function loadBenchCommand([command, subcommand = '']: readonly stri
   return (program) => {
     const bench = program.command('bench').description('compare and benchmark scheduling policies');
     for (const add of adders) add(bench);
+    bench.hook('preAction', (_, action) => {
+      if (!replayingCommands.has(action.name())) return;
+      limitHeapGrowth(heapGrowthPercent);
+      disableParallelScavengeOnFewCores();
+    });
   };
 }
