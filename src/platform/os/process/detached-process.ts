@@ -99,6 +99,8 @@ export class OsDetachedProcess implements DetachedProcess {
 
   onOutput(changed: () => void): void {
     this.#changed = changed;
+    // The program may have written before now, and no further file event reports that output.
+    changed();
   }
 
   openInput(drained: () => void): Promise<DetachedInput | undefined> {
