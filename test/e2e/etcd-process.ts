@@ -188,7 +188,7 @@ export async function startCluster(
 /** Test files run in parallel, so each worker has its own port range. */
 const portsEach = 500;
 const workers = (portMax - portMin) / portsEach;
-const worker = Number(process.env['VITEST_POOL_ID'] ?? 0) % workers;
+const worker = Number(process.env['DRYDOCK_TEST_PORT_RANGE'] ?? process.env['VITEST_POOL_ID'] ?? 0) % workers;
 let portsTaken = 0;
 
 /**
