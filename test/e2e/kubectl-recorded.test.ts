@@ -1,9 +1,10 @@
-import { spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { areMet, requires } from '../requirements.ts';
+import { isThorough } from '../thorough.ts';
 import { findCachedTool, referenceData } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 import { findDifferences, readRecordedCommands, parseRequests } from './recorded-commands.ts';
@@ -91,23 +92,42 @@ const needsCluster: ReadonlySet<string> = new Set(
   ].flat(),
 );
 
+const commandMillisMax = 8_000;
+/** How long a command that watches keeps running after its last recorded request, to reveal further requests. */
+const lingerMillis = isThorough ? commandMillisMax : 1_500;
+
 describe('kubectl', requires('kubectl', 'reference-data'), () => {
   let server: ApiServerProcess;
 
-  const run = (args: readonly string[], input?: string) =>
-    spawnSync(kubectl!, args, {
-      cwd: server.directory,
+  /** Runs kubectl until it exits or times out, or until `lingerMillis` after its log satisfies `isWatching`. */
+  function run(args: readonly string[], input = '', isWatching = (_log: string) => false) {
+    const env = {
+      ...process.env,
+      HOME: server.directory,
+      KUBECONFIG: server.path('kubeconfig'),
       // EDITOR is for `kubectl edit`.
-      env: {
-        ...process.env,
-        HOME: server.directory,
-        KUBECONFIG: server.path('kubeconfig'),
-        EDITOR: `sed -i 's/^  a: .*/  a: "9"/'`,
-      },
-      encoding: 'utf8',
-      timeout: 8_000,
-      ...(input === undefined ? {} : { input }),
+      EDITOR: `sed -i 's/^  a: .*/  a: "9"/'`,
+    };
+    return new Promise<{ status: number | null; stderr: string }>((done) => {
+      let stderr = '';
+      let timer: NodeJS.Timeout | undefined;
+      const child = execFile(
+        kubectl!,
+        args,
+        { cwd: server.directory, env, timeout: commandMillisMax },
+        () => {
+          clearTimeout(timer);
+          done({ status: child.exitCode, stderr });
+        },
+      );
+      child.stderr!.on('data', (text: string) => {
+        stderr += text;
+        if (isWatching(stderr)) timer ??= setTimeout(() => child.kill(), lingerMillis);
+      });
+      // A command may exit without reading its input.
+      child.stdin!.on('error', () => {}).end(input);
     });
+  }
 
   beforeAll(async () => {
     server = await ApiServerProcess.start();
@@ -120,10 +140,10 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
       pod,
     ];
     for (const object of objects) {
-      const result = run(['create', '-f', '-'], JSON.stringify(object));
+      const result = await run(['create', '-f', '-'], JSON.stringify(object));
       expect(result.status, result.stderr).toBe(0);
     }
-    run(['patch', 'pod', 'p1', '--subresource=status', '-p', JSON.stringify({ status: running })]);
+    await run(['patch', 'pod', 'p1', '--subresource=status', '-p', JSON.stringify({ status: running })]);
   }, 60_000);
 
   afterAll(() => server?.close());
@@ -138,13 +158,19 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
       continue;
     }
     const setup = uncompared.splice(0);
-    it(`sends the recorded requests and gets the recorded statuses: ${name}`, { timeout: 120_000 }, () => {
-      for (const earlier of setup) run(earlier);
-      const input = name.startsWith('82')
-        ? 'apiVersion: v1\nkind: Service\nmetadata: {name: BAD_NAME}\nspec: {}\n'
-        : undefined;
-      const { stderr } = run(['-v=6', ...args], input);
-      expect(findDifferences(requests, parseRequests(stderr)), stderr).toEqual([]);
-    });
+    it(
+      `sends the recorded requests and gets the recorded statuses: ${name}`,
+      { timeout: 120_000 },
+      async () => {
+        for (const earlier of setup) await run(earlier);
+        const input = name.startsWith('82')
+          ? 'apiVersion: v1\nkind: Service\nmetadata: {name: BAD_NAME}\nspec: {}\n'
+          : undefined;
+        const differencesIn = (log: string) => findDifferences(requests, parseRequests(log));
+        const isWatching = (log: string) => log.includes('watch=true') && differencesIn(log).length === 0;
+        const { stderr } = await run(['-v=6', ...args], input, isWatching);
+        expect(differencesIn(stderr), stderr).toEqual([]);
+      },
+    );
   }
 });
