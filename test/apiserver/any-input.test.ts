@@ -8,6 +8,7 @@ import { builtinResources } from '../../src/api/meta/resources.ts';
 import { concatBytes, encodeUtf8 } from '../../src/base/bytes.ts';
 import { arbitraryObject } from '../api/schema/arbitrary-object.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
+import { isThorough } from '../thorough.ts';
 import { configMap, Harness, pod, readText, type Json } from './harness.ts';
 
 /**
@@ -172,6 +173,6 @@ it('handles creates and updates with arbitrary objects of every kind', async () 
         await expectNoServerError(response);
       }
     }),
-    { numRuns: Number(process.env['DRYDOCK_INPUTS'] ?? 2000) },
+    { numRuns: Number(process.env['DRYDOCK_INPUTS'] ?? (isThorough ? 2000 : 700)) },
   );
 }, 120_000);

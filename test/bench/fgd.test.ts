@@ -18,6 +18,7 @@ import {
   readOpenbPods,
 } from '../../bench/scheduling/traces/openb.ts';
 import { requires } from '../requirements.ts';
+import { shareOf } from '../thorough.ts';
 import { referenceData } from '../tools.ts';
 
 /** The trace and the authors' results are stored next to the repository. */
@@ -37,14 +38,16 @@ describe('the experiment of "Beware of Fragmentation"', requires('reference-data
     published = readPublishedRuns(join(data, 'fgd/expected'));
   });
 
-  it.each([
+  const runs = [
     ['dot-product', 'default'],
     ['gpu-clustering', 'default'],
     ['gpu-packing', 'default'],
     ['best-fit', 'default'],
     ['fgd', 'default'],
     ['fgd', 'multigpu50'],
-  ])('reproduces the published curves for policy %s and pod list %s', (name, list) => {
+  ];
+
+  it.each(shareOf(runs, 2))('reproduces the published curves for policy %s and pod list %s', (name, list) => {
     const policy = must(policies.find((each) => each.name === name));
     const expected = published.find((run) => run.list === list && run.policy === name && run.seed === 42);
     const trace = prepareTrace(nodes, readOpenbPods(podListPath(join(data, 'openb'), list)).rows);

@@ -3,10 +3,13 @@ import { describe } from 'vitest';
 import { requires } from '../requirements.ts';
 import type { Flavour } from './etcd-process.ts';
 
-/** Defines a suite for drydock and again for a real etcd, which validates the expectations. `%s` is the flavour. */
+/**
+ * Defines a suite for drydock and again for a real etcd. `%s` is the flavour. The second suite validates the
+ * expectations, so run it in thorough mode after changing them.
+ */
 export function describeFlavours(name: string, options: object, body: (flavour: Flavour) => void): void {
   describe(name.replace('%s', 'drydock'), options, () => body('drydock'));
-  const etcd = requires('etcd');
+  const etcd = requires('thorough', 'etcd');
   const meta = { ...(options as typeof etcd).meta, ...etcd.meta };
   describe(name.replace('%s', 'etcd'), { ...options, ...etcd, meta }, () => body('etcd'));
 }

@@ -8,6 +8,7 @@ import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
+import { isThorough } from '../thorough.ts';
 import { oracles, ratioShape, type Oracle, type World } from './kube-reference.ts';
 import { normalizedScores } from './naive.ts';
 import { anyHistory, type History } from './cluster-arbitraries.ts';
@@ -16,9 +17,9 @@ import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
 /**
  * Compares the plugins with kube-reference.ts, which implements the documented formulas. It checks each
  * node's reasons, each plugin's scores and the set of best nodes. A case is one pod in one cluster, and more
- * than ten thousand run by default.
+ * than ten thousand run in thorough mode.
  */
-const cases = Number(process.env['DRYDOCK_SCHEDULER_CASES'] ?? 10_500);
+const cases = Number(process.env['DRYDOCK_SCHEDULER_CASES'] ?? (isThorough ? 10_500 : 3500));
 
 /** Mean number of pods in a generated history. */
 const podsMean = 7;

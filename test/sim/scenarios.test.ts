@@ -100,7 +100,7 @@ describe('every scenario', () => {
   const runTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
   for (const { file, scenario } of scenarios) {
     const twice = runTwice.has(file);
-    for (const seed of cases[file]?.seeds ?? []) {
+    for (const seed of shareOf(cases[file]?.seeds ?? [], 2)) {
       it(
         `${file} passes with seed ${seed}${twice ? ', deterministically' : ''}`,
         { timeout: 60_000 },

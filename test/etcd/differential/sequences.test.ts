@@ -8,7 +8,7 @@ import { dataSequence } from './sequence.ts';
 
 const length = 120;
 /** Set DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST to run other seeds, or to repeat one. */
-const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-4' : '1-2'))
+const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-4' : '1'))
   .split('-')
   .map(Number);
 const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);

@@ -1,3 +1,4 @@
+import { shareOf } from '../../../thorough.ts';
 import type { Step } from '../step.ts';
 
 const put = (key: string, value = ''): Step => ({ call: 'KV.Put', request: { key, value } });
@@ -98,7 +99,36 @@ const txn = (success: object[], failure: object[] = [], compare: object[] = []):
 const times = (count: number, make: (i: number) => object): object[] =>
   Array.from({ length: count }, (_, i) => make(i));
 
-/** Transactions: order, atomicity, duplicates across nesting, the operation limit, and every comparison. */
+/** Comparisons with every target and result, on an existing key, a missing key, and ranges of both. */
+const comparisons = [0, 1, 2, 3, 4, 5, 9].flatMap((target) =>
+  [0, 1, 2, 3, 4].flatMap((result) =>
+    [
+      { key: 'cmp' },
+      { key: 'never' },
+      { key: 'cmp', range_end: 'cmp9' },
+      { key: 'n', range_end: 'n' },
+      { key: 'z', range_end: 'a' },
+      { key: 'never', range_end: 'never9' },
+      { key: '\0', range_end: '\0' },
+      {},
+    ].flatMap((span): Step[] =>
+      [
+        {},
+        { version: 1 },
+        { value: 'm' },
+        { value: '' },
+        { mod_revision: 3 },
+        { create_revision: 0 },
+        { lease: 0 },
+      ]
+        .filter((operand) => Object.keys(operand).length === 0 || target < 5)
+        .filter((_, i) => i < 3 || result < 2)
+        .map((operand) => txn([], [], [{ ...span, target, result, ...operand }])),
+    ),
+  ),
+);
+
+/** Transactions: order, atomicity, duplicates across nesting, the operation limit, and comparisons. */
 export const txns: readonly Step[] = [
   { call: 'KV.Txn' },
   txn([op.put('a'), op.get('a'), op.put('b'), op.get('', { range_end: '\0' })]),
@@ -179,36 +209,9 @@ export const txns: readonly Step[] = [
   txn([op.txn(times(64, (i) => op.put(`k${i}`))), op.txn(times(64, (i) => op.put(`l${i}`)))]),
   txn([op.txn([op.txn(times(126, (i) => op.put(`k${i}`)))])]),
   txn([op.txn([op.txn(times(127, (i) => op.put(`k${i}`)))])]),
-  // Comparisons with every target and result, on an existing key, a missing key, and ranges of both.
   put('cmp', 'm'),
   put('cmp2', 'm'),
-  ...[0, 1, 2, 3, 4, 5, 9].flatMap((target) =>
-    [0, 1, 2, 3, 4].flatMap((result) =>
-      [
-        { key: 'cmp' },
-        { key: 'never' },
-        { key: 'cmp', range_end: 'cmp9' },
-        { key: 'n', range_end: 'n' },
-        { key: 'z', range_end: 'a' },
-        { key: 'never', range_end: 'never9' },
-        { key: '\0', range_end: '\0' },
-        {},
-      ].flatMap((span): Step[] =>
-        [
-          {},
-          { version: 1 },
-          { value: 'm' },
-          { value: '' },
-          { mod_revision: 3 },
-          { create_revision: 0 },
-          { lease: 0 },
-        ]
-          .filter((operand) => Object.keys(operand).length === 0 || target < 5)
-          .filter((_, i) => i < 3 || result < 2)
-          .map((operand) => txn([], [], [{ ...span, target, result, ...operand }])),
-      ),
-    ),
-  ),
+  ...shareOf(comparisons, 2),
 ];
 
 const w = { create_request: { key: '\0', range_end: '\0', prev_kv: true } };

@@ -1,3 +1,4 @@
+import { isThorough } from '../../../thorough.ts';
 import { Choices } from '../random.ts';
 import type { Step } from '../step.ts';
 
@@ -12,6 +13,7 @@ const names =
 const paths =
   'kv/range kv/put kv/txn kv/deleterange kv/compaction lease/timetolive auth/user/add auth/role/grant cluster/member/list';
 
+const length = isThorough ? 600 : 200;
 const choices = new Choices(20_26);
 const anyOf = (list: string): string => choices.one(list.split(' '));
 const sometimesOmit = (text: string): string => (choices.chance(0.03) ? '' : text);
@@ -27,7 +29,7 @@ function object(depth: number): string {
 }
 
 /** Random JSON for the gateway. Names and values sometimes match, and the syntax is occasionally broken. */
-export const randomJson: readonly Step[] = Array.from({ length: 600 }, (): Step => ({
+export const randomJson: readonly Step[] = Array.from({ length }, (): Step => ({
   http: 'POST',
   path: `/v3/${anyOf(paths)}`,
   body: choices.chance(0.05) ? anyOf(leaves) : object(2),
