@@ -71,6 +71,8 @@ const slow = [
   'platform/http2-client.test.ts',
   'platform/os-details.test.ts',
   'proxy/nftables-traffic.test.ts',
+  'scheduler/jobs/policies/all-policies.test.ts',
+  'scheduler/jobs/policies/backfilling.test.ts',
   'scheduler/kube.differential.test.ts',
   'scheduler/policies.compliance.test.ts',
   'sim/any-object.test.ts',

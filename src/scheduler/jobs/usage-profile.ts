@@ -97,6 +97,9 @@ export class UsageProfile {
     const steps = this.#steps;
     if (index === 0 || index >= steps.length) return;
     const before = steps[index - 1]!.used;
-    if (steps[index]!.used.every((amount, resource) => amount === before[resource])) steps.splice(index, 1);
+    const { used } = steps[index]!;
+    for (let resource = 0; resource < used.length; resource++)
+      if (used[resource] !== before[resource]) return;
+    steps.splice(index, 1);
   }
 }

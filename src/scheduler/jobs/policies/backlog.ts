@@ -12,8 +12,11 @@ export function compareRanks(a: Ranked, b: Ranked): number {
   return a.job.submitMillis - b.job.submitMillis || a.job.sequence - b.job.sequence;
 }
 
+/** More than any job has pods, so that a kind and a pod count combine into one number. */
+const podCountSpan = 2 ** 24;
+
 interface Group {
-  readonly id: string;
+  readonly id: string | number;
   /** Sorted, and never empty. */
   entries: Entry[];
 }
@@ -28,7 +31,7 @@ interface Entry extends Ranked {
  * others do not either, so that a pass costs time for each group instead of each job.
  */
 export class Backlog {
-  readonly #groups = new Map<string, Group>();
+  readonly #groups = new Map<string | number, Group>();
   readonly #entries = new Map<JobInfo, Entry>();
   readonly #byTenant: boolean;
 
@@ -44,11 +47,14 @@ export class Backlog {
   /** Adds a job, or moves it if it is already there. */
   add(job: JobInfo, key: number): void {
     this.remove(job);
-    const id = `${job.podKind} ${job.podCount} ${this.#byTenant ? job.tenant : ''}`;
+    const shape = job.podKind * podCountSpan + job.podCount;
+    const id = this.#byTenant ? `${shape} ${job.tenant}` : shape;
     let group = this.#groups.get(id);
     if (group === undefined) this.#groups.set(id, (group = { id, entries: [] }));
     const entry = { job, key, group };
-    group.entries.splice(indexAfter(entry), 0, entry);
+    const index = indexAfter(entry);
+    if (index === group.entries.length) group.entries.push(entry);
+    else group.entries.splice(index, 0, entry);
     this.#entries.set(job, entry);
   }
 

@@ -48,8 +48,11 @@ class EasyScheduler {
     for (const job of pass.requeued) this.#enqueue(job, pass);
     if (this.#serial !== undefined) return this.#scheduleSerially(pass, this.#serial.takeEnds(pass));
     for (const job of pass.ended) this.#predictor.end(job);
+    const only = this.#queue.size === 0 && pass.submitted.length === 1 ? pass.submitted[0] : undefined;
+    // Many jobs find the queue empty and start at once. They need only their prediction.
+    if (only?.state === 'pending' && pass.start(only)) return void this.#predictor.millisOf(only);
     for (const job of pass.submitted) this.#enqueue(job, pass);
-    this.#startJobs(pass, undefined);
+    if (this.#queue.size > 0) this.#startJobs(pass, undefined);
   }
 
   #scheduleSerially(pass: Pass, ends: readonly JobInfo[]): void {
