@@ -1,5 +1,6 @@
 import type { LeaderElectionTiming } from '../../../src/client/leader-elector.ts';
 import type { Containment } from '../../../src/platform/containment.ts';
+import { SinkLogger } from '../../../src/platform/logger.ts';
 import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { Scheduler } from '../../../src/scheduler/scheduler.ts';
 import type { ClusterAccess } from './driver/fake-cluster.ts';
@@ -27,9 +28,14 @@ export function runPolicyScheduler(
     contain: (_site, error) => fail(error),
     countOf: () => 0,
   };
+  // Only the log lines about a policy's input have the field `problem`. The others are routine during faults.
+  const logger = new SinkLogger({
+    isEnabled: (level) => level === 'warn',
+    write: (_level, _message, { problem }) => void (typeof problem === 'string' && workload.warn(problem)),
+  });
   const onWatch = (resource: string): void => (resource === 'pods' ? onLeading() : undefined);
   const scheduler = new Scheduler(
-    { ...platform, containment },
+    { ...platform, containment, logger },
     {
       client: scopedClient(client, scope, onWatch),
       identity: platform.hostname,

@@ -56,7 +56,7 @@ export async function runOnCluster(
   const warn = (line: string): void => hooks.warn(`${venue.environment}: ${line}`);
   const recorder = new RunRecorder(trace, { ...hooks, warn, lateAfterMillis });
   const outages = withFaults ? planOutages(trace, defaultFaults, seed) : [];
-  const workload: Workload = { ...pace, trace, preemption, speedModel, outages, recorder };
+  const workload: Workload = { ...pace, trace, preemption, speedModel, outages, recorder, warn: hooks.warn };
   const scheduler = venue.environment === 'live' ? venue.scheduler : undefined;
   let name = plan.policy;
   let clairvoyant = false;

@@ -31,6 +31,7 @@ export interface Workload {
   readonly outages: readonly Outage[];
   /** Receives the starts and stops. Nodes have their names from the trace. */
   readonly recorder: RunRecorder;
+  readonly warn: (line: string) => void;
   /** The platform's time after which the run is stopped as too long. */
   readonly durationMillisMax: number;
   /** The platform's time without a change after which the jobs that are still pending are given up. */
