@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { shareOf } from '../thorough.ts';
 import { checkout, createRepository, globalInstallArguments, packTarball } from './install.ts';
 import { unprivilegedUser } from './unprivileged-user.ts';
 
@@ -38,7 +39,10 @@ const methods = [
   },
 ];
 
-describe.each(methods)('the package installed from $name', { timeout: 120_000 }, ({ name, prepare }) => {
+// Installing from a git URL downloads the build tools and builds again, so only thorough mode does it.
+const sampled = shareOf(methods, 2);
+
+describe.each(sampled)('the package installed from $name', { timeout: 120_000 }, ({ name, prepare }) => {
   let home: string;
   let user: ReturnType<typeof unprivilegedUser>;
   let commit: string;
