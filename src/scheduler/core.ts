@@ -126,11 +126,6 @@ export class SchedulerCore {
     return this.#state.hasProfile(schedulerName);
   }
 
-  /** Number of pods in the queue. */
-  get pendingCount(): number {
-    return this.#queue.size;
-  }
-
   pendingCounts(): QueueCounts {
     return this.#queue.counts();
   }

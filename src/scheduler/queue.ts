@@ -34,7 +34,6 @@ export type QueueCounts = Readonly<Record<'active' | 'backoff' | 'unschedulable'
 
 /** What the core needs from a queue. SchedulingQueue documents the methods. */
 export interface PodQueue {
-  readonly size: number;
   counts(): QueueCounts;
   add(pod: PodView, nowMillis: number): void;
   hasSameShape(pod: PodView): boolean;

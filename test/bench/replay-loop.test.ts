@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { defaultFaults } from '../../bench/scheduling/replay/faults.ts';
 import { replay, type ReplayOptions } from '../../bench/scheduling/replay/replay.ts';
+import { StallGuard } from '../../bench/scheduling/replay/stall-guard.ts';
 import type { Job } from '../../bench/scheduling/replay/trace.ts';
 import { RandomStream } from '../../bench/scheduling/statistics/random-stream.ts';
 import { parseCluster } from '../../bench/scheduling/traces/cluster.ts';
@@ -189,6 +190,17 @@ describe('a queue policy', () => {
     expect(run('1x4c16g', rows, holdUntil(500_000)).starts[0]).toBe(500);
     expect(run('1x4c16g', rows, holdUntil(Infinity)).jobs[0]?.unfinished).toBe('held');
   });
+});
+
+it('fails a policy that preempts endlessly, unless jobs arrive or end in between', () => {
+  const guard = new StallGuard();
+  const preempt = (count: number): void => {
+    for (let i = 0; i < count; i++) guard.preempted('mine');
+  };
+  preempt(500_000);
+  guard.progressed();
+  preempt(500_000);
+  expect(() => preempt(1)).toThrow('policy mine: keeps setting timers or preempting jobs');
 });
 
 describe('the pod queue', () => {

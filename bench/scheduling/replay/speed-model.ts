@@ -1,7 +1,6 @@
 import type { JobSpec } from '../../../src/scheduler/jobs/job.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
-
-const rackLabel = 'drydock.dev/rack';
+import { rackLabel } from '../traces/cluster.ts';
 
 /** How fast jobs run, relative to their run time in the trace. Every factor defaults to 1. */
 export interface SpeedFactors {

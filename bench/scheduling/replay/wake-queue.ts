@@ -72,11 +72,6 @@ export class WakeQueue implements PodQueue {
     this.#active = new Heap(this.#isBefore);
   }
 
-  get size(): number {
-    const { active, unschedulable, gated } = this.counts();
-    return active + unschedulable + gated;
-  }
-
   counts(): QueueCounts {
     const counts = { active: 0, backoff: 0, unschedulable: 0, gated: 0 };
     for (const { entries, ticket } of this.#byJob.values()) {

@@ -7,7 +7,7 @@ import { nodesMax, traceNode } from './objects.ts';
 import { Options, usageError } from './options.ts';
 
 const zoneLabel = 'topology.kubernetes.io/zone';
-const rackLabel = 'drydock.dev/rack';
+export const rackLabel = 'drydock.dev/rack';
 const nodeType = /^([1-9]\d*)x(\d{1,7})c(\d{1,9})g(?:(\d{1,4})gpu)?$/;
 const labelValue = /^[a-z\d](?:[\w.-]{0,61}[a-z\d])?$/i;
 /** The scheduler treats a node with more devices as having none. */
