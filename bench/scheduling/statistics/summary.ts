@@ -20,6 +20,6 @@ export function median(values: readonly number[]): number {
 
 /** Returns the nearest-rank quantile: the smallest value that at least `share` of the values do not exceed. */
 export function quantile(values: readonly number[], share: number): number {
-  const sorted = values.toSorted((a, b) => a - b);
+  const sorted = Float64Array.from(values).sort();
   return sorted[Math.max(0, Math.ceil(share * sorted.length) - 1)]!;
 }
