@@ -1,11 +1,11 @@
+import { must } from '../../../src/base/assert.ts';
 import { fileNameOf } from '../report/file-name.ts';
 import type { Figure } from '../report/figure.ts';
 import type { Section } from '../report/page.ts';
 import { linearAxis } from '../report/svg/axis.ts';
 import { renderLineChart } from '../report/svg/line-chart.ts';
-import { formatNumber, policyLabel, signed, type Table } from '../report/tables.ts';
-import type { Metric } from '../replay/metrics.ts';
-import type { ReplayReport } from '../replay/run-recorder.ts';
+import { exclusionsOf, formatNumber, policyLabel, signed, type Table } from '../report/tables.ts';
+import type { Comparison, MetricMean } from '../statistics/comparison.ts';
 import { meanOf, quantile } from '../statistics/summary.ts';
 import { relativeDifference, type JobAgreement } from './differences.ts';
 
@@ -13,7 +13,6 @@ import { relativeDifference, type JobAgreement } from './differences.ts';
 export interface Column {
   /** Such as `easy@sim`. */
   readonly label: string;
-  readonly reports: readonly Pick<ReplayReport, 'metrics' | 'clairvoyant'>[];
   /** The agreement with the first column. Empty for that column. */
   readonly agreements: readonly JobAgreement[];
   /** The start of each job minus its start in the first column, over all seeds. */
@@ -28,13 +27,13 @@ export const differenceNotes: readonly string[] = [
 ];
 
 /** Returns the metrics of the columns side by side, and how far their jobs agree with the first column's. */
-export function differenceTable(columns: readonly Column[], metrics: readonly Metric[]): Table {
-  const metricRows = metrics.map(({ name, unit }) => {
-    const [base, ...others] = columns.map(({ reports }) => {
-      const values = reports.flatMap((report) => report.metrics[name] ?? []);
-      return values.length === 0 ? undefined : meanOf(values);
-    });
-    return [`${name}, ${unit}`, cellOf(base, undefined), ...others.map((value) => cellOf(value, base))];
+export function differenceTable(columns: readonly Column[], { policies, means }: Comparison): Table {
+  const units = new Map(means.map(({ metric, unit }) => [metric, unit]));
+  const metricRows = Array.from(units, ([name, unit]) => {
+    const [base, ...others] = columns.map(({ label }) =>
+      means.find(({ policy, metric }) => policy === label && metric === name),
+    );
+    return [`${name}, ${unit}`, cellOf(base, undefined), ...others.map((mean) => cellOf(mean, base))];
   });
   const jobRow = (title: string, cell: (column: Column) => string): readonly string[] => [
     title,
@@ -57,19 +56,19 @@ export function differenceTable(columns: readonly Column[], metrics: readonly Me
     shareRow('same start order', 'sameOrder'),
     shareRow('same nodes', 'sameNodes'),
   ];
-  const labels = columns.map(({ label, reports }) =>
-    policyLabel({ policy: label, clairvoyant: reports.some(({ clairvoyant }) => clairvoyant) }),
+  const labels = columns.map(({ label }) =>
+    policyLabel(must(policies.find(({ policy }) => policy === label))),
   );
   return { head: ['', ...labels], rows: [...metricRows, ...(columns.length > 1 ? jobRows : [])] };
 }
 
 /** Returns the part of the HTML report that compares the columns. */
-export function differenceSection(columns: readonly Column[], metrics: readonly Metric[]): Section {
+export function differenceSection(columns: readonly Column[], comparison: Comparison): Section {
   const baseline = columns[0]!.label;
   const curves = columns.filter(({ startDifferenceSeconds }) => startDifferenceSeconds.length > 0);
   return {
     title: `Environments compared with ${baseline}`,
-    table: differenceTable(columns, metrics),
+    table: differenceTable(columns, comparison),
     notes: differenceNotes,
     figures: curves.length === 0 ? [] : [startDifferenceFigure(baseline, curves)],
   };
@@ -104,10 +103,17 @@ function startDifferenceFigure(baseline: string, columns: readonly Column[]): Fi
   };
 }
 
-function cellOf(value: number | undefined, base: number | undefined): string {
+function cellOf(value: MetricMean | undefined, base: MetricMean | undefined): string {
   if (value === undefined) return '-';
-  const relative = base === undefined ? null : relativeDifference(value, base);
-  if (relative === null) return formatNumber(value);
-  const percent = (100 * Math.abs(relative)).toFixed(1);
-  return `${formatNumber(value)} (${Number(percent) === 0 ? '' : relative > 0 ? '+' : '-'}${percent}%)`;
+  const relative = base === undefined ? null : relativeDifference(value.mean, base.mean);
+  return (
+    formatNumber(value.mean) +
+    (relative === null ? '' : ` (${signedPercent(relative)})`) +
+    exclusionsOf(value)
+  );
+}
+
+function signedPercent(fraction: number): string {
+  const percent = (100 * Math.abs(fraction)).toFixed(1);
+  return `${Number(percent) === 0 ? '' : fraction > 0 ? '+' : '-'}${percent}%`;
 }

@@ -92,7 +92,6 @@ export function columnsOf(runs: readonly EnvironmentRun[]): readonly (readonly C
       const own = group.filter(({ result }) => result.report.policy === label);
       return {
         label,
-        reports: own.map(({ result }) => result.report),
         agreements: own.flatMap(({ difference }) => difference?.jobs ?? []),
         startDifferenceSeconds: own.flatMap((run) => run.startDifferenceSeconds),
       };

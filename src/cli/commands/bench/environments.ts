@@ -67,19 +67,19 @@ export async function runTasksInEnvironments(
     },
   });
   const runs = all.map(({ result }) => result);
-  const metrics = selectMetrics(runs, metricNames);
+  const comparison = comparePolicies(runs, selectMetrics(runs, metricNames));
   const groups = columnsOf(all);
   const compared = groups.filter((columns) => columns.length > 1);
   const notes = clusterNotes(all);
   const tables =
     compared.length === 0
-      ? renderMeans(runs, comparePolicies(runs, metrics))
-      : groups.map((columns) => `${renderTable(differenceTable(columns, metrics), [])}\n`).join('') +
+      ? renderMeans(runs, comparison)
+      : groups.map((columns) => `${renderTable(differenceTable(columns, comparison), [])}\n`).join('') +
         [traceSummary(runs), ...differenceNotes].map((line) => `${line}\n`).join('');
   return {
     runs,
     sections: [
-      ...compared.map((columns) => differenceSection(columns, metrics)),
+      ...compared.map((columns) => differenceSection(columns, comparison)),
       { title: 'Environments', notes },
     ],
     records: all.map(({ policy, environment, result: { report, trace }, cluster, difference }) => ({
