@@ -22,6 +22,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'job-keeps-surplus-pod.yaml': ['write-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
+  'new-member-unknown-leader.yaml': [],
   'quota-stalls-replicaset.yaml': [],
   'recreate-stalls.yaml': [],
   'restarted-node.yaml': ['crash'],

@@ -55,8 +55,9 @@ export class PeerDiscovery {
   }
 
   async #query(unknownId: MemberId): Promise<void> {
-    const { platform, clusterId, known, isRemoved, changed } = this.#options;
-    for (const member of known()) {
+    const { platform, clusterId, isRemoved, changed } = this.#options;
+    // A member that has just joined has an empty log, and knows only discovered members.
+    for (const member of this.members()) {
       const peer = peerOf(member);
       if (peer === undefined) continue;
       try {
