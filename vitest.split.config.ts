@@ -1,5 +1,5 @@
 /**
- * Divides the tests between the two vitest processes that .ci/run starts together.
+ * Divides the tests between the two vitest processes that test/run.js starts together.
  *
  * Tests of real processes spend much of their time waiting, so one worker per core leaves the cores partly
  * idle. With more workers, too many clusters would run at once and miss their deadlines. Instead, one additional
