@@ -9,7 +9,7 @@ import { wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
 import type { NodeSnapshot, PodIndex } from '../../../src/scheduler/state/node-snapshot.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodShape, PodView } from '../../../src/scheduler/state/pod-view.ts';
-import type { WakeCondition } from './wake-queue.ts';
+import { freedNodeOf, type WakeCondition } from './wake-queue.ts';
 
 /** The free resources of all nodes together. */
 class FreeTotal implements PodIndex {
@@ -105,11 +105,13 @@ export class WakeConditions {
       wakesOnAnyEvent: false,
       helps: (event) => {
         if (condition.wakesOnAnyEvent || this.#mayAllowPreemption(event, shape)) return true;
-        const node = event.type === 'pod-left' || event.type === 'node-changed' ? event.node : undefined;
+        const node = freedNodeOf(event);
         return node !== undefined && this.#fitsNode(shape, node);
       },
-      mayStart: () =>
-        this.#fitsTotal(shape, podCount) || mayPreempt(this.#postFilters, shape, this.#snapshot()),
+      mayStart: (freed) =>
+        ((condition.wakesOnAnyEvent || freed.some((node) => this.#fitsNode(shape, node))) &&
+          this.#fitsTotal(shape, podCount)) ||
+        mayPreempt(this.#postFilters, shape, this.#snapshot()),
     };
     return condition;
   }

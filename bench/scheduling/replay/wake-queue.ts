@@ -2,14 +2,18 @@ import { must } from '../../../src/base/assert.ts';
 import { Heap } from '../../../src/base/heap.ts';
 import type { ClusterEvent, QueuedPod } from '../../../src/scheduler/framework.ts';
 import type { PodQueue, QueueCounts, QueueRules } from '../../../src/scheduler/queue.ts';
+import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
 import type { PodView } from '../../../src/scheduler/state/pod-view.ts';
 
 /** What rejected jobs wait for. Jobs share the object if the failure of one implies the failure of all. */
 export interface WakeCondition {
   /** Reports whether the event may let such a job start. */
   helps(event: ClusterEvent): boolean;
-  /** A quick test that is false only if no such job can start now. */
-  mayStart(): boolean;
+  /**
+   * A quick test that is false only if no such job can start now. Only the nodes in `freed` can have gained room
+   * since the jobs last failed.
+   */
+  mayStart(freed: readonly NodeView[]): boolean;
 }
 
 export interface WakeQueueRules extends Pick<QueueRules, 'less' | 'preEnqueue'> {
@@ -60,6 +64,8 @@ export class WakeQueue implements PodQueue {
   readonly #byUid = new Map<string, Unit>();
   readonly #groups = new Map<WakeCondition, Group>();
   readonly #asleep = new Set<Group>();
+  /** The nodes that may have gained room since no job was last active. */
+  #freed: NodeView[] = [];
   #active: Heap<Ticket>;
   /** The group of the job that was popped last. */
   #tried: Group | undefined;
@@ -112,12 +118,15 @@ export class WakeQueue implements PodQueue {
     for (;;) {
       if (this.#tried !== undefined && !this.#asleep.has(this.#tried)) this.#wakeFirst(this.#tried);
       this.#tried = undefined;
-      if (this.#active.size === 0) return undefined;
+      if (this.#active.size === 0) {
+        if (this.#freed.length > 0) this.#freed = [];
+        return undefined;
+      }
       const ticket = this.#active.pop();
       const { unit, entry, group } = ticket;
       this.#tried = group;
       if (unit.ticket !== ticket) continue;
-      if (group?.condition.mayStart() === false) {
+      if (group?.condition.mayStart(this.#freed) === false) {
         this.#sleep(unit, entry, group.condition);
         continue;
       }
@@ -153,6 +162,8 @@ export class WakeQueue implements PodQueue {
     // A reservation that is undone within its cycle frees nothing that another job has missed.
     const source = event.type === 'pod-left' ? this.#byUid.get(event.pod.uid) : undefined;
     if (source !== undefined && source.wasHeld !== true) return;
+    const node = freedNodeOf(event);
+    if (node !== undefined && node !== this.#freed.at(-1)) this.#freed.push(node);
     for (const group of this.#asleep) {
       if (!group.condition.helps(event)) continue;
       this.#asleep.delete(group);
@@ -191,6 +202,11 @@ export class WakeQueue implements PodQueue {
     if (group.tickets.size > 0) this.#active.push(group.tickets.pop());
     else if (this.#groups.get(group.condition) === group) this.#groups.delete(group.condition);
   }
+}
+
+/** Returns the node that may have gained room through the event. */
+export function freedNodeOf(event: ClusterEvent): NodeView | undefined {
+  return event.type === 'pod-left' || event.type === 'node-changed' ? event.node : undefined;
 }
 
 function startAttempt(unit: Unit, { pod, queuedAtMillis, attempts }: QueuedPod): QueuedPod {
