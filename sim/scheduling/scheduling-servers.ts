@@ -14,7 +14,7 @@ import type { Host } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 
 /** A server's candidate in the election of the scheduler. */
-export interface SchedulerCandidate {
+interface SchedulerCandidate {
   readonly host: Host;
   readonly platform: Platform;
   readonly client: ApiClient;

@@ -7,7 +7,7 @@ import type { ClusterAccess } from './driver/fake-cluster.ts';
 import { scopedClient } from './driver/run-scope.ts';
 import type { Workload } from './driver/trace-driver.ts';
 
-export interface PolicySchedulerOptions {
+interface PolicySchedulerOptions {
   readonly policy: PolicySource;
   readonly workload: Workload;
   /** If undefined, the scheduler runs without leader election. */

@@ -19,11 +19,11 @@ import {
   type Environment,
   type RunDifference,
 } from './differences.ts';
-import type { ForeignScheduler } from './live/play-live.ts';
+import type { ForeignScheduler } from './live/run-live.ts';
 import { runOnCluster, type ClusterFacts } from './run-on-cluster.ts';
 import { planPace, type Pace } from './time-scale.ts';
 
-export interface EnvironmentSettings {
+interface EnvironmentSettings {
   /** The first is the baseline of the others. */
   readonly environments: readonly Environment[];
   readonly timeScale: number | undefined;
@@ -43,7 +43,7 @@ export interface EnvironmentSettings {
 export interface EnvironmentRun {
   readonly policy: string;
   readonly environment: Environment;
-  /** With several environments, its policy is labelled like `easy@sim`, so that tables and files tell the runs apart. */
+  /** With several environments, its policy is labelled like `easy@sim`, so that the runs have distinct names in tables and files. */
   readonly result: RunResult;
   readonly cluster: ClusterFacts | undefined;
   /** Undefined for the baseline. */

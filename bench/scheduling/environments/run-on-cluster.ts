@@ -11,12 +11,12 @@ import type { RunPlan } from '../replay/run.ts';
 import type { Trace } from '../replay/trace.ts';
 import { median, quantile } from '../statistics/summary.ts';
 import type { DriverResult, Workload } from './driver/trace-driver.ts';
-import { playLive, type ForeignScheduler } from './live/play-live.ts';
-import { playSimulated } from './sim/play-simulated.ts';
+import { runLive, type ForeignScheduler } from './live/run-live.ts';
+import { runSimulated } from './sim/run-simulated.ts';
 import type { Pace } from './time-scale.ts';
 
 /** Where a run takes place. */
-export type Venue =
+type Venue =
   | { readonly environment: 'sim'; readonly engine: Engine }
   | {
       readonly environment: 'live';
@@ -39,7 +39,7 @@ export interface ClusterFacts {
   readonly faults: readonly string[];
 }
 
-export interface ClusterReport extends ReplayReport {
+interface ClusterReport extends ReplayReport {
   readonly cluster: ClusterFacts;
 }
 
@@ -77,10 +77,10 @@ export async function runOnCluster(
   try {
     if (venue.environment === 'sim') {
       const faultSpanMillis = withFaults ? pace.expectedMillis : 0;
-      result = await playSimulated(workload, { ...venue, seed, policy: await load(), faultSpanMillis });
+      result = await runSimulated(workload, { ...venue, seed, policy: await load(), faultSpanMillis });
     } else {
       const contestant = scheduler ?? { policy: await load() };
-      result = await playLive(workload, { ...venue, contestant }, venue.signal);
+      result = await runLive(workload, { ...venue, contestant }, venue.signal);
     }
   } finally {
     for (const dispose of disposals) dispose();

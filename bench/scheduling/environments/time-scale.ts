@@ -5,7 +5,7 @@ import { lifetimeMillis } from '../traces/intake.ts';
 import { Capacity, resourceNames, spanMillisOf } from '../traces/load.ts';
 
 /** The environments that have an API server. */
-export type ClusterEnvironment = 'sim' | 'live';
+type ClusterEnvironment = 'sim' | 'live';
 
 /** The limits and defaults of each environment. Times are simulated in `sim`, and real in `live`. */
 const budgets = {

@@ -15,7 +15,7 @@ import { freePorts } from '../ports.ts';
 const readyMillisMax = 30_000;
 
 /** An API server on a free loopback port. */
-export interface TemporaryApiServer {
+interface TemporaryApiServer {
   readonly connection: ApiConnection;
   readonly kubeconfig: string;
   readonly server: Child;

@@ -24,7 +24,7 @@ export interface Child {
 }
 
 /** A program other than drydock. */
-export interface ForeignProgram {
+interface ForeignProgram {
   readonly command: string;
   /** Added to this process's environment. */
   readonly environment: Readonly<Record<string, string>>;

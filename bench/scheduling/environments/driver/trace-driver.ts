@@ -75,7 +75,7 @@ interface Attempt {
 }
 
 /**
- * Plays a trace against an API server, as the job controller and as every kubelet. A job starts when the driver
+ * Runs a trace against an API server, as the job controller and as every kubelet. A job starts when the driver
  * observes the binding of its last pod, so the latency of the control plane counts as waiting time. It ends exactly
  * when its work is done, and the API server learns of that afterwards.
  */

@@ -18,7 +18,7 @@ export interface PriorityClass extends ApiObject {
 }
 
 /** One creation of a job's pods. A job that is preempted or loses a node gets another. */
-export interface Attempt {
+interface Attempt {
   /** From 1. */
   readonly number: number;
   /** The service of the earlier attempts. */

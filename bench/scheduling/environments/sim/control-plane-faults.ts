@@ -26,7 +26,7 @@ const kinds = {
   },
 };
 
-export interface FaultTargets {
+interface FaultTargets {
   readonly world: World;
   readonly store: StoreHosts;
   /** Returns the server whose scheduler became the leader most recently. */

@@ -23,7 +23,7 @@ import { readKubeconfig } from '../../../host/files/kubeconfig-file.ts';
 import type { EnvironmentOptions } from './environment-options.ts';
 import { renderMeans, renderTable } from './result-tables.ts';
 
-export interface EnvironmentResults {
+interface EnvironmentResults {
   readonly runs: readonly RunResult[];
   /** For the HTML report. */
   readonly sections: readonly Section[];
@@ -41,7 +41,7 @@ export async function runTasksInEnvironments(
 ): Promise<EnvironmentResults> {
   const { foreign, kubeconfig, hasPolicies } = options;
   if (kubeconfig !== undefined) readKubeconfig('kubeconfig', kubeconfig);
-  // Of the default policies, only the first is a baseline for a foreign scheduler.
+  // A foreign scheduler is compared with only the first of the default policies.
   const isReplaced = foreign !== undefined && !hasPolicies;
   const selected = isReplaced ? tasks.filter(({ plan }) => plan.policy === tasks[0]!.plan.policy) : tasks;
   const warnings = new Set<string>();

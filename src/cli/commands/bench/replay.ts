@@ -45,7 +45,7 @@ Examples:
   drydock bench replay
   drydock bench replay --trace openb:gpu-v2023/csv --policies fgd,best-fit --out results
   drydock bench replay --trace swf:LCG.swf.gz,first=10000 --policies ./mine.ts,kube-default
-  drydock bench replay --trace synthetic,nodes=8,jobs=100 --policies easy --on replay,sim,live
+  drydock bench replay --trace synthetic,nodes=8,jobs=100,estimates=exact --policies easy --on replay,sim,live
   drydock bench replay --trace synthetic,nodes=8,jobs=100 --on replay,live --scheduler kube-scheduler`,
     )
     .action(async (options: ReplayOptions, command: Command) => {

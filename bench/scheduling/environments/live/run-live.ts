@@ -8,7 +8,7 @@ import { NetworkError } from '../../../../src/platform/errors.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';
 import { PodViews } from '../../../../src/scheduler/state/pod-view.ts';
 import { removeFakeCluster, type ClusterAccess } from '../driver/fake-cluster.ts';
-import { playTrace, probeScheduler, type PlayOptions } from '../driver/play-trace.ts';
+import { runTrace, probeScheduler, type RunTraceOptions } from '../driver/run-trace.ts';
 import { labelSelectorOf, privateScope, type RunScope } from '../driver/run-scope.ts';
 import type { DriverResult, Workload } from '../driver/trace-driver.ts';
 import { TraceObjects } from '../driver/trace-objects.ts';
@@ -21,7 +21,7 @@ export interface ForeignScheduler {
   readonly program: SchedulerProgram | undefined;
 }
 
-export interface LiveRun {
+interface LiveRun {
   readonly contestant: { readonly policy: PolicySource } | ForeignScheduler;
   /** The file that names an existing cluster. If undefined, the run starts its own API server. */
   readonly kubeconfig: string | undefined;
@@ -45,11 +45,11 @@ interface Site {
 }
 
 /**
- * Plays a trace against a real API server, and then removes everything that it created.
+ * Runs a trace against a real API server, and then removes everything that it created.
  *
  * @throws UserError, or the reason with which `signal` aborts
  */
-export function playLive(workload: Workload, run: LiveRun, signal: AbortSignal): Promise<DriverResult> {
+export function runLive(workload: Workload, run: LiveRun, signal: AbortSignal): Promise<DriverResult> {
   const { contestant } = run;
   return withChildren(async (children, directory) => {
     const stop = new AbortController();
@@ -62,8 +62,8 @@ export function playLive(workload: Workload, run: LiveRun, signal: AbortSignal):
     if (isShared) await checkConnection(site);
     try {
       return 'policy' in contestant
-        ? await playPolicy(workload, contestant.policy, site)
-        : await playForeign(workload, contestant.program, site);
+        ? await runPolicy(workload, contestant.policy, site)
+        : await runForeign(workload, contestant.program, site);
     } finally {
       stop.abort();
       await children.stopAll();
@@ -113,7 +113,7 @@ async function cleanUp(access: ClusterAccess, earlier: unknown): Promise<void> {
   }
 }
 
-async function playPolicy(workload: Workload, policy: PolicySource, site: Site): Promise<DriverResult> {
+async function runPolicy(workload: Workload, policy: PolicySource, site: Site): Promise<DriverResult> {
   const { access, kubeconfig, stop } = site;
   let isLeading = false;
   const scheduling = runPolicyScheduler(
@@ -121,7 +121,7 @@ async function playPolicy(workload: Workload, policy: PolicySource, site: Site):
     { policy, workload, onLeading: () => (isLeading = true), fail: (error) => stop.abort(error) },
     stop.signal,
   );
-  const waitForScheduler: PlayOptions['waitForScheduler'] = async (_, signal) => {
+  const waitForScheduler: RunTraceOptions['waitForScheduler'] = async (_, signal) => {
     for (let millis = 0; millis < probeMillisMax; millis += settleMillis) {
       const wasLeading = isLeading;
       await access.platform.clock.sleep(settleMillis, signal);
@@ -132,14 +132,14 @@ async function playPolicy(workload: Workload, policy: PolicySource, site: Site):
     );
   };
   try {
-    return await play(workload, new TraceObjects(workload.trace, access.scope), waitForScheduler, site);
+    return await runOnSite(workload, new TraceObjects(workload.trace, access.scope), waitForScheduler, site);
   } finally {
     stop.abort();
     await scheduling;
   }
 }
 
-async function playForeign(
+async function runForeign(
   workload: Workload,
   program: SchedulerProgram | undefined,
   site: Site,
@@ -148,7 +148,7 @@ async function playForeign(
   const { schedulerName } = access.scope;
   const subject = `scheduler ${program?.name ?? schedulerName}`;
   let child: Child | undefined;
-  const waitForScheduler: PlayOptions['waitForScheduler'] = async (parts, signal) => {
+  const waitForScheduler: RunTraceOptions['waitForScheduler'] = async (parts, signal) => {
     child = program && startSchedulerProgram(program, children, { ...site, schedulerName });
     void child?.exited.then((status) => {
       const problem =
@@ -168,7 +168,7 @@ async function playForeign(
   const objects = new TraceObjects(workload.trace, access.scope, (pod) =>
     withDevicePluginGpus(pod, views.of(pod).shape.gpu),
   );
-  const result = await play(workload, objects, waitForScheduler, site);
+  const result = await runOnSite(workload, objects, waitForScheduler, site);
   if (result.ignoredJobs === 0) return result;
   throw errorWithLog(
     `${subject} stopped responding: for ${workload.quietMillis / 1000} s it neither bound nor rejected the pods of ` +
@@ -177,14 +177,14 @@ async function playForeign(
   );
 }
 
-async function play(
+async function runOnSite(
   workload: Workload,
   objects: TraceObjects,
-  waitForScheduler: PlayOptions['waitForScheduler'],
+  waitForScheduler: RunTraceOptions['waitForScheduler'],
   { access, isShared, stop }: Site,
 ): Promise<DriverResult> {
   try {
-    return await playTrace(
+    return await runTrace(
       access,
       workload,
       { objects, needsHeartbeats: isShared, waitForScheduler },

@@ -13,7 +13,7 @@ import type { TraceObjects } from './trace-objects.ts';
 /** The time that the watch of the run's pods may take to start. */
 const syncMillisMax = 30_000;
 
-export interface PlayOptions {
+export interface RunTraceOptions {
   readonly objects: TraceObjects;
   /** Whether the cluster may have controllers that evict the pods of silent nodes. */
   readonly needsHeartbeats: boolean;
@@ -22,15 +22,15 @@ export interface PlayOptions {
 }
 
 /**
- * Creates the trace's cluster and plays its jobs. When it settles, none of its requests is in flight. It removes
+ * Creates the trace's cluster and runs its jobs. When it settles, none of its requests is in flight. It removes
  * nothing.
  *
  * @throws UserError, or the reason with which `signal` aborts
  */
-export async function playTrace(
+export async function runTrace(
   access: ClusterAccess,
   workload: Workload,
-  { objects, needsHeartbeats, waitForScheduler }: PlayOptions,
+  { objects, needsHeartbeats, waitForScheduler }: RunTraceOptions,
   signal: AbortSignal,
 ): Promise<DriverResult> {
   const { platform, client, scope } = access;

@@ -6,14 +6,14 @@ import { assert, must } from '../../../../src/base/assert.ts';
 import { deferred } from '../../../../src/base/deferred.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';
 import type { PolicySource } from '../../../../src/scheduler/framework.ts';
-import { playTrace } from '../driver/play-trace.ts';
+import { runTrace } from '../driver/run-trace.ts';
 import { privateScope } from '../driver/run-scope.ts';
 import type { DriverResult, Workload } from '../driver/trace-driver.ts';
 import { TraceObjects } from '../driver/trace-objects.ts';
 import { runPolicyScheduler } from '../policy-scheduler.ts';
 import { injectControlPlaneFaults } from './control-plane-faults.ts';
 
-export interface SimulatedRun {
+interface SimulatedRun {
   readonly engine: Engine;
   readonly seed: number;
   readonly policy: PolicySource;
@@ -21,7 +21,7 @@ export interface SimulatedRun {
   readonly faultSpanMillis: number;
 }
 
-export interface SimulatedResult extends DriverResult {
+interface SimulatedResult extends DriverResult {
   /** The control-plane faults, in order. */
   readonly faults: readonly string[];
 }
@@ -33,8 +33,8 @@ const settleMillis = 200;
 /** Without faults the leader never changes, and rare renewals save CPU time. */
 const idleTiming = { leaseDurationMillis: 30_000, renewDeadlineMillis: 20_000, retryPeriodMillis: 5000 };
 
-/** Plays a trace against three simulated servers. The seed determines the result. @throws UserError */
-export async function playSimulated(
+/** Runs a trace against three simulated servers. The seed determines the result. @throws UserError */
+export async function runSimulated(
   workload: Workload,
   { engine, seed, policy, faultSpanMillis }: SimulatedRun,
 ): Promise<SimulatedResult> {
@@ -71,7 +71,7 @@ export async function playSimulated(
       const targets = { world, store: servers.store, schedulerLeader: () => leader };
       injectControlPlaneFaults(targets, seed, faultSpanMillis, (fault) => faults.push(fault));
     };
-    result = await playTrace(
+    result = await runTrace(
       { platform, client: servers.apiClient(platform, 'drydock-bench'), scope },
       workload,
       { objects: new TraceObjects(workload.trace, scope), needsHeartbeats: false, waitForScheduler },
