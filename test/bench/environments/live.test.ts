@@ -12,8 +12,9 @@ import { traceOf } from './fixtures.ts';
 describe('a live run', { timeout: 120_000 }, () => {
   it('compares kube-scheduler with kube-default', requires('kubernetes'), async () => {
     // Every pod has one best node, so random tie-breaks do not matter. The gang finds only one free GPU.
+    // The other jobs start together in the replay, so the order of their concurrent bindings does not matter either.
     const { path, read, csv } = workspace({
-      'jobs.csv': 'submit,run,cpu,gpus,pods\n0,300,6,0,1\n30,300,3,0,1\n60,200,1,1,1\n90,10,1,1,2\n',
+      'jobs.csv': 'submit,run,cpu,gpus,pods\n0,600,6,0,1\n0,600,3,0,1\n0,500,1,1,1\n0,10,1,1,2\n',
     });
     const flags = '--cluster 1x8c8g1gpu+1x4c8g1gpu --on replay,live --time-scale 100 --json'.split(' ');
     const files = [`--trace=csv:${path('jobs.csv')}`, `--out=${path('out')}`];
