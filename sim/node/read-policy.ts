@@ -7,7 +7,11 @@ import { linkScenarioPolicy, type ScenarioPolicy } from '../scenario/scenario-po
 
 /** Loads a policy whose paths are relative to `directory`. @throws UserError (exit code 2) */
 export function readScenarioPolicy(text: string, directory: string): ScenarioPolicy {
-  return linkScenarioPolicy(absolutePolicy(text, directory), readPolicyBundle(text, directory), nodePolicyHost);
+  return linkScenarioPolicy(
+    absolutePolicy(text, directory),
+    readPolicyBundle(text, directory),
+    nodePolicyHost,
+  );
 }
 
 /** Rewrites the relative paths of a policy, so that it also loads from the directory `to`. */

@@ -30,8 +30,16 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
   // The page reruns the scenario, so it needs every file that parsing reads.
   const files: Record<string, ReturnType<ReadFile>> = {};
   const readFile = fileReader(baseDirectoryOf(source));
-  const policy = raw.cluster.policy === undefined ? undefined : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
-  parseScenario(recording.scenario, 'scenario.yaml', (name) => (files[name] = readFile(name)), policy && (() => policy));
+  const policy =
+    raw.cluster.policy === undefined
+      ? undefined
+      : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
+  parseScenario(
+    recording.scenario,
+    'scenario.yaml',
+    (name) => (files[name] = readFile(name)),
+    policy && (() => policy),
+  );
   const steps = (raw.timeline ?? []).map((step) =>
     stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
   );

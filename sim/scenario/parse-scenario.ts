@@ -112,7 +112,11 @@ export function parseScenario(
     return failure();
   }
   const policy = readPolicy(raw.cluster, loadPolicy, report);
-  const cluster = { ...buildCluster(raw.cluster, report), behaviours: raw.behaviours ?? [], ...(policy && { policy }) };
+  const cluster = {
+    ...buildCluster(raw.cluster, report),
+    behaviours: raw.behaviours ?? [],
+    ...(policy && { policy }),
+  };
   const scope = scopeOf(cluster, catalog);
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');

@@ -20,7 +20,11 @@ export type LoadScenarioPolicy = (text: string) => ScenarioPolicy;
 const ruleHooks = ['preEnqueue', 'filter', 'preFilter', 'postFilter', 'reserve', 'permit', 'bind'] as const;
 
 /** @throws UserError */
-export function linkScenarioPolicy(text: string, bundle: PolicyBundle, host: PolicyHost = {}): ScenarioPolicy {
+export function linkScenarioPolicy(
+  text: string,
+  bundle: PolicyBundle,
+  host: PolicyHost = {},
+): ScenarioPolicy {
   const notices: string[] = [];
   const source = linkPolicy(bundle, { ...host, warn: (line) => notices.push(line) });
   const hasOwnRules = bundle.parts.some(({ type }) => type === 'command') || definesRules(source.create());
@@ -49,6 +53,8 @@ function definesRules({ queue, plugins }: Profile): boolean {
   return (
     queue !== undefined ||
     !plugins.some(({ plugin }) => plugin.postFilter !== undefined) ||
-    plugins.some(({ plugin }) => isCustomPlugin(plugin) && ruleHooks.some((hook) => plugin[hook] !== undefined))
+    plugins.some(
+      ({ plugin }) => isCustomPlugin(plugin) && ruleHooks.some((hook) => plugin[hook] !== undefined),
+    )
   );
 }

@@ -47,7 +47,12 @@ async function run({ scenario, files, policy, seed, without, fork }: RunRequest)
     if (found === undefined) throw new Error(`${path} is not embedded in the page`);
     return found;
   };
-  const parsed = parseScenario(text, 'scenario.yaml', readFile, policy && ((name) => linkScenarioPolicy(name, policy)));
+  const parsed = parseScenario(
+    text,
+    'scenario.yaml',
+    readFile,
+    policy && ((name) => linkScenarioPolicy(name, policy)),
+  );
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   return await recordSimulation(parsed.value, text, {
     seed,

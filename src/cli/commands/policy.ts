@@ -47,12 +47,16 @@ function create(name: string, { kind }: { readonly kind: TemplateKind }): void {
     `drydock policy check ${path}`,
     `drydock bench compare --policies ${kind === 'placement' ? 'kube-default' : 'fcfs'},${path} --seeds 1..10`,
   ];
-  process.stdout.write(`Created ${files.join(', ')}. Next steps:\n${steps.map((step) => `  ${step}\n`).join('')}`);
+  process.stdout.write(
+    `Created ${files.join(', ')}. Next steps:\n${steps.map((step) => `  ${step}\n`).join('')}`,
+  );
 }
 
 function list(): void {
   const placements = policies.map(({ name, plugins, tieBreak, sampling }) => {
-    const scorers = plugins.filter(({ weight }) => weight > 0).map(({ plugin, weight }) => `${plugin.name} × ${weight}`);
+    const scorers = plugins
+      .filter(({ weight }) => weight > 0)
+      .map(({ plugin, weight }) => `${plugin.name} × ${weight}`);
     return [name, tieBreak, sampling, scorers.join(', ')];
   });
   const queues = queuePolicies.flatMap(({ name, about, parameters }) => {

@@ -17,7 +17,11 @@ const configuration = [
   ),
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   text('policy', undefined, `scheduling policy: ${policySyntaxHelp} (drydock only)`),
-  text('time-scale', undefined, "run a queue policy's clock this many times as fast as real time, to replay a trace (drydock only)"),
+  text(
+    'time-scale',
+    undefined,
+    "run a queue policy's clock this many times as fast as real time, to replay a trace (drydock only)",
+  ),
   text('write-config-to', undefined, 'write the configuration to this file and exit', {
     unsupported: 'not supported; omitted fields have the same defaults as in kube-scheduler',
   }),

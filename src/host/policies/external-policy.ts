@@ -1,7 +1,15 @@
 /** A queue policy in another process. docs/reference/policy-protocol.md specifies the messages. */
 
 import { suggestion } from '../../base/nearest.ts';
-import type { Candidate, JobInfo, NodeInfo, Pass, Placement, PreemptionCost, QueuePolicy } from '../../scheduler/jobs/queue-policy.ts';
+import type {
+  Candidate,
+  JobInfo,
+  NodeInfo,
+  Pass,
+  Placement,
+  PreemptionCost,
+  QueuePolicy,
+} from '../../scheduler/jobs/queue-policy.ts';
 import type { PolicyPart } from '../../scheduler/loading/combine.ts';
 import type { PolicyHost } from '../../scheduler/loading/link-policy.ts';
 import { checkDefaults, resolveParameters } from '../../scheduler/loading/parameters.ts';
@@ -37,7 +45,10 @@ type Message = { readonly type: MessageType } & Readonly<
   Partial<Record<(typeof fieldsOf)[MessageType][number], unknown>>
 >;
 
-export const startCommand: NonNullable<PolicyHost['startCommand']> = (policy, { name, words, values }): PolicyPart => {
+export const startCommand: NonNullable<PolicyHost['startCommand']> = (
+  policy,
+  { name, words, values },
+): PolicyPart => {
   const external = new ExternalPolicy(policy, new PolicyProcess(words));
   return { name, queue: external.greet(values), sortsJobs: true, dispose: () => external.dispose() };
 };
@@ -62,7 +73,9 @@ class ExternalPolicy {
     const { type, version, parameters = {}, clairvoyant = false, preemption, timeoutMillis } = hello;
     if (type !== 'hello') this.#fail(`sent ${type} as its first message: expected hello`);
     if (version !== protocolVersion) {
-      this.#fail(`uses version ${JSON.stringify(version)} of the protocol: expected version ${protocolVersion}`);
+      this.#fail(
+        `uses version ${JSON.stringify(version)} of the protocol: expected version ${protocolVersion}`,
+      );
     }
     if (typeof clairvoyant !== 'boolean') this.#fail('invalid clairvoyant in hello: expected true or false');
     if (timeoutMillis !== undefined && !(typeof timeoutMillis === 'number' && timeoutMillis > 0)) {
@@ -70,7 +83,10 @@ class ExternalPolicy {
     }
     this.#timeoutMillis = timeoutMillis ?? messageTimeoutMillisDefault;
     try {
-      this.#unsent = lineOf({ type: 'init', parameters: resolveParameters(checkDefaults(parameters), values) });
+      this.#unsent = lineOf({
+        type: 'init',
+        parameters: resolveParameters(checkDefaults(parameters), values),
+      });
     } catch (error) {
       this.#fail((error as Error).message);
     }
@@ -95,7 +111,8 @@ class ExternalPolicy {
       const message = this.#exchange(text, `in the pass at ${nowMillis} ms`);
       if (message.type === 'done') {
         const { wakeAtMillis } = message;
-        if (wakeAtMillis !== undefined) pass.wakeAt(wakeAtMillis === 'never' ? Infinity : (wakeAtMillis as number));
+        if (wakeAtMillis !== undefined)
+          pass.wakeAt(wakeAtMillis === 'never' ? Infinity : (wakeAtMillis as number));
         return;
       }
       text = lineOf({ type: 'result', ...this.#perform(message, pass) });
@@ -110,10 +127,13 @@ class ExternalPolicy {
     if (type === 'nodes') return { nodes: pass.nodes.map(plainNode) };
     const job = this.#jobs.get(message.job as string);
     if (job === undefined) {
-      this.#fail(`sent ${type} for job ${JSON.stringify(message.job)}: expected the name of a job that has not ended`);
+      this.#fail(
+        `sent ${type} for job ${JSON.stringify(message.job)}: expected the name of a job that has not ended`,
+      );
     }
     if (type === 'findPlacement') return { placement: pass.findPlacement(job) ?? null };
-    if (type === 'candidates' || type === 'eligible') return { candidates: pass[type](job).map(plainCandidate) };
+    if (type === 'candidates' || type === 'eligible')
+      return { candidates: pass[type](job).map(plainCandidate) };
     if (type === 'start') {
       return { started: pass.start(job, message.placement as Placement | undefined), job, free: pass.free };
     }
@@ -133,18 +153,26 @@ class ExternalPolicy {
     if (typeof line !== 'string') this.#fail(`${line.problem} (${when})`);
     const value = parseObject(line);
     if (value === undefined) {
-      const shown = JSON.stringify(line.length > shownLengthMax ? `${line.slice(0, shownLengthMax)}...` : line);
-      this.#fail(`wrote ${shown} ${when}: expected one JSON object per line; print to standard error instead`);
+      const shown = JSON.stringify(
+        line.length > shownLengthMax ? `${line.slice(0, shownLengthMax)}...` : line,
+      );
+      this.#fail(
+        `wrote ${shown} ${when}: expected one JSON object per line; print to standard error instead`,
+      );
     }
     const { type, ...fields } = value;
     const types = Object.keys(fieldsOf);
     if (typeof type !== 'string' || !types.includes(type)) {
-      this.#fail(`sent the unknown type ${JSON.stringify(type)}: expected one of ${types.join(', ')}${suggestion(String(type), types)}`);
+      this.#fail(
+        `sent the unknown type ${JSON.stringify(type)}: expected one of ${types.join(', ')}${suggestion(String(type), types)}`,
+      );
     }
     const known: readonly string[] = fieldsOf[type as MessageType];
     const unknown = Object.keys(fields).find((field) => !known.includes(field));
     if (unknown !== undefined) {
-      this.#fail(`sent ${type} with the unknown field ${JSON.stringify(unknown)}${suggestion(unknown, known)}`);
+      this.#fail(
+        `sent ${type} with the unknown field ${JSON.stringify(unknown)}${suggestion(unknown, known)}`,
+      );
     }
     if (type === 'error') this.#fail(String(fields['message']).replace(/\s*\n\s*/g, ' '));
     return Object.fromEntries(Object.entries(value).filter(([, field]) => field !== null)) as Message;
@@ -163,7 +191,9 @@ function lineOf(message: object): string {
 function parseObject(line: string): Readonly<Record<string, unknown>> | undefined {
   try {
     const value: unknown = JSON.parse(line);
-    return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Record<string, unknown>) : undefined;
+    return typeof value === 'object' && value !== null && !Array.isArray(value)
+      ? (value as Record<string, unknown>)
+      : undefined;
   } catch {
     return undefined;
   }

@@ -38,7 +38,9 @@ export function relayLines(load: (module: string) => unknown): void {
           detached: true,
         });
   const killGroup = (): void => void watcher?.stdin.destroy();
-  const watcherExited = new Promise((resolve) => watcher?.on('exit', resolve).on('error', resolve) ?? resolve(0));
+  const watcherExited = new Promise(
+    (resolve) => watcher?.on('exit', resolve).on('error', resolve) ?? resolve(0),
+  );
   const exited = new Promise<string>((resolve) => {
     child.on('error', (error: NodeJS.ErrnoException) => {
       const reason = error.code === 'ENOENT' ? 'it does not exist' : error.message;
@@ -46,7 +48,9 @@ export function relayLines(load: (module: string) => unknown): void {
     });
     child.on('exit', (code, signal) => {
       killGroup();
-      resolve(signal === null ? `its process exited with code ${code}` : `its process was killed by ${signal}`);
+      resolve(
+        signal === null ? `its process exited with code ${code}` : `its process was killed by ${signal}`,
+      );
     });
   });
   // The exit status explains a failed write.
@@ -58,7 +62,8 @@ export function relayLines(load: (module: string) => unknown): void {
   const exchange = async (text: string): Promise<RelayResponse> => {
     if (text !== '') child.stdin.write(text);
     while (!buffered.includes('\n')) {
-      if (buffered.length > lineLengthMax) return { problem: `wrote a line of over ${lineLengthMax} characters` };
+      if (buffered.length > lineLengthMax)
+        return { problem: `wrote a line of over ${lineLengthMax} characters` };
       const chunk = await chunks.next().catch(() => undefined);
       if (chunk === undefined || chunk.done === true) return { problem: await exited };
       buffered += chunk.value;

@@ -38,8 +38,10 @@ function readPart(part: TextPart, directory: string): BundlePart {
   if (part.type === 'command') {
     const missing = part.words.find((word) => /^[^-].*\.py$/.test(word) && !isFile(resolve(directory, word)));
     if (missing !== undefined) throw new Error(`${resolve(directory, missing)} does not exist`);
-    const words = part.words.map((word) => (isFileArgument(word, directory) ? resolve(directory, word) : word));
- return { type: 'command', ...common, words };
+    const words = part.words.map((word) =>
+      isFileArgument(word, directory) ? resolve(directory, word) : word,
+    );
+    return { type: 'command', ...common, words };
   }
   const path = resolve(directory, part.path);
   if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, path, modules: readModules(path) };

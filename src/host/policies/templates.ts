@@ -24,12 +24,17 @@ export const templateKinds = Object.keys(filesOf);
  */
 export function writeTemplate(name: string, kind: TemplateKind): string[] {
   if (!/^[a-z][a-z0-9-]*$/.test(name)) {
-    throw usageError(`invalid policy name "${name}": use lowercase letters, digits and dashes, starting with a letter`);
+    throw usageError(
+      `invalid policy name "${name}": use lowercase letters, digits and dashes, starting with a letter`,
+    );
   }
   const [template, ...libraries] = filesOf[kind];
   const path = name + extname(template);
   if (existsSync(path)) throw new UserError(`${path} already exists: choose another name or remove the file`);
-  const copies = [[template, path], ...libraries.filter((file) => !existsSync(file)).map((file) => [file, file])] as const;
+  const copies = [
+    [template, path],
+    ...libraries.filter((file) => !existsSync(file)).map((file) => [file, file]),
+  ] as const;
   for (const [from, to] of copies) {
     const text = readFileSync(join(packageDirectory, 'examples/policies', from), 'utf8');
     try {

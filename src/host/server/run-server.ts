@@ -118,7 +118,9 @@ async function loadStoredPolicy(text: string, { logger }: Platform): Promise<Pol
     return await loadPolicy(text, { warn: (line) => logger.warn(line) });
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    throw new UserError(`${error.message}; correct the policy, or start with --policy kube-default`, { cause: error });
+    throw new UserError(`${error.message}; correct the policy, or start with --policy kube-default`, {
+      cause: error,
+    });
   }
 }
 

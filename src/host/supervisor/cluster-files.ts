@@ -77,7 +77,13 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
   const stored = readSavedPlan(dataDirectory);
   if (stored === undefined || stored.policy !== policy) {
     const { token, servers, basePort, loopbackBlock } = plan;
-    const saved: SavedPlan = { token, servers: servers.length, basePort, loopbackBlock, ...(policy !== undefined && { policy }) };
+    const saved: SavedPlan = {
+      token,
+      servers: servers.length,
+      basePort,
+      loopbackBlock,
+      ...(policy !== undefined && { policy }),
+    };
     writeConfig(join(dataDirectory, 'cluster.json'), saved);
   }
   for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);

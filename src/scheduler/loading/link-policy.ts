@@ -41,7 +41,12 @@ export function linkPolicy({ name, parts }: PolicyBundle, host: PolicyHost = {})
 }
 
 /** Returns the source of a program's policy object, combined with the parts of a bundle. @throws UserError */
-export function linkPolicyObject(name: string, policy: object, rest: PolicyBundle | undefined, host: PolicyHost): PolicySource {
+export function linkPolicyObject(
+  name: string,
+  policy: object,
+  rest: PolicyBundle | undefined,
+  host: PolicyHost,
+): PolicySource {
   const whole = rest === undefined ? name : `${name}+${rest.name}`;
   const others = whileLoading(whole, () => (rest?.parts ?? []).map((part) => factoryOf(whole, part, host)));
   return sourceOf(whole, [() => userPart(whole, { name, values: {} }, { policy }, undefined), ...others]);

@@ -51,7 +51,11 @@ export async function measurePodStart(
           apiVersion: 'v1',
           kind: 'Pod',
           metadata: { name, namespace: 'default', labels: { 'drydock.dev/bench': 'pods' } },
-          spec: { schedulerName, terminationGracePeriodSeconds: 1, containers: [{ name: 'main', image, command }] },
+          spec: {
+            schedulerName,
+            terminationGracePeriodSeconds: 1,
+            containers: [{ name: 'main', image, command }],
+          },
         } as NewObject<Pod>);
       }),
     );

@@ -45,7 +45,10 @@ export function renderLineChart({ title, xTitle, yTitle, xAxis, yAxis, shape, li
     if (shape === 'steps') return [line];
     const bars = points.flatMap(({ from, to }, i) =>
       typeof from === 'number' && typeof to === 'number'
-        ? errorBarElement(series, `M${placed[i]![0]} ${vertical.yOf(from)}${yAxis.fraction(from) > 0 ? 'h-2h4h-2' : ''}V${vertical.yOf(to)}h-2h4`)
+        ? errorBarElement(
+            series,
+            `M${placed[i]![0]} ${vertical.yOf(from)}${yAxis.fraction(from) > 0 ? 'h-2h4h-2' : ''}V${vertical.yOf(to)}h-2h4`,
+          )
         : [],
     );
     return [...bars, line, ...placed.map(([x, y]) => markerElement(series, x, y))];

@@ -41,7 +41,13 @@ export function addFgdCommand(bench: Command): void {
       'comma-separated pod lists of the trace, such as default or cpu050, or all',
       'default',
     )
-    .addOption(renamedOption('--policies <policies>', '--policy', 'comma-separated placement policies: names from `drydock policy list`, or files').default(gpuPolicies))
+    .addOption(
+      renamedOption(
+        '--policies <policies>',
+        '--policy',
+        'comma-separated placement policies: names from `drydock policy list`, or files',
+      ).default(gpuPolicies),
+    )
     .option(
       '--seeds <range>',
       'range of seeds, which determine the arrival order; the paper uses 42..51',
@@ -76,14 +82,18 @@ async function loadPlacement(text: string, tieBreak: TieBreak | undefined): Prom
   const trial = create();
   trial.dispose?.();
   if (trial.queue !== undefined) {
-    throw usageError(`policy ${name} has a queue policy, but no pod waits in this experiment: name only a placement policy, or use \`drydock bench replay\``);
+    throw usageError(
+      `policy ${name} has a queue policy, but no pod waits in this experiment: name only a placement policy, or use \`drydock bench replay\``,
+    );
   }
   return { name, create: () => ({ ...create(), ...(tieBreak !== undefined && { tieBreak }) }) };
 }
 
 async function runAll(options: FgdOptions): Promise<readonly NamedRun[]> {
   const tieBreak = parseTieBreak(options.tieBreak);
-  const policies = await Promise.all(splitPolicies(options.policies).map((text) => loadPlacement(text, tieBreak)));
+  const policies = await Promise.all(
+    splitPolicies(options.policies).map((text) => loadPlacement(text, tieBreak)),
+  );
   const bar = process.stderr.isTTY
     ? new SingleBar({ format: '{name} {bar} {percentage} %, {eta_formatted} left', clearOnComplete: true })
     : undefined;

@@ -28,7 +28,10 @@ export function addPodsCommand(bench: Command): void {
     .option('--kubeconfig <file>', 'kubeconfig of the cluster', '.drydock/kubeconfig')
     .option('--image <name>', 'image of the pods, which must contain `sleep`', 'host')
     .option('--rounds <n>', 'number of measurements of a single pod', '20')
-    .option('--policy <policy>', `schedule the pods from this process, in place of the cluster's scheduler: ${policySyntaxHelp}`)
+    .option(
+      '--policy <policy>',
+      `schedule the pods from this process, in place of the cluster's scheduler: ${policySyntaxHelp}`,
+    )
     .action(async ({ kubeconfig, image, rounds, policy: text }: PodsOptions) => {
       const policy = text === undefined ? undefined : await loadPolicy(text);
       policy?.create().dispose?.();
@@ -40,23 +43,27 @@ export function addPodsCommand(bench: Command): void {
       });
       const schedulerName = policy === undefined ? 'default-scheduler' : 'drydock-bench';
       const stop = new AbortController();
-      const scheduling = policy && new Scheduler(platform, { client, identity: 'bench', lease: 'none', policy, schedulerName }).run(stop.signal);
+      const scheduling =
+        policy &&
+        new Scheduler(platform, { client, identity: 'bench', lease: 'none', policy, schedulerName }).run(
+          stop.signal,
+        );
       const table: (readonly unknown[])[] = [];
       try {
-      for (const atOnce of counts) {
-        const millis: number[] = [];
-        for (let round = 0; round < (atOnce === 1 ? Number(rounds) : 1); round++) {
-          const options = { atOnce, image, command: ['sleep', '1000'], schedulerName };
-          millis.push(...(await measurePodStart(platform, client, options)));
+        for (const atOnce of counts) {
+          const millis: number[] = [];
+          for (let round = 0; round < (atOnce === 1 ? Number(rounds) : 1); round++) {
+            const options = { atOnce, image, command: ['sleep', '1000'], schedulerName };
+            millis.push(...(await measurePodStart(platform, client, options)));
+          }
+          const at = (share: number): string =>
+            `${millis.length === 0 ? 0 : Math.round(quantile(millis, share))} ms`;
+          table.push([atOnce, millis.length, at(0.5), at(0.99)]);
         }
-        const at = (share: number): string =>
-          `${millis.length === 0 ? 0 : Math.round(quantile(millis, share))} ms`;
-        table.push([atOnce, millis.length, at(0.5), at(0.99)]);
-      }
       } finally {
- stop.abort();
- await scheduling;
- }
+        stop.abort();
+        await scheduling;
+      }
       process.stdout.write(`${textTable(['AT ONCE', 'STARTED', 'P50', 'P99'], table)}\n`);
     });
 }

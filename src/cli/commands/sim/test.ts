@@ -11,7 +11,13 @@ import { TestSummary, type TestReport } from '../../../../sim/application/test-r
 import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
 import { renderTest } from '../../../../sim/node/application-text.ts';
 import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
-import { loadRawScenario, loadScenario, rebaseManifests, sourceText, type ScenarioSource } from '../../../../sim/node/source.ts';
+import {
+  loadRawScenario,
+  loadScenario,
+  rebaseManifests,
+  sourceText,
+  type ScenarioSource,
+} from '../../../../sim/node/source.ts';
 import { sweep } from '../../../../sim/node/sweep.ts';
 import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
