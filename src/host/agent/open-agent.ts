@@ -11,7 +11,6 @@ import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { createComponentPlatform } from '../component.ts';
 import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, readTextIfExists, writeConfig } from '../files/config-file.ts';
-import { integerOption } from '../options.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
@@ -57,13 +56,13 @@ export function ensureAgentId(directory: string): string {
   return id;
 }
 
-/** The unparsed flags of `drydock agent`. */
+/** The settings of `drydock agent` that determine its identity. */
 export interface AgentOptions {
   readonly server?: string;
   readonly token?: string;
   readonly name?: string;
   readonly advertiseAddress?: string;
-  readonly port: string;
+  readonly port?: number;
 }
 
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
@@ -86,7 +85,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   }
   const nodeName = options.name ?? machineName();
   const host = options.advertiseAddress ?? (await machineAddress());
-  const kubeletListen = { host, port: integerOption('--port', options.port, 1, 65_535) };
+  const kubeletListen = { host, port: options.port ?? 10_250 };
   const token = parseJoinToken(options.token);
   const cluster = await discoverCluster(parseServerUrl('--server', options.server), token, discoveryAdapters);
   const { server, ca, platform, serviceCidr, failover } = cluster;

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { randomBytes } from 'node:crypto';
 import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
@@ -10,7 +9,6 @@ import { serverConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, writeConfig } from '../files/config-file.ts';
 import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
-import { integerOption } from '../options.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { requestJoin } from '../../cluster/join/join-request.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
@@ -33,13 +31,13 @@ export function readServerConfig(directory: string): ServerConfig | undefined {
   return stored && { ...stored, mode: stored.mode ?? deploymentModeOf(stored.apiListen.host) };
 }
 
-/** The unparsed flags of `drydock server`. */
+/** The settings of `drydock server` that determine its identity. */
 export interface ServerOptions {
   readonly name?: string;
   readonly advertiseAddress?: string;
   readonly bindAddress?: string;
-  readonly port: string;
-  readonly peerPort: string;
+  readonly port?: number;
+  readonly peerPort?: number;
   readonly join?: string;
   readonly token?: string;
   readonly serviceCidr?: string;
@@ -77,8 +75,7 @@ export async function openServer(
   }
   const name = options.name ?? machineName();
   const host = options.advertiseAddress ?? (await machineAddress());
-  const port = integerOption('--port', options.port, 1, 65_535);
-  const peerPort = integerOption('--peer-port', options.peerPort, 1, 65_535);
+  const { port = 6443, peerPort = 2380 } = options;
   const self: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
   const local = {
     name,
@@ -100,8 +97,8 @@ export async function openServer(
     ...local,
     clusterToken: randomBytes(16).toString('hex'),
     members: [self],
-    serviceCidr: validateCidr('--service-cidr', options.serviceCidr ?? serviceCidrDefault),
-    clusterCidr: validateCidr('--cluster-cidr', options.clusterCidr ?? clusterCidrDefault),
+    serviceCidr: options.serviceCidr ?? serviceCidrDefault,
+    clusterCidr: options.clusterCidr ?? clusterCidrDefault,
     failover: options.failover ?? 'default',
   };
   await bootstrapCluster(directory, config);
@@ -161,9 +158,4 @@ function rejectConflictingFlags(directory: string, stored: ServerConfig, options
       `the server in ${directory} was created with ${flag} ${current}, not ${requested}: omit the flag, or choose another --data-dir`,
     );
   }
-}
-
-function validateCidr(flag: string, cidr: string): string {
-  if (AddressRange.of(cidr) !== undefined) return cidr;
-  throw new UserError(`invalid ${flag} "${cidr}": expected a CIDR such as 10.96.0.0/16`, { exitCode: 2 });
 }

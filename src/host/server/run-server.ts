@@ -1,7 +1,7 @@
 /** Runs a server on this host: prepares its files, certificates and store thread, and calls `startServer`. */
 
 import { existsSync, readdirSync, statSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -25,8 +25,8 @@ import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 
 export interface ServerStartOptions {
-  /** The path of a Unix socket on which the store also serves etcd clients. */
-  readonly etcdSocket: string | undefined;
+  /** The absolute path of a Unix socket on which the store also serves etcd clients. */
+  readonly etcdSocket?: string;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
   readonly printInstructions: ((text: string) => void) | undefined;
 }
@@ -39,12 +39,13 @@ export interface ServerStartOptions {
 export async function runServer(
   directory: string,
   config: ServerConfig,
-  { etcdSocket, printInstructions }: ServerStartOptions,
+  options: ServerStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  const { printInstructions } = options;
   finishRenewals(config.pkiDirectory);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
-  const adapters = await prepareServer(platform, directory, config, etcdSocket);
+  const adapters = await prepareServer(platform, directory, config, options);
   const client = createApiClient(platform, {
     servers: config.apiServers,
     tls: 'mutual',
@@ -73,8 +74,9 @@ async function prepareServer(
   platform: Platform,
   directory: string,
   config: ServerConfig,
-  etcdSocket: string | undefined,
+  options: ServerStartOptions,
 ): Promise<ServerAdapters> {
+  const { etcdSocket } = options;
   const { name, pkiDirectory } = config;
   const [scheduler, controllerManager] = await Promise.all([
     createComponentPlatform(name, join(pkiDirectory, 'kube-scheduler')),
@@ -98,7 +100,7 @@ async function prepareServer(
       store = await startStoreWorker({
         hostname: name,
         pkiDirectory,
-        ...(etcdSocket !== undefined && { clientSocket: resolve(etcdSocket) }),
+        ...(etcdSocket !== undefined && { clientSocket: etcdSocket }),
         member: { ...member, dataDirectory: join(directory, 'etcd') },
       });
       return store;

@@ -18,7 +18,6 @@ it('a local cluster and its servers retain their policy until another is given',
   };
   expect([up(), up('easy'), up(), up('sjf'), up()]).toEqual([undefined, 'easy', 'easy', 'sjf', 'sjf']);
 
-  const start = async (policy?: string) =>
-    (await openServer(server, { port: '6443', peerPort: '2380', policy })).config.policy;
+  const start = async (policy?: string) => (await openServer(server, { policy })).config.policy;
   expect([await start(), await start('drf'), await start()]).toEqual(['sjf', 'drf', 'drf']);
 });

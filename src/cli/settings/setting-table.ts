@@ -1,0 +1,152 @@
+import { Option, type Command } from 'commander';
+
+import { suggestion } from '../../base/nearest.ts';
+import { UserError } from '../../base/user-error.ts';
+import { usageError } from '../../host/options.ts';
+import { camelCase, type Setting, type SettingGroup } from './setting.ts';
+
+/** One value as the user wrote it. */
+export interface GivenValue {
+  readonly text: string;
+  /** The directory that its paths are relative to. */
+  readonly directory: string;
+  /** `FILE:LINE`, if it comes from the configuration file. */
+  readonly location?: string;
+}
+
+/** The values that the user supplied, by the name of the setting. */
+export type GivenSettings = ReadonlyMap<string, readonly GivenValue[]>;
+
+/** The intersection of the results of all groups. */
+type ResultOf<Groups> = Groups extends readonly [SettingGroup<infer Result>, ...infer Rest]
+  ? Result & ResultOf<Rest>
+  : unknown;
+
+/** All settings of one command. */
+export class SettingTable<const Groups extends readonly SettingGroup[]> {
+  readonly #groups: Groups;
+  readonly settings: ReadonlyMap<string, Setting>;
+
+  constructor(groups: Groups) {
+    this.#groups = groups;
+    this.settings = new Map(groups.flatMap(({ settings }) => Object.entries(settings)));
+  }
+
+  /** Adds a flag for each setting. Returns a function that returns the flags of the parsed command line. */
+  addTo(command: Command): () => GivenSettings {
+    const given = new Map<string, GivenValue[]>();
+    for (const { title, settings } of this.#groups) {
+      for (const [name, setting] of Object.entries(settings)) {
+        for (const flag of [name, ...(setting.aliases ?? [])]) {
+          command.addOption(
+            optionOf(flag, setting)
+              .helpGroup(`${title}:`)
+              .hideHelp(flag !== name),
+          );
+          command.on(`option:${flag}`, (text: string | null) => {
+            const earlier = setting.kind === 'list' ? (given.get(name) ?? []) : [];
+            given.set(name, [...earlier, { text: text ?? 'true', directory: process.cwd() }]);
+          });
+        }
+      }
+    }
+    return () => given;
+  }
+
+  /** Parses and validates all settings, and reads the files that they refer to. @throws UserError */
+  async load(given: GivenSettings): Promise<ResultOf<Groups>> {
+    // Parse every value first, so that a simple mistake is reported before any policy code runs.
+    const parsed = this.#groups.map((group) => ({ group, values: parseGroup(group, given) }));
+    const result = {};
+    for (const { group, values } of parsed) {
+      Object.assign(result, await withLocation(given, async () => group.load(values)));
+    }
+    return result as ResultOf<Groups>;
+  }
+
+  /**
+   * Returns the arguments that repeat `flags` at a later start and in any working directory.
+   *
+   * @throws UserError for a secret, because all users can read a systemd unit
+   */
+  unitArguments(flags: GivenSettings): readonly string[] {
+    return [...flags].flatMap(([name, values]) => {
+      const setting = this.settings.get(name)!;
+      if (setting.isFirstStartOnly === true) return [];
+      if (setting.type.isSecret === true) {
+        throw usageError(
+          `--${name} cannot be used with --systemd, because all users can read the unit: set ${name} in the configuration file`,
+        );
+      }
+      return itemsOf(setting, values).flatMap((item) => {
+        const text = absoluteText(setting, item);
+        if (setting.kind !== 'toggle') return [`--${name}`, text];
+        return text === 'true' ? `--${name}` : `--${name}=${text}`;
+      });
+    });
+  }
+}
+
+/** Runs `action`. If its error names a flag that the configuration file has set, adds the file and the line. */
+export async function withLocation<T>(given: GivenSettings, action: () => Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    const location = [...error.message.matchAll(/(?<![\w-])--([a-z][a-z0-9-]*)/g)]
+      .map(([, name]) => given.get(name!)?.[0]?.location)
+      .find((each) => each !== undefined);
+    if (location === undefined) throw error;
+    throw new UserError(`${location}: ${error.message}`, { exitCode: error.exitCode, cause: error });
+  }
+}
+
+function optionOf(flag: string, { kind, type, help, defaultText, aliases = [] }: Setting): Option {
+  const notes = [
+    ...(type.choices === undefined ? [] : [`choices: ${type.choices.join(', ')}`]),
+    ...(defaultText === undefined ? [] : [`default: ${defaultText}`]),
+    ...(kind === 'list' ? ['repeatable'] : []),
+    ...aliases.map((alias) => `alias: --${alias}`),
+  ];
+  return new Option(
+    `--${flag} ${kind === 'toggle' ? '[bool]' : `<${type.placeholder}>`}`,
+    notes.length === 0 ? help : `${help} (${notes.join('; ')})`,
+  );
+}
+
+function parseGroup({ settings }: SettingGroup, given: GivenSettings): object {
+  const entries = Object.entries(settings).map(([name, setting]) => {
+    const { defaultText } = setting;
+    const values =
+      given.get(name) ?? (defaultText === undefined ? [] : [{ text: defaultText, directory: '/' }]);
+    const items = itemsOf(setting, values).map((item) => parseItem(name, setting, item));
+    return [camelCase(name), setting.valueOf(items)] as const;
+  });
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined));
+}
+
+function itemsOf({ kind, keepsCommas }: Setting, values: readonly GivenValue[]): readonly GivenValue[] {
+  if (kind !== 'list' || keepsCommas === true) return values;
+  return values
+    .flatMap((value) => value.text.split(',').map((text) => ({ ...value, text: text.trim() })))
+    .filter(({ text }) => text !== '');
+}
+
+function absoluteText({ type }: Setting, { text, directory }: GivenValue): string {
+  return type.resolvePaths?.(text, directory) ?? text;
+}
+
+function parseItem(name: string, setting: Setting, item: GivenValue): unknown {
+  const { type } = setting;
+  let reason: string;
+  try {
+    const value = type.parse(absoluteText(setting, item));
+    if (value !== undefined) return value;
+    reason = `expected ${type.expected}${suggestion(item.text, type.choices ?? [])}`;
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    reason = error.message;
+  }
+  const subject = item.location === undefined ? `invalid --${name}` : `${item.location}: invalid ${name}`;
+  throw usageError(`${subject}${type.isSecret === true ? '' : ` ${JSON.stringify(item.text)}`}: ${reason}`);
+}

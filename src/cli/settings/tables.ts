@@ -1,0 +1,37 @@
+import { agentIdentity } from './groups/agent-identity.ts';
+import { containerRuntime } from './groups/container-runtime.ts';
+import { scheduling } from './groups/scheduling.ts';
+import { serverIdentity } from './groups/server-identity.ts';
+import { serviceProxy } from './groups/service-proxy.ts';
+import { store } from './groups/store.ts';
+import { SettingTable } from './setting-table.ts';
+
+/** The groups that configure a control plane. Their fields are passed to `openServer` and `runServer`. */
+const controlPlaneGroups = [
+  // One group per line.
+  store,
+  scheduling,
+] as const;
+
+/**
+ * The groups that configure a node, under `drydock agent` or `drydock server --agent`. Their fields are passed to
+ * `openAgent` and `runAgent`.
+ */
+const nodeGroups = [
+  // One group per line.
+  containerRuntime,
+  serviceProxy,
+] as const;
+
+/** The groups that configure both a control plane and a node. */
+const commonGroups = [
+  // One group per line.
+] as const;
+
+export const serverTable = new SettingTable([
+  serverIdentity,
+  ...controlPlaneGroups,
+  ...commonGroups,
+  ...nodeGroups,
+]);
+export const agentTable = new SettingTable([agentIdentity, ...commonGroups, ...nodeGroups]);
