@@ -1,22 +1,40 @@
 import { assert } from './assert.ts';
+import { formatLabels, formatNumber, renderMetrics, sampleOf } from './metrics-text.ts';
+import type { Labels, MetricFamily, Sample } from './metrics-text.ts';
 import { compareStrings } from './order.ts';
 
+/** The most label combinations in one family. Further ones share a series whose label values are all `other`. */
+export const seriesMax = 2000;
+
+/** The default histogram buckets of Prometheus' client libraries, in seconds. */
+export const defaultBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
+
 /**
- * A metrics registry that renders the Prometheus text format 0.0.4. Updating a Counter or Histogram is an
- * addition and does not allocate. Other metrics are functions that are called on each scrape.
+ * A metrics registry. Updating a Counter or Histogram is an addition and does not allocate. Other metrics are
+ * functions that are called on each scrape.
  */
 export class Metrics {
-  readonly #families = new Map<string, Family>();
+  readonly #families = new Map<string, () => MetricFamily>();
+  readonly #groups = new Map<object, unknown>();
+
+  /**
+   * Returns this registry's one instance of a class that registers metrics in its constructor. Code that is
+   * started several times in a process, such as a leadership term, finds its metrics this way.
+   */
+  group<T>(Group: new (metrics: Metrics) => T): T {
+    if (!this.#groups.has(Group)) this.#groups.set(Group, new Group(this));
+    return this.#groups.get(Group) as T;
+  }
 
   counter(name: string, help: string): Counter {
     const counter = new Counter();
-    this.#add(name, help, 'counter', () => [{ suffix: '', labels: '', value: counter.value }]);
+    this.counterFunc(name, help, () => counter.value);
     return counter;
   }
 
   /** Registers a counter whose value is read from a function. */
   counterFunc(name: string, help: string, read: () => number): void {
-    this.#add(name, help, 'counter', () => [{ suffix: '', labels: '', value: read() }]);
+    this.#add(name, help, 'counter', () => [sampleOf({}, read())]);
   }
 
   /**
@@ -31,17 +49,13 @@ export class Metrics {
     read: () => Iterable<readonly [values: readonly string[], value: number]>,
   ): void {
     this.#add(name, help, type, () =>
-      Array.from(read(), ([values, value]) => ({
-        suffix: '',
-        labels: formatLabels(labelsOf(labelNames, values)),
-        value,
-      })),
+      Array.from(read(), ([values, value]) => sampleOf(labelsOf(labelNames, values), value)),
     );
   }
 
   /** Registers a family with one counter per combination of label values. */
   counters(name: string, help: string, labelNames: readonly string[]): CounterFamily {
-    const family = new CounterFamily(labelNames);
+    const family = new Family(labelNames, () => new Counter());
     this.#add(name, help, 'counter', () => family.samples());
     return family;
   }
@@ -50,8 +64,15 @@ export class Metrics {
   gauge(name: string, help: string, read: () => number | undefined, labels: () => Labels = () => ({})): void {
     this.#add(name, help, 'gauge', () => {
       const value = read();
-      return value === undefined ? [] : [{ suffix: '', labels: formatLabels(labels()), value }];
+      return value === undefined ? [] : [sampleOf(labels(), value)];
     });
+  }
+
+  /** Registers a family with one gauge per combination of label values. */
+  gauges(name: string, help: string, labelNames: readonly string[]): GaugeFamily {
+    const family = new Family(labelNames, () => new Gauge());
+    this.#add(name, help, 'gauge', () => family.samples());
+    return family;
   }
 
   /** Registers a histogram. `bounds` are the buckets' upper bounds in ascending order, without +Inf. */
@@ -61,42 +82,37 @@ export class Metrics {
     return histogram;
   }
 
+  /** Registers a family with one histogram per combination of label values. */
+  histograms(
+    name: string,
+    help: string,
+    labelNames: readonly string[],
+    bounds: readonly number[],
+  ): HistogramFamily {
+    const family = new HistogramFamily(labelNames, bounds);
+    this.registerHistogram(name, help, family);
+    return family;
+  }
+
   /** Registers an existing histogram or histogram family. */
   registerHistogram(name: string, help: string, existing: Histogram | HistogramFamily): void {
     this.#add(name, help, 'histogram', () => existing.samples());
   }
 
-  /** Renders all metric families, sorted by name. */
+  /** Reads the current values of the metrics whose names start with `prefix`. */
+  collect(prefix = ''): readonly MetricFamily[] {
+    return [...this.#families].filter(([name]) => name.startsWith(prefix)).map(([, read]) => read());
+  }
+
+  /** Renders all metrics in the Prometheus text format. */
   text(): string {
-    let text = '';
-    for (const name of [...this.#families.keys()].toSorted()) {
-      const { help, type, samples } = this.#families.get(name)!;
-      text += `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n`;
-      for (const { suffix, labels, value } of samples()) {
-        text += `${name}${suffix}${labels} ${formatNumber(value)}\n`;
-      }
-    }
-    return text;
+    return renderMetrics(this.collect());
   }
 
-  #add(name: string, help: string, type: Family['type'], samples: Family['samples']): void {
+  #add(name: string, help: string, type: MetricFamily['type'], samples: () => readonly Sample[]): void {
     assert(!this.#families.has(name), () => `metric ${name} is already registered`);
-    this.#families.set(name, { help, type, samples });
+    this.#families.set(name, () => ({ name, help, type, samples: samples() }));
   }
-}
-
-type Labels = Readonly<Record<string, string>>;
-
-interface Sample {
-  readonly suffix: string;
-  readonly labels: string;
-  readonly value: number;
-}
-
-interface Family {
-  readonly help: string;
-  readonly type: 'counter' | 'gauge' | 'histogram';
-  readonly samples: () => readonly Sample[];
 }
 
 export class Counter {
@@ -109,31 +125,17 @@ export class Counter {
   add(amount = 1): void {
     this.#value += amount;
   }
+
+  samples(labels: Labels): readonly Sample[] {
+    return [sampleOf(labels, this.#value)];
+  }
 }
 
-export class CounterFamily {
-  readonly #labelNames: readonly string[];
-  readonly #counters = new Map<string, { readonly values: readonly string[]; readonly counter: Counter }>();
+export class Gauge {
+  value = 0;
 
-  constructor(labelNames: readonly string[]) {
-    this.#labelNames = labelNames;
-  }
-
-  /** Returns the counter for these label values. Hot paths should cache the result. */
-  of(...values: readonly string[]): Counter {
-    assert(values.length === this.#labelNames.length, 'expected one value per label');
-    const key = values.join('\0');
-    let known = this.#counters.get(key);
-    if (known === undefined) this.#counters.set(key, (known = { values, counter: new Counter() }));
-    return known.counter;
-  }
-
-  samples(): readonly Sample[] {
-    return Array.from(this.#counters.values(), ({ values, counter: { value } }) => ({
-      suffix: '',
-      labels: formatLabels(labelsOf(this.#labelNames, values)),
-      value,
-    })).toSorted((a, b) => compareStrings(a.labels, b.labels));
+  samples(labels: Labels): readonly Sample[] {
+    return [sampleOf(labels, this.value)];
   }
 }
 
@@ -156,48 +158,59 @@ export class Histogram {
   }
 
   samples(labels: Labels = {}): readonly Sample[] {
+    const own = formatLabels(labels);
+    const start = own === '' ? '_bucket{' : `_bucket${own.slice(0, -1)},`;
     let count = 0;
     const buckets = this.#counts.map((inBucket, i) => {
       count += inBucket;
-      const bound = this.#bounds[i];
-      const le = bound === undefined ? '+Inf' : formatNumber(bound);
-      return { suffix: '_bucket', labels: formatLabels({ ...labels, le }), value: count };
+      return { series: `${start}le="${formatNumber(this.#bounds[i] ?? Infinity)}"}`, value: count };
     });
-    const own = formatLabels(labels);
-    return [
-      ...buckets,
-      { suffix: '_sum', labels: own, value: this.#sum },
-      { suffix: '_count', labels: own, value: count },
-    ];
+    return [...buckets, { series: `_sum${own}`, value: this.#sum }, { series: `_count${own}`, value: count }];
   }
 }
 
-/** A family with one histogram per combination of label values, which are in the order of `labelNames`. */
-export class HistogramFamily {
+/** One metric per combination of label values, which are in the order of `labelNames`. */
+class Family<T extends { samples(labels: Labels): readonly Sample[] }> {
   readonly #labelNames: readonly string[];
-  readonly #bounds: readonly number[];
-  readonly #histograms = new Map<string, { readonly labels: Labels; readonly histogram: Histogram }>();
+  readonly #create: () => T;
+  readonly #series = new Map<string, { readonly labels: Labels; readonly metric: T }>();
 
-  constructor(labelNames: readonly string[], bounds: readonly number[]) {
+  constructor(labelNames: readonly string[], create: () => T) {
     this.#labelNames = labelNames;
-    this.#bounds = bounds;
+    this.#create = create;
   }
 
-  /** Returns the histogram for these label values. Hot paths should cache the result. */
-  of(...values: readonly string[]): Histogram {
-    const key = values.join('\0');
-    const known = this.#histograms.get(key);
-    if (known !== undefined) return known.histogram;
-    const histogram = new Histogram(this.#bounds);
-    this.#histograms.set(key, { labels: labelsOf(this.#labelNames, values), histogram });
-    return histogram;
+  /** Returns the metric for these label values. Hot paths should cache the result. */
+  of(...values: readonly string[]): T {
+    return (
+      this.#series.get(values.join('\0'))?.metric ??
+      this.#ensure(this.#series.size < seriesMax ? values : values.map(() => 'other'))
+    );
   }
 
   samples(): readonly Sample[] {
-    return [...this.#histograms.keys()].toSorted().flatMap((key) => {
-      const { labels, histogram } = this.#histograms.get(key)!;
-      return histogram.samples(labels);
-    });
+    return [...this.#series]
+      .toSorted(([a], [b]) => compareStrings(a, b))
+      .flatMap(([, { labels, metric }]) => metric.samples(labels));
+  }
+
+  #ensure(values: readonly string[]): T {
+    const key = values.join('\0');
+    const series = this.#series.get(key) ?? {
+      labels: labelsOf(this.#labelNames, values),
+      metric: this.#create(),
+    };
+    this.#series.set(key, series);
+    return series.metric;
+  }
+}
+
+export type CounterFamily = Family<Counter>;
+export type GaugeFamily = Family<Gauge>;
+
+export class HistogramFamily extends Family<Histogram> {
+  constructor(labelNames: readonly string[], bounds: readonly number[]) {
+    super(labelNames, () => new Histogram(bounds));
   }
 }
 
@@ -210,23 +223,4 @@ export function exponentialBounds(start: number, factor: number, count: number):
 function labelsOf(names: readonly string[], values: readonly string[]): Labels {
   assert(values.length === names.length, 'expected one value per label');
   return Object.fromEntries(names.map((name, i) => [name, values[i]!]));
-}
-
-function formatLabels(labels: Labels): string {
-  const parts = Object.entries(labels).map(([name, value]) => `${name}="${escapeLabel(value)}"`);
-  return parts.length === 0 ? '' : `{${parts.join(',')}}`;
-}
-
-function escapeLabel(value: string): string {
-  return value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
-}
-
-/** Formats a number like Go's shortest %g, so that bucket labels match etcd's. */
-function formatNumber(value: number): string {
-  if (value === Infinity) return '+Inf';
-  if (value === -Infinity) return '-Inf';
-  const scientific = value.toExponential();
-  const exponent = Number(scientific.slice(scientific.indexOf('e') + 1));
-  if (exponent >= -4 && exponent < 6) return String(value);
-  return scientific.replace(/e([+-])(\d)$/, 'e$10$2');
 }

@@ -12,6 +12,7 @@
  * - P4: links and streams deliver in order and without gaps, or else break.
  */
 
+import type { Metrics } from '../base/metrics.ts';
 import type { Clock } from './clock.ts';
 import type { Containment } from './containment.ts';
 import type { Disk } from './disk.ts';
@@ -42,6 +43,8 @@ export interface Platform {
   readonly processes: Processes;
   readonly logger: Logger;
   readonly containment: Containment;
+  /** The registry that `/metrics` serves. Absent in simulation and in a browser, which skip the measurements. */
+  readonly metrics?: Metrics | undefined;
   /** The simulator's fault injection hooks. They do nothing in production. */
   readonly faults: FaultPoints;
 }
