@@ -1,0 +1,23 @@
+import type { FailoverProfile } from '../../../src/cluster/timing.ts';
+
+export interface BenchOptions {
+  readonly failover: FailoverProfile;
+  /** The duration of the idle CPU measurement. */
+  readonly seconds: number;
+  /** How often a case repeats a measurement that yields one value. */
+  readonly rounds: number;
+}
+
+export interface Figure {
+  readonly title: string;
+  /** One value per host or repetition. */
+  readonly values: readonly number[];
+  readonly atMost?: number;
+}
+
+/** A measurement that creates and closes its own test hosts. To add one, write a file in cases/ and register it. */
+export interface BenchCase {
+  /** The case's line in the help. */
+  readonly summary: string;
+  measure(options: BenchOptions): Promise<readonly Figure[]>;
+}
