@@ -106,6 +106,7 @@ export class Member implements EtcdServer {
     });
     member.#transport.updatePeers();
     member.#raft.start();
+    member.#transport.announce();
     member.published = publish(member, resolved.advertiseClientUrls, () => member.#lifecycle.stopped);
     if (resolved.initialCorruptCheck) {
       try {
@@ -177,6 +178,16 @@ export class Member implements EtcdServer {
         promote: (id) => this.#admin.promoteAsLeader(id),
       },
       peerConnected: () => this.#version.reconcile(),
+      updatePeerUrl: async (id, peerUrl) => {
+        // A lagging member first catches up, because the log may already have the change.
+        await this.linearizableRead();
+        if (
+          this.members()
+            .find((each) => each.id === id)
+            ?.peerUrls.includes(peerUrl) === false
+        )
+          await this.memberUpdate(id, [peerUrl]);
+      },
     };
   }
 

@@ -13,6 +13,13 @@ export interface MemberOptions {
   readonly backends: Backends;
   /** The addresses on which to accept peers. Defaults to this member's peer address in `cluster`. */
   readonly listenPeer?: readonly Address[];
+  /**
+   * The URL at which peers reach this member now. If the membership has another one, it is changed. If unset, only
+   * `etcdctl member update` changes it, as in etcd.
+   */
+  readonly announcedPeerUrl?: string;
+  /** Addresses to which this member also announces its peer URL, because the members on record may have moved. */
+  readonly peerHints?: readonly Address[];
   /** The client URLs that MemberList reports for this member. */
   readonly advertiseClientUrls?: readonly string[];
   /**
@@ -69,12 +76,13 @@ export interface MemberOptions {
 export const segmentBytesDefault = 16 * 1024 * 1024;
 
 export type ResolvedOptions = MemberOptions &
-  Required<Omit<MemberOptions, 'listenPeer' | 'autoCompaction' | 'observer'>>;
+  Required<Omit<MemberOptions, 'listenPeer' | 'announcedPeerUrl' | 'autoCompaction' | 'observer'>>;
 
 /** Returns `options` with etcd's defaults filled in. */
 export function withDefaults(options: MemberOptions): ResolvedOptions {
   return {
     advertiseClientUrls: [],
+    peerHints: [],
     tickMillis: 100,
     electionTicks: 10,
     snapshotEntries: 10_000,

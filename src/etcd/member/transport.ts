@@ -2,11 +2,12 @@ import { must } from '../../base/assert.ts';
 import type { CrashPoint } from '../../platform/fault-points.ts';
 import type { Message } from '../../raft/messages.ts';
 import { bootstrapIndex } from '../../raft/storage.ts';
-import type { MemberId } from '../../raft/types.ts';
+import { noMember, type MemberId } from '../../raft/types.ts';
 import { peerOf } from '../membership/cluster.ts';
 import { startedBeforeError } from '../membership/joining.ts';
 import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.ts';
 import type { ClusterMember } from '../membership/membership.ts';
+import { MovedPeers } from '../membership/moved-peers.ts';
 import { PeerDiscovery } from '../membership/peer-discovery.ts';
 import { Peers } from '../peer/peers.ts';
 import type { MembersResponse, Peer, PeerMessage } from '../peer/protocol.ts';
@@ -23,6 +24,8 @@ export interface TransportHandler {
   readonly requests: PeerRequestsOptions['handlers'];
   /** Called when a peer has completed its handshake, which includes its release. */
   readonly peerConnected: () => void;
+  /** Changes a member's peer URL in the membership. Rejects with an EtcdError. */
+  readonly updatePeerUrl: (member: MemberId, peerUrl: string) => Promise<void>;
 }
 
 /**
@@ -38,6 +41,7 @@ export class Transport {
   readonly #raft: RaftDriver;
   readonly #bootstrappedAlone: boolean;
   readonly #discovery: PeerDiscovery;
+  readonly #moved: MovedPeers;
   readonly #emptyLogGuard: EmptyLogGuard;
 
   constructor(
@@ -53,6 +57,7 @@ export class Transport {
     this.#raft = raft;
     this.#bootstrappedAlone = startup.identity.bootstrappedAlone === true;
     this.#discovery = this.#createDiscovery(startup.initialPeers);
+    this.#moved = this.#createMovedPeers(handler);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
     this.peers = this.#createPeers(handler);
     this.requests = new PeerRequests({
@@ -70,7 +75,7 @@ export class Transport {
   updatePeers(): void {
     const peers = new Map<MemberId, Peer>();
     for (const member of this.#discovery.members()) {
-      const peer = peerOf(member);
+      const peer = peerOf(this.#moved.withCurrentUrl(member));
       if (peer !== undefined) peers.set(member.id, peer);
       else {
         const urls = member.peerUrls.join(' ');
@@ -78,6 +83,13 @@ export class Transport {
       }
     }
     this.peers.setMembers(peers);
+    this.#moved.reconcile();
+  }
+
+  /** Announces this member at the configured hints, until it has reached a quorum. */
+  announce(): void {
+    const isNeeded = (): boolean => this.#raft.node.leader === noMember;
+    for (const hint of this.#context.options.peerHints) void this.peers.announceTo(hint, isNeeded);
   }
 
   send(message: Message): void {
@@ -139,7 +151,7 @@ export class Transport {
 
   #peer(id: MemberId): Peer | undefined {
     const member = this.#discovery.members().find((one) => one.id === id);
-    return member && peerOf(member);
+    return member && peerOf(this.#moved.withCurrentUrl(member));
   }
 
   #createDiscovery(initial: readonly ClusterMember[]): PeerDiscovery {
@@ -153,6 +165,21 @@ export class Transport {
       changed: () => {
         if (!lifecycle.stopped) this.updatePeers();
       },
+    });
+  }
+
+  #createMovedPeers(handler: TransportHandler): MovedPeers {
+    const { platform, id, clusterId, options, lifecycle } = this.#context;
+    return new MovedPeers({
+      platform,
+      clusterId,
+      self: id,
+      members: () => this.#discovery.members(),
+      announcedUrlOf: (member) =>
+        member === id ? options.announcedPeerUrl : this.peers.announcedUrlOf(member),
+      update: handler.updatePeerUrl,
+      changed: () => this.updatePeers(),
+      isStopped: () => lifecycle.stopped,
     });
   }
 
@@ -183,6 +210,7 @@ export class Transport {
       listen: options.listenPeer ?? [
         must(options.cluster.members.find(({ name }) => name === options.name)).peerAddress,
       ],
+      peerUrl: options.announcedPeerUrl,
       peer: (member) => this.#peer(member),
       isRemoved: (member) => state.machine.membership.isRemoved(member),
       receive: (from, message) => this.#receive(from, message),
@@ -204,6 +232,7 @@ export class Transport {
       identified: (member) => {
         // Queries the peer now, so that its first Raft message is not dropped.
         this.#emptyLogGuard.admits(member);
+        this.#moved.reconcile();
         handler.peerConnected();
       },
       removed: (reason) => lifecycle.fail(new MemberRemovedError(reason)),

@@ -23,6 +23,8 @@ import {
  */
 const bufferedBytesMax = 64 * 1024 * 1024;
 const reconnectMillis = 200;
+/** How often a member announces itself at its hints, and how long it keeps each such link open. */
+const announceMillis = 2000;
 /** How long a rejected link stays open, so that the peer can read the reason. */
 const rejectionGraceMillis = 1000;
 
@@ -31,6 +33,8 @@ export interface PeersOptions {
   readonly self: MemberId;
   readonly release: string;
   readonly listen: readonly Address[];
+  /** The peer URL that this member announces, if any. */
+  readonly peerUrl?: string | undefined;
   /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
@@ -50,6 +54,13 @@ export interface PeersOptions {
   readonly removed: (reason: string) => void;
 }
 
+/** What a member reported in its handshake. */
+interface InboundLink {
+  readonly memberId: MemberId;
+  readonly release: string | undefined;
+  readonly peerUrl: string | undefined;
+}
+
 /**
  * Manages the links between members (etcd's rafthttp). Each member dials every other one. It sends only on
  * the links it dialled and receives only on those it accepted. Each link therefore has one direction and one
@@ -61,7 +72,7 @@ export class Peers {
   readonly #options: PeersOptions;
   readonly #dialled = new Map<MemberId, DialledPeer>();
   /** The open inbound links, in the order in which they were accepted. */
-  readonly #accepted = new Map<Link, { readonly memberId: MemberId; readonly release: string | undefined }>();
+  readonly #accepted = new Map<Link, InboundLink>();
   #listeners: Listener[] = [];
   #stopped = false;
 
@@ -112,6 +123,29 @@ export class Peers {
     let newest: string | undefined;
     for (const { memberId, release } of this.#accepted.values()) if (memberId === member) newest = release;
     return newest;
+  }
+
+  /** Returns the peer URL that a member announced on its newest open inbound link that has one. */
+  announcedUrlOf(member: MemberId): string | undefined {
+    return [...this.#accepted.values()].findLast(
+      ({ memberId, peerUrl }) => memberId === member && peerUrl !== undefined,
+    )?.peerUrl;
+  }
+
+  /**
+   * Sends the handshake to whichever member listens at `address`, repeatedly while `isNeeded` returns true. That member
+   * then dials this one, and announces its own URL in turn.
+   */
+  async announceTo(address: Address, isNeeded: () => boolean): Promise<void> {
+    const { clock, network, logger } = this.#platform;
+    while (!this.#stopped && isNeeded()) {
+      const link = await network.links
+        .connect(address, { message: () => {}, closed: () => {} })
+        .catch((error: unknown) => logger.debug('failed to announce peer URL', { error: String(error) }));
+      link?.send(helloOf(this.#options));
+      await clock.sleep(announceMillis);
+      link?.close();
+    }
   }
 
   send(to: MemberId, message: PeerMessage): void {
@@ -170,9 +204,13 @@ export class Peers {
             reject(rejection);
             return;
           }
-          const { memberId, release } = hello as Hello;
+          const { memberId, release, peerUrl } = hello as Hello;
           from = memberId;
-          this.#accepted.set(link, { memberId, release: isRelease(release) ? release : undefined });
+          this.#accepted.set(link, {
+            memberId,
+            release: isRelease(release) ? release : undefined,
+            peerUrl: typeof peerUrl === 'string' ? peerUrl : undefined,
+          });
           if (hello.purpose === 'snapshot') snapshot = this.#options.receiveSnapshot(from, link);
           this.#dialled.get(memberId)?.dialBack();
           this.#options.identified(memberId);
@@ -311,16 +349,7 @@ class DialledPeer {
       link.close();
       return '';
     }
-    const { clusterId, self: memberId, release } = this.#options;
-    const hello: Hello = {
-      type: 'hello',
-      protocol: peerProtocol,
-      clusterId,
-      memberId,
-      release,
-      purpose: 'messages',
-    };
-    link.send(hello);
+    link.send(helloOf(this.#options));
     this.#link = link;
     this.#sinceMillis = clock.monotonicMillis();
     this.#options.reachable();
@@ -330,6 +359,18 @@ class DialledPeer {
     if (rejection.removed) this.#options.removed(rejection.reason);
     return `rejected by peer: ${rejection.reason}`;
   }
+}
+
+function helloOf({ clusterId, self: memberId, release, peerUrl }: PeersOptions): Hello {
+  return {
+    type: 'hello',
+    protocol: peerProtocol,
+    clusterId,
+    memberId,
+    release,
+    purpose: 'messages',
+    ...(peerUrl !== undefined && { peerUrl }),
+  };
 }
 
 function rejectionOf(reason: string, removed = false): Rejection {

@@ -49,6 +49,8 @@ export interface Hello {
    */
   readonly release?: string;
   readonly purpose: 'messages' | 'snapshot';
+  /** The URL at which the sender accepts peers now. See membership/moved-peers.ts. */
+  readonly peerUrl?: string;
 }
 
 /**

@@ -1,0 +1,129 @@
+import { describe, expect, it } from 'vitest';
+
+import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
+import { World } from '../../../sim/core/world.ts';
+import { emptyBytes } from '../../../src/base/bytes.ts';
+import { Member } from '../../../src/etcd/member/member.ts';
+import { engine } from '../../sim/engine.ts';
+
+const urlOf = (address) => `http://${address}:2380`;
+
+/** Starts members that announce their address. Each starts at `NAME-old`. */
+async function startMembers(names) {
+  const world = new World({ seed: 1, engine });
+  const settings = new Map(names.map((name) => [name, { address: `${name}-old`, hints: [] }]));
+  const members = new Map();
+  for (const name of names) {
+    const host = world.addHost(name, { identity: { user: name, groups: [] }, addresses: [`${name}-old`] });
+    host.boot(async (platform) => {
+      const { address, announced = address, hints } = settings.get(name);
+      const configured = names.map((each) => ({
+        name: each,
+        peerAddress: { host: `${each}-old`, port: 2380 },
+        user: each,
+      }));
+      const member = await Member.start(platform, {
+        name,
+        cluster: { token: 'test', members: configured },
+        dataDirectory: '/data',
+        backends: new JournalBackends(platform),
+        listenPeer: [{ host: '0.0.0.0', port: 2380 }],
+        announcedPeerUrl: urlOf(announced),
+        peerHints: hints.map((hint) => ({ host: hint, port: 2380 })),
+      });
+      members.set(name, member);
+    });
+  }
+  const run = async (options) => {
+    const { reason, failure } = await world.run({ forMillis: 30_000, ...options });
+    if (failure !== undefined) throw failure.error;
+    return reason;
+  };
+  const recordedBy = (name) =>
+    names.map(
+      (each) =>
+        members
+          .get(name)
+          ?.members()
+          .find((one) => one.name === each)?.peerUrls[0],
+    );
+  const cluster = {
+    world,
+    run,
+    recordedBy,
+    /** Restarts members with other settings, all at the same time. */
+    move(changes) {
+      for (const name of Object.keys(changes)) {
+        world.host(name).crash();
+        members.delete(name);
+        world.removeAddress(world.host(name), settings.get(name).address);
+      }
+      for (const [name, change] of Object.entries(changes)) {
+        settings.set(name, { hints: [], ...change });
+        world.addAddress(world.host(name), change.address);
+        world.host(name).restart();
+      }
+    },
+    /** Waits until all of `running` have the current addresses on record, and writes through each. */
+    async expectSettled(running = names) {
+      const expected = names.map((name) => urlOf(settings.get(name).address));
+      const isLed = (name) => running.some((each) => members.get(each)?.id === members.get(name).leader);
+      await run({
+        until: () => running.every((name) => `${recordedBy(name)}` === `${expected}` && isLed(name)),
+      });
+      expect(running.map(recordedBy)).toEqual(running.map(() => expected));
+      let written = 0;
+      world.schedule(1000, 'writes', () => {
+        for (const name of running) {
+          const request = { key: name, value: emptyBytes };
+          void members
+            .get(name)
+            .propose({ type: 'put', request })
+            .then(() => written++);
+        }
+      });
+      expect(await run({ until: () => written === running.length })).toBe('until');
+    },
+  };
+  await cluster.expectSettled();
+  await run({ forMillis: 2000 });
+  return cluster;
+}
+
+describe('a member that restarts at another address', () => {
+  const three = ['a', 'b', 'c'];
+  const hints = ['a-new'];
+
+  it.each([
+    ['the only member', ['a'], { a: { address: 'a-new' } }],
+    ['one of two, which the quorum needs', ['a', 'b'], { a: { address: 'a-new' } }],
+    ['one of three', three, { b: { address: 'b-new' } }],
+    ['two of three', three, { a: { address: 'a-new' }, b: { address: 'b-new' } }],
+    ['two that swap addresses', three, { a: { address: 'b-old' }, b: { address: 'a-old' } }],
+    [
+      'all, given the address of one',
+      three,
+      { a: { address: 'a-new' }, b: { address: 'b-new', hints }, c: { address: 'c-new', hints } },
+    ],
+  ])('is followed: %s', async (_, names, changes) => {
+    const cluster = await startMembers(names);
+    cluster.move(changes);
+    await cluster.expectSettled();
+  });
+
+  it('is followed while a third member is down, which learns the address later', async () => {
+    const cluster = await startMembers(three);
+    cluster.world.host('c').crash();
+    cluster.move({ a: { address: 'a-new' } });
+    await cluster.expectSettled(['a', 'b']);
+    cluster.move({ c: { address: 'c-old' } });
+    await cluster.expectSettled();
+  });
+
+  it.each(['nowhere', 'b-old'])('keeps its recorded address if it announces %s', async (announced) => {
+    const cluster = await startMembers(three);
+    cluster.move({ a: { address: 'a-old', announced } });
+    await cluster.run({ forMillis: 10_000 });
+    await cluster.expectSettled();
+  });
+});
