@@ -36,6 +36,8 @@ export type NetworkErrorCode =
   | 'EHOSTUNREACH'
   | 'ABORTED'
   | 'EUNTRUSTED'
+  /** The server responded to a TLS handshake with something other than TLS. */
+  | 'ENOTLS'
   | 'EOTHER';
 
 export class NetworkError extends Error {

@@ -68,6 +68,10 @@ export interface ServerTls extends TlsMaterial {
 export interface ExternalTls {
   /** The CA of the server's certificate, in PEM format. If empty, the system's trusted roots are used. */
   readonly ca: string;
+  /** Trusts the system's roots in addition to `ca`. */
+  readonly trustsSystem?: boolean;
+  /** Rejects a server whose certificate has this group (subject O). */
+  readonly rejectedServerGroup?: string;
   /** The name that the server's certificate must match. */
   readonly serverName: string;
   /** Skips verification of the server's certificate. */
@@ -82,10 +86,16 @@ export interface HttpRequestOptions {
    * without a client certificate.
    */
   readonly tls: 'mutual' | 'unnamed' | 'none' | ExternalTls;
+  /**
+   * `environment` uses the proxy that HTTPS_PROXY, HTTP_PROXY and NO_PROXY select. Any other value is the URL
+   * of an http, https or socks5 proxy. By default the request is direct, as all traffic inside the cluster must
+   * be. It is ignored for `mutual` and `unnamed`, and by the simulator.
+   */
+  readonly proxy?: string;
   /** Aborts the request and closes its connection, even while the body is being read. */
   readonly signal?: AbortSignal;
   /**
-   * Multiplexes the request over a shared HTTP/2 connection if the cluster server supports it. Use it for
+   * Multiplexes the request over a shared HTTP/2 connection if the server supports it. Use it for
    * many requests to one server. `signal` and timeouts then cancel only this request. Cannot be combined with
    * `dial` or an upgrade.
    */

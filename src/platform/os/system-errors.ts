@@ -54,6 +54,9 @@ const untrusted = /CERT|SELF_SIGNED|UNABLE_TO_|ISSUER|ERR_SSL_|ERR_TLS_/;
 
 export function networkCode(error: unknown): NetworkErrorCode {
   const code = systemCode(error);
+  // Node reports a failed handshake as EPROTO if a write was pending, and otherwise with OpenSSL's code.
+  const isTlsFailure = code === 'EPROTO' || code.startsWith('ERR_SSL_');
+  if (isTlsFailure && /wrong version number|packet length too long/.test(messageOf(error))) return 'ENOTLS';
   return networkCodes[code] ?? (untrusted.test(code) ? 'EUNTRUSTED' : 'EOTHER');
 }
 
@@ -74,9 +77,17 @@ const connectMessages: Readonly<Partial<Record<NetworkErrorCode, string>>> = {
 export function connectError(error: unknown, address: Address): NetworkError {
   if (error instanceof NetworkError) return error;
   const code = networkCode(error);
-  const message = connectMessages[code];
-  const detail = message === undefined ? messageOf(error) : `${message} (${messageOf(error)})`;
-  return new NetworkError(code, `connection to ${addressText(address)} failed: ${detail}`, { cause: error });
+  const message = `connection to ${addressText(address)} failed: ${connectFailure(error, code)}`;
+  return new NetworkError(code, message, { cause: error });
+}
+
+function connectFailure(error: unknown, code: NetworkErrorCode): string {
+  if (code === 'ENOTLS') return 'the server does not use TLS on this port';
+  const [, reason] = /:SSL routines:[^:]*:([^:]+)/.exec(messageOf(error)) ?? [];
+  if (reason !== undefined && !/certificate|unknown ca/.test(reason))
+    return `TLS handshake failed (${reason})`;
+  const message = reason === undefined ? connectMessages[code] : connectMessages.EUNTRUSTED;
+  return message === undefined ? messageOf(error) : `${message} (${reason ?? messageOf(error)})`;
 }
 
 /**

@@ -75,7 +75,7 @@ export class PublishedKeys {
         headers: { accept: 'application/json', host: hostOf(url) },
         body: new Uint8Array(0),
       },
-      { tls: { ca: this.#issuer.ca, serverName: target.address.host } },
+      { tls: { ca: this.#issuer.ca, serverName: target.address.host }, proxy: 'environment' },
     );
     const text = await readResponseText(response.body);
     if (response.status !== 200)

@@ -92,7 +92,7 @@ class Connection {
   constructor(address: Address, tls: ConnectionOptions) {
     this.#address = address;
     const name = isIP(address.host) === 0 && { servername: address.host };
-    const options = { ...tls, ...address, ...name, ALPNProtocols: ['h2', 'http/1.1'] };
+    const options = { ...name, ...tls, ...address, ALPNProtocols: ['h2', 'http/1.1'] };
     this.#socket = tryDial(address, () => connectTls(options));
     this.#socket.on('error', (error) => this.#connected.reject(connectError(error, address)));
     this.#socket.once('close', () => this.retire());

@@ -1,8 +1,6 @@
 import { Agent as HttpAgent, createServer, request as httpRequest } from 'node:http';
 import type { ClientRequest, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
 import { Agent as HttpsAgent, createServer as createTlsServer, request as httpsRequest } from 'node:https';
-import type { RequestOptions as HttpsRequestOptions } from 'node:https';
-import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
@@ -14,8 +12,8 @@ import { deferred } from '../../../base/deferred.ts';
 import { percentEncoded } from '../../../base/percent.ts';
 import { containStream } from '../../contained-stream.ts';
 import { noContainment, type Containment } from '../../containment.ts';
+import { NetworkError } from '../../errors.ts';
 import type {
-  ExternalTls,
   Http,
   HttpHandler,
   HttpRequest,
@@ -26,11 +24,14 @@ import type {
 import type { Address, Listener } from '../../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../streams.ts';
 import { DialledSocket } from '../net/dialled-socket.ts';
+import { ExternalClient } from './external-client.ts';
 import { headOf } from './headers.ts';
 import { Http2Client } from './http2-client.ts';
 import { listenOn } from '../net/listening.ts';
 import { rejectMalformedRequests } from './malformed-request.ts';
 import { abortedError, bodyOf, startResponseDeadline } from './outgoing-request.ts';
+import { selectProxy } from './proxy-selection.ts';
+import { proxyError } from './proxy-tunnel.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from '../net/socket-stream.ts';
 import { connectError, tryDial } from '../system-errors.ts';
@@ -65,8 +66,7 @@ export class OsHttp implements Http {
   #tls: TlsMaterial | undefined;
   readonly #plainAgent: HttpAgent;
   readonly #tlsAgent: HttpsAgent;
-  /** The agent for external servers. It pools connections separately by CA and server name. */
-  readonly #externalAgent: HttpsAgent;
+  readonly #external = new ExternalClient(pool);
   readonly #anonymousAgent: HttpsAgent;
   readonly #dialled = new WeakMap<Dial, HttpsAgent>();
   readonly #shared = {
@@ -82,7 +82,6 @@ export class OsHttp implements Http {
     this.#containment = containment;
     this.#tls = tls;
     this.#plainAgent = new HttpAgent(pool);
-    this.#externalAgent = new HttpsAgent(pool);
     this.#anonymousAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
     this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
   }
@@ -144,11 +143,17 @@ export class OsHttp implements Http {
   ): Promise<HttpResponse> {
     if (options.signal?.aborted === true) throw abortedError(address);
     const { isShared, tls } = options;
+    const isInternal = tls === 'mutual' || tls === 'unnamed';
+    const proxy = isInternal ? undefined : selectProxy(address, options);
     const shared =
-      isShared === true && (tls === 'mutual' || tls === 'unnamed') ? this.#shared[tls] : undefined;
+      isShared !== true || tls === 'none' || proxy !== undefined
+        ? undefined
+        : isInternal
+          ? this.#shared[tls]
+          : tryDial(address, () => this.#external.sharedClient(tls));
     return (
       (await shared?.request(address, request, options)) ??
-      this.#requestHttp1(address, request, options, accept)
+      this.#requestHttp1(address, request, options, proxy, accept)
     );
   }
 
@@ -156,6 +161,7 @@ export class OsHttp implements Http {
     address: Address,
     request: HttpRequest,
     options: HttpRequestOptions,
+    proxy: URL | undefined,
     accept?: (stream: ByteStream) => StreamEvents,
   ): Promise<HttpResponse> {
     const { signal } = options;
@@ -172,8 +178,12 @@ export class OsHttp implements Http {
         'content-length': String(request.body.length),
       },
     };
-    const outgoing = tryDial(address, () => this.#send(requestOptions, options));
-    const deadline = startResponseDeadline(address, options, (error) => outgoing.destroy(error));
+    const outgoing = tryDial(address, () => this.#send(address, requestOptions, options, proxy));
+    const deadline = startResponseDeadline(address, options, (error) => {
+      // A request that still waits for its proxy has no socket, and emits no error when it is destroyed.
+      if (proxy !== undefined) head.reject(proxyError(error, proxy, address));
+      outgoing.destroy(error);
+    });
     outgoing.once('response', (incoming) => {
       deadline.headReceived();
       // Callers do not read the body of a HEAD response, but the connection is reused only after the body
@@ -189,7 +199,10 @@ export class OsHttp implements Http {
       else takeOver(socket, rest, containStream(this.#containment, accept));
       head.resolve({ ...headOf(incoming), body: emptyBytes });
     });
-    outgoing.on('error', (error) => head.reject(connectError(error, address)));
+    outgoing.on('error', (error) => {
+      const isNamed = proxy === undefined || error instanceof NetworkError;
+      head.reject(isNamed ? connectError(error, address) : proxyError(error, proxy, address));
+    });
     outgoing.once('close', () => deadline.ended());
     try {
       outgoing.end(request.body);
@@ -200,16 +213,23 @@ export class OsHttp implements Http {
     return head.promise;
   }
 
-  #send(request: RequestOptions, { tls, dial }: HttpRequestOptions): ClientRequest {
+  #send(
+    address: Address,
+    request: RequestOptions,
+    { tls, dial }: HttpRequestOptions,
+    proxy: URL | undefined,
+  ): ClientRequest {
     if (dial !== undefined) {
       assert(tls === 'none' || tls === 'mutual', 'a custom dialer can only be used for cluster servers');
       return tls === 'none'
         ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial) })
         : httpsRequest({ ...request, agent: this.#agentFor(dial) });
     }
-    return tls === 'none'
-      ? httpRequest({ ...request, agent: this.#plainAgent })
-      : httpsRequest({ ...request, ...this.#tlsOf(tls) });
+    if (tls === 'none' && proxy === undefined) return httpRequest({ ...request, agent: this.#plainAgent });
+    if (tls !== 'mutual' && tls !== 'unnamed') return this.#external.send(address, request, tls, proxy);
+    const { ca } = this.#material();
+    const via = tls === 'mutual' ? { agent: this.#tlsAgent } : { agent: this.#anonymousAgent, ca };
+    return httpsRequest({ ...request, ...via });
   }
 
   /** Returns the agent that pools the connections of a custom dialer. */
@@ -232,23 +252,6 @@ export class OsHttp implements Http {
   #material(): TlsMaterial {
     if (this.#tls === undefined) throw noMaterialError();
     return this.#tls;
-  }
-
-  #tlsOf(tls: 'mutual' | 'unnamed' | ExternalTls): HttpsRequestOptions {
-    if (tls === 'unnamed') return { agent: this.#anonymousAgent, ca: this.#material().ca };
-    if (tls !== 'mutual') {
-      return {
-        agent: this.#externalAgent,
-        // SNI does not allow IP addresses. Without SNI, the certificate is checked against the connection's
-        // address.
-        servername: isIP(tls.serverName) === 0 ? tls.serverName : '',
-        rejectUnauthorized: tls.isUnchecked !== true,
-        ...(tls.ca !== '' && { ca: tls.ca }),
-        ...tls.client,
-      };
-    }
-    this.#material();
-    return { agent: this.#tlsAgent };
   }
 }
 

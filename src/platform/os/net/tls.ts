@@ -9,6 +9,7 @@ import type { ServerTls } from '../../http.ts';
 import type { Identity, TlsMaterial, TlsPolicy } from '../../network.ts';
 import { NetworkError } from '../../errors.ts';
 import { diskError } from '../system-errors.ts';
+import { certificateBlocks } from './system-trust.ts';
 
 /** Maximum length of a client's certificate chain. Real chains have one or two certificates. */
 const chainLengthMax = 8;
@@ -161,8 +162,7 @@ export function examineCertificates(server: Server): void {
 }
 
 function certificatesIn(pem: string): readonly X509Certificate[] {
-  const blocks = pem.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => new X509Certificate(block));
+  return certificateBlocks(pem).map((block) => new X509Certificate(block));
 }
 
 /**
