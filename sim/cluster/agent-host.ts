@@ -80,7 +80,7 @@ export class AgentHost {
     this.#template = template;
     this.#containers = new NodeContainers(world, this.host, containers, address);
     this.#images = new SimulatedImages(this.#containers, () => world.now);
-    this.#certificates = new SimulatedCertificates(template?.joined !== false);
+    this.#certificates = new SimulatedCertificates(template?.joined !== false, address);
     if (template?.joined === false) this.#join = new JoinCommand(() => apiServers);
     this.host.commands.join = (token) => this.#join?.start(token);
     this.host.commands.renewCertificates = () => this.#renewCertificates();
@@ -133,8 +133,8 @@ export class AgentHost {
       opensTunnels: differences.tunnels.value,
       certificates: this.#certificates,
       agentId: () => host.name,
-      saveApiServers: (apiServers) => {
-        this.#settings = { ...this.#settings, apiServers };
+      saveApiServers: (servers) => {
+        this.#settings = { ...this.#settings, ...servers };
       },
       stopPods: async () => {
         const running = [...host.processes.running.values()];

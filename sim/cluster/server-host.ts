@@ -16,6 +16,7 @@ import type { PolicySource } from '../../src/scheduler/framework.ts';
 import type { Host } from '../core/host.ts';
 import type { ClientUser } from './cluster-observations.ts';
 import type { JoinCommand } from './credentials/join-command.ts';
+import { verifySimulatedProof } from './credentials/simulated-pki.ts';
 import { differences } from './differences.ts';
 import { releases } from './releases.ts';
 import { serverMemberOf, type StoreHosts } from './store-hosts.ts';
@@ -127,6 +128,7 @@ function controlPlaneAdapters({ host, observers, policy }: SimulatedServer): Con
         apiServer: {},
         bootstrapObjects: [],
         signCertificate: differences.certificates.value,
+        verifyRejoinProof: verifySimulatedProof,
         run: () => Promise.resolve(),
       }),
     readClusterKeys: () => differences.clusterKeys.value,

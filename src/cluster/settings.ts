@@ -54,6 +54,8 @@ export interface ServerSettings {
    * the current one. Otherwise `members` bootstrap the cluster together.
    */
   readonly hasJoined?: boolean;
+  /** Where else to look for a store member, in case all have moved. It is not stored. */
+  readonly peerHints?: readonly Address[];
   readonly failover: FailoverProfile;
   /** Where every node stores local-path volumes. Defaults to /var/lib/drydock/volumes. */
   readonly volumesDirectory?: string;
@@ -65,6 +67,8 @@ export interface AgentSettings {
   readonly registration: RegistrationMode;
   readonly podNetwork: PodNetworkMode;
   readonly apiServers: readonly Address[];
+  /** Tried after `apiServers`: the address given with `--server`, such as a DNS name or that of a server that moved. */
+  readonly fallbackServer?: Address | undefined;
   readonly kubeletListen: Address;
   readonly podCidr: string;
   readonly serviceCidr: string;

@@ -98,8 +98,16 @@ export class ControllerManager {
    */
   async #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
-    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames } = this.#options;
-    const settings = { rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames };
+    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames, verifyRejoinProof } =
+      this.#options;
+    const settings = {
+      rootCa,
+      signCertificate,
+      tokenKeys,
+      clusterCidrs,
+      protectsNodeNames,
+      verifyRejoinProof,
+    };
     // The fenced client stops reconciles that are in progress when leadership ends (M5).
     const client = createFencedClient(this.#options.client, signal, fencingToken);
     const informers = new Informers(client, platform, timing.informerBackoff);

@@ -4,6 +4,7 @@ import type { Informers } from '../client/shared-informer.ts';
 import type { KeyRing, SignCertificate } from '../platform/credentials.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import type { VerifyRejoinProof } from './certificates/rejoin-proof.ts';
 import type { ServedObjects } from './served-objects.ts';
 import type { ControllerTiming } from './timing.ts';
 
@@ -19,6 +20,8 @@ export interface ClusterSettings {
   readonly clusterCidrs?: readonly string[] | undefined;
   /** Denies a joining host the client certificate of a node that already exists. Defaults to false, as in Kubernetes. */
   readonly protectsNodeNames?: boolean | undefined;
+  /** With `protectsNodeNames`, lets a node whose certificate has expired prove that the name is its own. */
+  readonly verifyRejoinProof?: VerifyRejoinProof | undefined;
 }
 
 /** The dependencies of a controller. */

@@ -12,28 +12,51 @@ import { createSimulatedRequest } from './simulated-pki.ts';
 /** A certificate is renewed this long before it expires: a fifth of its lifetime of a year. */
 const renewalMillis = 73 * 24 * 3_600_000;
 
+interface HeldCertificate {
+  /** Wall-clock times. */
+  readonly dueAtMillis: number;
+  readonly expiryMillis: number;
+}
+
 /** The certificates of a simulated node. They survive its restarts. */
 export class SimulatedCertificates implements NodeCertificateStore {
-  readonly createRequest = createSimulatedRequest;
-  /** The wall-clock time at which each certificate that the node has is due for renewal. */
-  readonly #dueAtMillis: Map<NodeCertificate, number>;
+  readonly #held: Map<NodeCertificate, HeldCertificate>;
+  /** The hosts of the serving certificate, and those of the last request for one. */
+  #hosts: readonly string[];
+  #requestedHosts: readonly string[] = [];
 
-  /** A node that has joined before the run has certificates that outlast it. */
-  constructor(hasJoined: boolean) {
-    this.#dueAtMillis = new Map(hasJoined ? nodeCertificates.map((kind) => [kind, Infinity]) : []);
+  /** A node that has joined before the run has certificates for `address` that outlast it. */
+  constructor(hasJoined: boolean, address: string) {
+    const lasting = { dueAtMillis: Infinity, expiryMillis: Infinity };
+    this.#held = new Map(hasJoined ? nodeCertificates.map((kind) => [kind, lasting]) : []);
+    this.#hosts = [address];
   }
 
+  readonly createRequest: NodeCertificateStore['createRequest'] = (subject) => {
+    if (subject.hosts.length > 0) this.#requestedHosts = subject.hosts;
+    return createSimulatedRequest(subject);
+  };
+
   has(kind: NodeCertificate): boolean {
-    return this.#dueAtMillis.has(kind);
+    return this.#held.has(kind);
   }
 
   save(kind: NodeCertificate, { cert }: { readonly cert: string }): void {
     const expiry = must(expiryMillis(encodeBase64(encodeUtf8(cert))), 'the issued certificate has no expiry');
-    this.#dueAtMillis.set(kind, expiry - renewalMillis);
+    this.#held.set(kind, { dueAtMillis: expiry - renewalMillis, expiryMillis: expiry });
+    if (kind === 'serving') this.#hosts = this.#requestedHosts;
   }
 
   isDue(kind: NodeCertificate, nowMillis: number): boolean {
-    return nowMillis >= (this.#dueAtMillis.get(kind) ?? -Infinity);
+    return nowMillis >= (this.#held.get(kind)?.dueAtMillis ?? -Infinity);
+  }
+
+  expiryMillis(kind: NodeCertificate): number | undefined {
+    return this.#held.get(kind)?.expiryMillis;
+  }
+
+  serves(address: string): boolean {
+    return this.#hosts.includes(address);
   }
 
   isLegacy(): boolean {
@@ -42,10 +65,14 @@ export class SimulatedCertificates implements NodeCertificateStore {
 
   /** Makes all certificates due for renewal. */
   age(): void {
-    for (const kind of this.#dueAtMillis.keys()) this.#dueAtMillis.set(kind, -Infinity);
+    for (const [kind, held] of this.#held) this.#held.set(kind, { ...held, dueAtMillis: -Infinity });
+  }
+
+  expire(): void {
+    for (const kind of this.#held.keys()) this.#held.set(kind, { dueAtMillis: 0, expiryMillis: 0 });
   }
 
   discard(): void {
-    this.#dueAtMillis.clear();
+    this.#held.clear();
   }
 }

@@ -6,10 +6,12 @@
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { must } from '../../../src/base/assert.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
-import { concatBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { derValues } from '../../../src/base/der.ts';
+import { fnv1a64 } from '../../../src/base/hash.ts';
 import { parseIpv4 } from '../../../src/base/ipv4.ts';
 import type { NodeCertificateStore } from '../../../src/cluster/certificates/node-certificates.ts';
+import type { RejoinProof, VerifyRejoinProof } from '../../../src/controllers/certificates/rejoin-proof.ts';
 import type { SignCertificate } from '../../../src/platform/credentials.ts';
 
 const tags = {
@@ -59,6 +61,14 @@ export const signSimulatedCertificate: SignCertificate = (request, { notBeforeMi
   const fields = sequence(zero, empty, empty, validity, must(subject).whole, empty);
   return Promise.resolve(pem('CERTIFICATE', sequence(fields, empty, empty)));
 };
+
+/** Returns the proof with which `user` rejoins. A hash stands in for the signature. */
+export function createSimulatedProof(user: string, request: string): RejoinProof {
+  return { certificate: user, signature: fnv1a64(`${user} ${request}`).toString(16) };
+}
+
+export const verifySimulatedProof: VerifyRejoinProof = ({ certificate, signature }, request) =>
+  createSimulatedProof(certificate, decodeUtf8(request)).signature === signature ? certificate : undefined;
 
 function time(millis: number): Uint8Array {
   return der(tags.generalizedTime, encodeUtf8(formatTime(millis).replaceAll(/[-:T]/g, '')));

@@ -18,7 +18,8 @@ import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import type { AgentSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
-import { runAgentMaintenance, KnownServers, type MaintenanceAdapters } from './maintenance.ts';
+import { KnownServers } from './known-servers.ts';
+import { runAgentMaintenance, type MaintenanceAdapters } from './maintenance.ts';
 import { openAgentNetwork, type NetworkAdapters } from './network.ts';
 import { runRegisteredNode, type NodeLifecycle } from './node-registration.ts';
 import { maintainTunnels } from './tunnels.ts';
@@ -69,7 +70,7 @@ export async function startAgent(
 ): Promise<void> {
   const { nodeName, kubeletListen, podCidr, podNetwork } = settings;
   const { observeClient = (client) => client } = adapters;
-  const servers = new KnownServers(settings.apiServers);
+  const servers = new KnownServers(settings);
   const clientOf = (identity: Platform): ApiClient =>
     createApiClient(identity, {
       servers: () => servers.all,
@@ -94,7 +95,7 @@ export async function startAgent(
     return runRegisteredNode(platform, clients.registration, claim, node, each);
   };
   const runTunnels = (each: AbortSignal): Promise<void> =>
-    maintainTunnels(platform, { servers: () => servers.all, kubelet: kubeletListen }, each);
+    maintainTunnels(platform, { servers: () => servers.list.apiServers, kubelet: kubeletListen }, each);
   const runMaintenance = (each: AbortSignal): Promise<void> =>
     runAgentMaintenance(
       platform,

@@ -1,7 +1,8 @@
+import { formatTime } from '../../api/formats/time.ts';
+import { must } from '../../base/assert.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
-import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { findApiServers } from '../api-servers.ts';
@@ -9,40 +10,16 @@ import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
 import {
   nodeCertificates,
   obtainCertificate,
+  type NodeCertificate,
   type NodeCertificateStore,
 } from '../certificates/node-certificates.ts';
+import { certificateExpiredError } from '../join/agent-rejoin.ts';
 import type { AgentSettings } from '../settings.ts';
+import type { KnownServers, ServerList } from './known-servers.ts';
 
 const pollMillis = 30_000;
-
-/**
- * The API servers that an agent knows. The list follows the endpoints of the `kubernetes` Service, but never
- * becomes empty, so that a disconnected agent can reconnect.
- */
-export class KnownServers {
-  #servers: readonly Address[];
-
-  constructor(servers: readonly Address[]) {
-    this.#servers = servers;
-  }
-
-  get all(): readonly Address[] {
-    return this.#servers;
-  }
-
-  /**
-   * Replaces the list and reports whether it changed. A server that remains keeps its object identity and its
-   * order.
-   */
-  update(found: readonly Address[]): boolean {
-    const isSame = (a: Address, b: Address): boolean => a.host === b.host && a.port === b.port;
-    const remaining = this.#servers.filter((one) => found.some((other) => isSame(one, other)));
-    const added = found.filter((one) => !remaining.some((other) => isSame(one, other)));
-    if (added.length === 0 && remaining.length === this.#servers.length) return false;
-    this.#servers = [...remaining, ...added];
-    return true;
-  }
-}
+/** The first delay after a failure. It doubles up to `pollMillis`. */
+const retryMillisMin = 2000;
 
 interface MaintenanceClients {
   /** The node's own identity, which requests certificates. */
@@ -55,7 +32,7 @@ export interface MaintenanceAdapters {
   /** Undefined if the environment has no X.509 certificates. */
   readonly certificates: NodeCertificateStore | undefined;
   /** Persists the API servers, so that the agent finds them after a restart. */
-  readonly saveApiServers: (servers: readonly Address[]) => void;
+  readonly saveApiServers: (servers: ServerList) => void;
 }
 
 /** Renews an agent's certificates before they expire, and tracks the addresses of the API servers. */
@@ -76,32 +53,44 @@ export async function runAgentMaintenance(
   const updateServers = async (): Promise<void> => {
     const found = await findApiServers(clients.proxy);
     if (found === undefined || !servers.update(found)) return;
-    saveApiServers(servers.all);
+    saveApiServers(servers.list);
     logger.info('updated the list of API servers', {
       servers: servers.all.map(({ host }) => host).join(' '),
     });
   };
-  const renewCertificates = async (store: NodeCertificateStore): Promise<void> => {
-    const { nodeName, kubeletListen } = settings;
-    const requester = { clock, client: clients.node, store, nodeName, address: kubeletListen.host };
-    for (const kind of nodeCertificates) {
-      const isDue = store.isDue(kind, clock.wallMillis());
-      if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) continue;
-      await obtainCertificate(requester, kind, signal);
-      if (signal.aborted) return;
-      logger.info('renewed a node certificate', { kind });
-    }
+  const { nodeName, kubeletListen } = settings;
+  const renewIfDue = async (store: NodeCertificateStore, kind: NodeCertificate): Promise<void> => {
+    const address = kubeletListen.host;
+    const isDue = store.isDue(kind, clock.wallMillis()) || (kind === 'serving' && !store.serves(address));
+    if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) return;
+    const expiryMillis = store.expiryMillis('client') ?? Infinity;
+    if (expiryMillis <= clock.wallMillis())
+      throw certificateExpiredError(nodeName, formatTime(expiryMillis), must(servers.all[0]));
+    await obtainCertificate({ clock, client: clients.node, store, nodeName, address }, kind, signal);
+    if (!signal.aborted) logger.info('renewed a node certificate', { kind });
   };
+  // A step that fails must not block the others: without a valid proxy certificate, for example, no server is found.
+  const steps = [
+    updateServers,
+    ...(certificates === undefined
+      ? []
+      : nodeCertificates.map((kind) => () => renewIfDue(certificates, kind))),
+  ];
+  let retryMillis = retryMillisMin;
   while (!signal.aborted) {
-    try {
-      await updateServers();
-      if (certificates !== undefined) await renewCertificates(certificates);
-    } catch (error) {
-      if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type)) throw error;
-      logger.warn('failed to renew certificates or to find the API servers, retrying', {
-        problem: (error as Error).message,
-      });
+    const problems = new Set<string>();
+    for (const step of steps) {
+      try {
+        if (!signal.aborted) await step();
+      } catch (error) {
+        if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type))
+          throw error;
+        problems.add((error as Error).message);
+      }
     }
-    await clock.sleep(pollMillis, signal);
+    for (const problem of problems)
+      logger.warn('failed to renew certificates or to find the API servers, retrying', { problem });
+    await clock.sleep(problems.size === 0 ? pollMillis : retryMillis, signal);
+    retryMillis = problems.size === 0 ? retryMillisMin : Math.min(2 * retryMillis, pollMillis);
   }
 }

@@ -40,6 +40,10 @@ export interface NodeCertificateStore {
   save(kind: NodeCertificate, issued: { readonly cert: string; readonly key: string }): void;
   /** Reports whether the certificate is missing, or due for renewal at the given wall-clock time. */
   isDue(kind: NodeCertificate, nowMillis: number): boolean;
+  /** Returns when the certificate expires, or undefined if it is missing. */
+  expiryMillis(kind: NodeCertificate): number | undefined;
+  /** Reports whether the serving certificate is valid for the address. */
+  serves(address: string): boolean;
   /** Reports whether clients of the cluster CA accept it as a server certificate, as before the kubelet serving CA. */
   isLegacy(kind: NodeCertificate): boolean;
 }
@@ -52,6 +56,8 @@ export interface CertificateRequester {
   readonly nodeName: string;
   /** The node's InternalIP. */
   readonly address: string;
+  /** Returns the annotations of the CertificateSigningRequest for the PEM of its request. */
+  readonly annotationsFor?: (request: string) => Record<string, string>;
 }
 
 /**
@@ -61,7 +67,7 @@ export interface CertificateRequester {
  * @throws UserError if the request is denied or not signed in time. Rejects with ApiError or NetworkError
  */
 export async function obtainCertificate(
-  { clock, client, store, nodeName, address }: CertificateRequester,
+  { clock, client, store, nodeName, address, annotationsFor }: CertificateRequester,
   kind: NodeCertificate,
   signal?: AbortSignal,
 ): Promise<void> {
@@ -75,7 +81,7 @@ export async function obtainCertificate(
   const { metadata } = await requests.create({
     apiVersion: 'certificates.k8s.io/v1',
     kind: 'CertificateSigningRequest',
-    metadata: { generateName: 'node-csr-' },
+    metadata: { generateName: 'node-csr-', ...(annotationsFor && { annotations: annotationsFor(request) }) },
     spec: { request: encodeBase64(encodeUtf8(request)), ...kinds[kind] },
   });
   const deadlineMillis = clock.monotonicMillis() + signingTimeoutMillis;

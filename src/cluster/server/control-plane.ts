@@ -6,6 +6,7 @@ import { deferred } from '../../base/deferred.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
+import type { VerifyRejoinProof } from '../../controllers/certificates/rejoin-proof.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';
 import { runContained } from '../../platform/containment.ts';
 import type { KeyRing, SignCertificate } from '../../platform/credentials.ts';
@@ -36,6 +37,7 @@ export interface ServerTrust {
   readonly bootstrapObjects: readonly BootstrapObject[];
   /** Undefined on a server without the key of the cluster CA. */
   readonly signCertificate: SignCertificate | undefined;
+  readonly verifyRejoinProof: VerifyRejoinProof;
   /** Rolls out the kubelet serving CA. */
   readonly run: (signal: AbortSignal) => Promise<void>;
 }
@@ -201,6 +203,7 @@ async function runComponents(
     tokenKeys,
     signCertificate: trust?.signCertificate,
     protectsNodeNames: true,
+    verifyRejoinProof: trust?.verifyRejoinProof,
     clusterCidrs: settings.clusterCidr?.split(','),
   });
   await Promise.all([

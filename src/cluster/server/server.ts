@@ -58,16 +58,20 @@ export async function startServer(
 }
 
 /** Returns the addresses on which the server listens. @throws UserError if it is not one of its members */
-export function listenAddressesOf({ name, members, apiListen, bindHost }: ServerSettings): {
+export function listenAddressesOf(settings: ServerSettings): {
   readonly api: Address;
   readonly peer: Address;
 } {
+  const bound = (address: Address): Address => ({ ...address, host: settings.bindHost ?? address.host });
+  return { api: bound(settings.apiListen), peer: bound(peerAddressOf(settings)) };
+}
+
+function peerAddressOf({ name, members }: ServerSettings): Address {
   const self = members.find((member) => member.name === name);
   if (self === undefined) {
     throw new UserError(`invalid server.json: ${name} is not one of its members: correct the name`);
   }
-  const bound = (address: Address): Address => ({ ...address, host: bindHost ?? address.host });
-  return { api: bound(apiListen), peer: bound(self.peerAddress) };
+  return self.peerAddress;
 }
 
 function memberOptionsOf(settings: ServerSettings): ServerMemberOptions {
@@ -80,6 +84,8 @@ function memberOptionsOf(settings: ServerSettings): ServerMemberOptions {
     },
     ...timingOf[settings.failover].store,
     listenPeer: [listenAddressesOf(settings).peer],
+    announcedPeerUrl: httpsUrl(peerAddressOf(settings)),
+    peerHints: settings.peerHints ?? [],
     // Servers that join in quick succession need not wait until the links between the others have been up for a while.
     healthyLinkMillis: 0,
   };

@@ -9,6 +9,7 @@ import { certificateSigningRequests, nodes, subjectAccessReviews } from '../../c
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
+import { previousUserOf, type VerifyRejoinProof } from './rejoin-proof.ts';
 import { decisionOf } from './request-state.ts';
 import {
   clientSigner,
@@ -35,7 +36,7 @@ const recheckMillis = 5_000;
 export const certificateApproving: Controller = reconcilingController(
   'certificatesigningrequest-approving-controller',
   workers,
-  ({ client, informers, protectsNodeNames = false }, queue) => {
+  ({ client, informers, protectsNodeNames = false, verifyRejoinProof }, queue) => {
     const requests = enqueueFrom(informers.get(certificateSigningRequests), queue);
     return async (key) => {
       const request = requests.get(key);
@@ -45,7 +46,7 @@ export const certificateApproving: Controller = reconcilingController(
         if (!(await mayCreate(client, request, subresource))) continue;
         const nameInUse =
           protectsNodeNames && subresource === 'nodeclient'
-            ? await findNodeNameInUse(client, request)
+            ? await findNodeNameInUse(client, request, verifyRejoinProof)
             : undefined;
         if (nameInUse === undefined) return approve(client, request, description);
         return decide(client, request, {
@@ -85,19 +86,25 @@ function approvalOptions({
 
 /**
  * Returns the requested node name if another host already uses it. A Node that an administrator created in
- * advance does not count as in use.
+ * advance does not count as in use, and neither does that of an agent that rejoins.
  */
 async function findNodeNameInUse(
   client: ApiClient,
-  { spec }: CertificateSigningRequest,
+  request: CertificateSigningRequest,
+  verifyRejoinProof: VerifyRejoinProof | undefined,
 ): Promise<string | undefined> {
+  const { spec } = request;
   const { commonName } = must(readRequest(requestBytes(spec.request) ?? emptyBytes));
   if (spec.username === commonName) return undefined;
   const name = commonName.slice(nodePrefix.length);
   try {
     const { metadata, status } = await client.resource(nodes).get(name);
+    const owner = metadata.annotations?.[agentIdAnnotation];
+    // The Node may have been deleted, and its name given to another host, since the certificate was issued.
+    const isSameAgent = owner === undefined || owner === request.metadata.annotations?.[agentIdAnnotation];
+    if (isSameAgent && previousUserOf(request, verifyRejoinProof) === commonName) return undefined;
     const hasKubelet = (status?.nodeInfo?.['kubeletVersion'] ?? '') !== '';
-    return hasKubelet || metadata.annotations?.[agentIdAnnotation] !== undefined ? name : undefined;
+    return hasKubelet || owner !== undefined ? name : undefined;
   } catch (error) {
     if (isApiError(error, 'NotFound')) return undefined;
     throw error;

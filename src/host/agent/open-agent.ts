@@ -18,6 +18,8 @@ import { machineAddress, machineName } from '../machine-address.ts';
 import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
+import { hasAddress } from '../../cluster/agent/known-servers.ts';
+import { changedAddresses, rejoinIfExpired } from './reopen-agent.ts';
 
 /** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -69,14 +71,14 @@ export interface AgentOptions {
 const loopbackPodCidr = '127.112.0.0/24';
 
 /**
- * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts). Without
- * one, joins the cluster at `server`.
+ * Returns the stored configuration of the agent in `directory` (H2 in cluster/join/join-service.ts), with the
+ * addresses in `options`. Without one, joins the cluster at `server`.
  *
  * @throws UserError
  */
 export async function openAgent(directory: string, options: AgentOptions): Promise<AgentConfig> {
   const stored = readAgentConfig(directory);
-  if (stored !== undefined) return stored;
+  if (stored !== undefined) return reopenAgent(directory, stored, options);
   if (options.server === undefined || options.token === undefined) {
     throw new UserError(
       `${directory} is not an agent data directory (${agentConfigFile} is missing): to join a cluster, run the command that \`drydock token create\` prints on a server; for an agent of \`drydock up\`, specify its --data-dir, such as .drydock/agent-1`,
@@ -115,6 +117,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     registration: 'claimed',
     podNetwork,
     apiServers,
+    ...(!hasAddress(apiServers, server) && { fallbackServer: server }),
     kubeletListen,
     podCidr,
     serviceCidr,
@@ -123,6 +126,20 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     pkiDirectory,
   };
   writeConfig(join(directory, agentConfigFile), config);
+  return config;
+}
+
+async function reopenAgent(
+  directory: string,
+  stored: AgentConfig,
+  options: AgentOptions,
+): Promise<AgentConfig> {
+  const changes = await changedAddresses(stored, options);
+  const config = { ...stored, ...changes };
+  const isChanged = Object.keys(changes).length > 0;
+  if (isChanged) await (await import('../server/server-files.ts')).requireStopped(directory, 'agent');
+  await rejoinIfExpired(config, options.token, () => ensureAgentId(directory));
+  if (isChanged) updateAgentConfig(directory, stored, changes);
   return config;
 }
 

@@ -2,12 +2,16 @@
 
 import { join } from 'node:path';
 
+import { followNodeAddress, type AddressAdapters } from '../../cluster/agent/address-change.ts';
 import { startAgent, type AgentAdapters } from '../../cluster/agent/agent.ts';
+import { KnownServers } from '../../cluster/agent/known-servers.ts';
 import type { ProxyMode } from '../../cluster/agent/network.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform, withDirectoryLocked } from '../component.ts';
+import { detectAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
 import { describeMachine, memoryDirectoryFor } from '../machine.ts';
@@ -19,27 +23,34 @@ import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
 import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
 import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
-import { ensureAgentId, updateAgentConfig } from './open-agent.ts';
+import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 
 /** The options that agent.json does not store, so that they can change at each start. */
-export type AgentStartOptions = RuntimeChoice & { readonly proxy: ProxyMode };
+export type AgentStartOptions = RuntimeChoice & {
+  readonly proxy: ProxyMode;
+  /** If set, the node keeps its address even if the host loses it. */
+  readonly advertiseAddress?: string;
+};
 
 /** Runs the agent in `directory` until `signal` aborts. @throws UserError */
 export async function runAgent(
   directory: string,
-  config: AgentConfig,
+  first: AgentConfig,
   options: AgentStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
-  const { nodeName, pkiDirectory } = config;
+  const { nodeName, pkiDirectory } = first;
+  const { port } = first.kubeletListen;
   finishRenewals(pkiDirectory);
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
-  // Two agents with one data directory would stop each other's pods.
-  await withDirectoryLocked(platform, directory, async () => {
+  const runAt = async (host: string, stopping: AbortSignal): Promise<void> => {
+    // An earlier run at another address may have changed the pod CIDR and the list of servers.
+    const { podCidr, apiServers, fallbackServer } = readAgentConfig(directory) ?? first;
+    const config = { ...first, podCidr, apiServers, fallbackServer, kubeletListen: { host, port } };
     // Check the port first, so that an agent that cannot listen leaves its data unchanged.
-    await checkPortsFree([config.kubeletListen], 'change it in agent.json');
+    await checkPortsFree([config.kubeletListen], 'change --advertise-address, or the port in agent.json');
     const adapters: AgentAdapters = {
       ...runtimeAdapters(platform, directory, config, options),
       dataDirectory: directory,
@@ -56,12 +67,21 @@ export async function runAgent(
       opensTunnels: true,
       certificates: nodeCertificateFiles(pkiDirectory),
       agentId: () => ensureAgentId(directory),
-      saveApiServers: (apiServers) => updateAgentConfig(directory, config, { apiServers }),
+      saveApiServers: (list) => updateAgentConfig(directory, config, list),
       checkStaticPod: async (manifest) =>
         (await import('../../kubelet/pod/static-pod-validation.ts')).checkStaticPod(manifest),
     };
-    await startAgent(platform, config, adapters, signal);
-  });
+    await startAgent(platform, config, adapters, stopping);
+  };
+  const servers = (): readonly Address[] => new KnownServers(readAgentConfig(directory) ?? first).all;
+  const addresses: AddressAdapters = {
+    detectAddress: async (current) => options.advertiseAddress ?? (await detectAddress(current, servers)),
+    saveAddress: (host) => updateAgentConfig(directory, first, { kubeletListen: { host, port } }),
+  };
+  // Two agents with one data directory would stop each other's pods.
+  await withDirectoryLocked(platform, directory, () =>
+    followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal),
+  );
 }
 
 function runtimeAdapters(

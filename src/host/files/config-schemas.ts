@@ -47,7 +47,7 @@ export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
   required: ['token', 'servers', 'basePort', 'loopbackBlock'],
 };
 
-export const serverConfigSchema: JSONSchemaType<StoredServer<ServerConfig>> = {
+export const serverConfigSchema: JSONSchemaType<Omit<StoredServer<ServerConfig>, 'peerHints'>> = {
   type: 'object',
   properties: {
     name: text,
@@ -126,6 +126,7 @@ export const agentConfigSchema: JSONSchemaType<StoredAgent<AgentConfig>> = {
     registration: { type: 'string', enum: registrationModes, nullable: true },
     podNetwork: { type: 'string', enum: podNetworkModes, nullable: true },
     apiServers: addresses,
+    fallbackServer: { ...address, nullable: true },
     kubeletListen: address,
     podCidr: text,
     serviceCidr: text,

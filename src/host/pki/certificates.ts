@@ -51,6 +51,12 @@ export async function loadCertificate(owner: string, directory: string): Promise
 
 /** Interval between checks for a certificate that was renewed on disk. */
 const pollMillis = 10_000;
+const polls: (() => Promise<void>)[] = [];
+
+/** Makes every `watchCertificate` check now. For a process that has renewed a certificate itself. */
+export function loadRenewedCertificates(): void {
+  for (const poll of polls) void poll();
+}
 
 /** Calls `use` whenever the certificate in `directory` has been renewed, so that no restart is needed. */
 export function watchCertificate(
@@ -77,6 +83,7 @@ export function watchCertificate(
       else containment.contain('background-task', error, { task: 'watch-certificate' });
     }
   };
+  polls.push(poll);
   setInterval(() => void poll(), pollMillis).unref();
 }
 

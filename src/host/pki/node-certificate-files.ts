@@ -2,12 +2,14 @@
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 
 import type { NodeCertificate, NodeCertificateStore } from '../../cluster/certificates/node-certificates.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import { nextSuffix, tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
+import { loadRenewedCertificates } from './certificates.ts';
 
 const locations = {
   serving: { subdirectory: '', cert: tlsFiles.servingCert, key: tlsFiles.servingKey },
@@ -28,8 +30,19 @@ export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore
         writeFileAtomically(join(pkiDirectory, subdirectory, tlsFiles.ca), ca);
       }
       saveNodeCertificate(pkiDirectory, kind, issued);
+      loadRenewedCertificates();
     },
     isDue: (kind, nowMillis) => isDue(pkiDirectory, kind, nowMillis),
+    expiryMillis(kind) {
+      const certificate = readNodeCertificate(pkiDirectory, kind);
+      return certificate && Date.parse(certificate.validTo);
+    },
+    serves(address) {
+      const certificate = readNodeCertificate(pkiDirectory, 'serving');
+      return (
+        (isIP(address) === 0 ? certificate?.checkHost(address) : certificate?.checkIP(address)) !== undefined
+      );
+    },
     isLegacy: (kind) => isLegacyCertificate(pkiDirectory, kind),
   };
 }

@@ -12,6 +12,7 @@ import { readTextIfExists } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
 import { ensureFrontProxyCertificate, frontProxyDirectoryOf, requestHeaderOf } from './front-proxy.ts';
 import { KubeletCaRollout } from '../../cluster/certificates/kubelet-ca-rollout.ts';
+import { rejoinProofVerifier } from './rejoin-proof.ts';
 import { createSigner } from './server-signer.ts';
 import type { ServerTrust } from '../../cluster/server/control-plane.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
@@ -64,6 +65,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
     },
     bootstrapObjects: authentication === undefined ? [] : [authentication],
     signCertificate: clusterCa && rollout && createSigner(clusterCa, () => rollout.advance()),
+    verifyRejoinProof: rejoinProofVerifier(serverTls.ca),
     run: async (signal) => rollout?.run(signal),
   };
 }

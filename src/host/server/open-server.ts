@@ -13,6 +13,7 @@ import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts
 import { requestJoin } from '../../cluster/join/join-request.ts';
 import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
+import { moveServer, peerHintsOf } from './move-server.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
 import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
@@ -63,10 +64,16 @@ export async function openServer(
   const stored = readServerConfig(directory);
   if (stored !== undefined) {
     rejectConflictingFlags(directory, stored, options);
-    if (policy === undefined || policy === stored.policy) return { config: stored, isNew: false };
-    const config = { ...stored, policy };
-    writeConfig(join(directory, serverConfigFile), config);
-    return { config, isNew: false };
+    const joinServer = options.join === undefined ? undefined : parseServerUrl('--join', options.join);
+    let config = await moveServer(directory, stored, options);
+    if (policy !== undefined && policy !== config.policy) {
+      config = { ...config, policy };
+      writeConfig(join(directory, serverConfigFile), config);
+    }
+    return {
+      config: { ...config, ...(joinServer && { peerHints: peerHintsOf(config, joinServer) }) },
+      isNew: false,
+    };
   }
   if (existsSync(join(directory, 'etcd'))) {
     throw new UserError(
@@ -147,7 +154,6 @@ async function joinCluster(
 function rejectConflictingFlags(directory: string, stored: ServerConfig, options: ServerOptions): void {
   const settings = [
     ['--name', options.name, stored.name],
-    ['--advertise-address', options.advertiseAddress, stored.apiListen.host],
     ['--service-cidr', options.serviceCidr, stored.serviceCidr],
     ['--cluster-cidr', options.clusterCidr, stored.clusterCidr],
     ['--failover', options.failover, stored.failover],

@@ -156,15 +156,16 @@ export class PodStatusWriter {
 }
 
 /**
- * Returns the strategic merge patch from `stored` to `desired`. `podIPs` is replaced instead of merged, so
- * that a pod with a new sandbox does not keep its old address.
+ * Returns the strategic merge patch from `stored` to `desired`. `podIPs` and `hostIPs` are replaced
+ * instead of merged, so that the status does not keep the old address of a new sandbox or of a node that has moved.
  */
 export function statusPatch(desired: PodStatus, stored: PodStatus | undefined): unknown {
-  const { podIPs } = desired;
+  const { podIPs, hostIPs } = desired;
   return {
     ...desired,
     conditions: conditionsPatch(desired.conditions, stored?.conditions),
     ...(podIPs !== undefined && { podIPs: [{ $patch: 'replace' }, ...podIPs] }),
+    ...(hostIPs !== undefined && { hostIPs: [{ $patch: 'replace' }, ...hostIPs] }),
   };
 }
 

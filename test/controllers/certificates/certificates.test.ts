@@ -4,6 +4,8 @@ import type { RequestedCertificate } from '../../../src/api/certificates/request
 import type { CertificateSigningRequest } from '../../../src/api/types/certificates.ts';
 import { certificateApproving } from '../../../src/controllers/certificates/approving.ts';
 import { certificateCleaner, deletionTimeOf } from '../../../src/controllers/certificates/cleaner.ts';
+import { rejoinAnnotations } from '../../../src/controllers/certificates/rejoin-proof.ts';
+import { agentIdAnnotation } from '../../../src/controllers/nodes/node-ownership.ts';
 import { proxyClientRule, signerRules } from '../../../src/controllers/certificates/signers.ts';
 import { certificateSigning, validityOf } from '../../../src/controllers/certificates/signing.ts';
 import type { SigningOptions } from '../../../src/platform/credentials.ts';
@@ -92,13 +94,13 @@ describe('certificate signing requests', () => {
 
   const collection = '/apis/certificates.k8s.io/v1/certificatesigningrequests';
   const storedRequest = (): CertificateSigningRequest | undefined => lab.server.get(`${collection}/r`);
-  const submit = (more: object, status: object = {}): void => {
+  const submit = (more: object, status: object = {}, annotations?: object): void => {
     const { namespace: _, ...metadata } = meta('r');
     const spec = { request: nodeRequest, signerName: kubeletClient, usages: clientUsages, ...more };
     lab.server.put(collection, {
       apiVersion: 'certificates.k8s.io/v1',
       kind: 'CertificateSigningRequest',
-      metadata,
+      metadata: { ...metadata, annotations },
       spec,
       status,
     });
@@ -160,6 +162,24 @@ describe('certificate signing requests', () => {
       ...node,
     });
     submit({ username });
+    await lab.advanceSeconds(2);
+    expect(storedRequest()?.status?.conditions).toMatchObject([{ type }]);
+  });
+
+  it.each([
+    ['Approved', 'its previous certificate', 'system:node:agent-1', 'id-1'],
+    ['Denied', "another node's certificate", 'system:node:agent-2', 'id-1'],
+    ['Denied', 'an invalid proof', undefined, 'id-1'],
+    ['Denied', 'a name that another agent has claimed since', 'system:node:agent-1', 'id-2'],
+  ])('are %s for a node that rejoins with %s', async (type, _what, proven, owner) => {
+    const settings = { protectsNodeNames: true, verifyRejoinProof: () => proven };
+    lab = new ControllerHarness(withContext(certificateApproving, settings));
+    lab.server.intercept = ({ path }) =>
+      path.includes('subjectaccessreviews') ? json(201, { status: { allowed: true } }) : undefined;
+    const metadata = { name: 'agent-1', annotations: { [agentIdAnnotation]: owner } };
+    lab.server.put('/api/v1/nodes', { apiVersion: 'v1', kind: 'Node', metadata });
+    const proof = rejoinAnnotations({ certificate: 'pem', signature: 'c2ln' });
+    submit({ username: joiner }, {}, { ...proof, [agentIdAnnotation]: 'id-1' });
     await lab.advanceSeconds(2);
     expect(storedRequest()?.status?.conditions).toMatchObject([{ type }]);
   });

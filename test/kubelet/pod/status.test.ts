@@ -179,8 +179,8 @@ describe('pod status', () => {
 });
 
 describe('statusPatch', () => {
-  it('replaces the IP that the pod had in its previous sandbox', () => {
-    const [stored, desired] = [{ podIPs: [{ ip: '10.0.0.1' }] }, { podIPs: [{ ip: '10.0.0.2' }] }];
+  it.each(['podIPs', 'hostIPs'])('replaces the previous %s', (field) => {
+    const [stored, desired] = [{ [field]: [{ ip: '10.0.0.1' }] }, { [field]: [{ ip: '10.0.0.2' }] }];
     const patch = { status: statusPatch(desired, stored) };
     expect(strategicMerge({ status: stored }, patch, structNamed('v1.Pod'))).toMatchObject({
       value: { status: desired },

@@ -27,7 +27,7 @@ export const serverIdentity = group('Cluster', {
   }),
   'advertise-address': optional(
     text('ip'),
-    "IP address at which other hosts reach this server (default: the host's primary address)",
+    "IP address at which other hosts reach this server; a new value moves the server (default: the host's primary address)",
     { isFirstStartOnly },
   ),
   'bind-address': optional(text('ip'), 'IP address to listen on (default: all addresses)', {
