@@ -33,6 +33,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     summary: 'create, list and delete join tokens',
     load: async () => (await import('./commands/token.ts')).addTokenCommand,
   },
+  kubeconfig: {
+    summary: 'print a kubeconfig for use on another machine',
+    load: async () => (await import('./commands/kubeconfig.ts')).addKubeconfigCommand,
+  },
   agent: {
     summary: 'run a worker node (kubelet and service proxy)',
     load: async () => (await import('./commands/agent.ts')).addAgentCommand,

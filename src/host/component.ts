@@ -1,5 +1,5 @@
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
-import { createOsPlatform } from '../platform/os/os-platform.ts';
+import { createOsPlatform, type OsPlatform } from '../platform/os/os-platform.ts';
 import { DiskError } from '../platform/errors.ts';
 import type { DiskLock } from '../platform/disk.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -10,7 +10,7 @@ import { UserError } from '../base/user-error.ts';
  * Creates the Platform of a drydock process. It logs to standard error and reloads its certificate on
  * renewal.
  */
-export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<Platform> {
+export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<OsPlatform> {
   const tls = await loadCertificate(hostname, pkiDirectory);
   const platform = createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
   watchCertificate(platform, pkiDirectory, (renewed) => platform.renewTls(renewed));

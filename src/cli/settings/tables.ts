@@ -1,4 +1,5 @@
 import { agentIdentity } from './groups/agent-identity.ts';
+import { apiAccess } from './groups/api-access.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
@@ -9,6 +10,7 @@ import { SettingTable } from './setting-table.ts';
 /** The groups that configure a control plane. Their fields are passed to `openServer` and `runServer`. */
 const controlPlaneGroups = [
   // One group per line.
+  apiAccess,
   store,
   scheduling,
 ] as const;

@@ -105,9 +105,10 @@ async function fetchClusterInfo(
       problem = error.message;
     }
     if (platform.clock.monotonicMillis() > deadlineMillis) {
-      throw new UserError(
-        `failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`,
-      );
+      const remedy = problem.includes('altnames')
+        ? `start a server with --tls-san ${server.host}, or use the address of a server`
+        : `check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`;
+      throw new UserError(`failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): ${remedy}`);
     }
     await platform.clock.sleep(retryMillis);
   }

@@ -25,6 +25,7 @@ interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'to
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
   readonly saveSnapshot: (path: string) => Promise<void>;
+  readonly onListening: () => void;
 }
 
 export function prepareControlPlane(host: ControlPlaneHost): {
@@ -50,7 +51,10 @@ export function prepareControlPlane(host: ControlPlaneHost): {
       return readAndDelete(path);
     },
     openDecisionLog: () => openDecisionLog(join(directory, decisionLogName), decisionLogMegabytesMax),
-    onListening: () => writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`),
+    onListening() {
+      writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`);
+      host.onListening();
+    },
   };
   return { run: runControlPlane, adapters };
 }

@@ -4,6 +4,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
+import { deferred } from '../../base/deferred.ts';
 import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { runTogether } from '../../client/run-together.ts';
@@ -13,18 +14,19 @@ import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { createComponentPlatform } from '../component.ts';
-import { finishRenewals } from '../pki/certificates.ts';
+import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
 import { isDue } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
 import { printJoinInstructions } from './join-instructions.ts';
 import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 
-export interface ServerStartOptions {
+export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
@@ -44,8 +46,12 @@ export async function runServer(
 ): Promise<void> {
   const { printInstructions } = options;
   finishRenewals(config.pkiDirectory);
+  // Check the ports first, so that a second process does not change the files of the running one.
+  await checkPortsFree(Object.values(listenAddressesOf(config)), 'change it in server.json');
+  const access = await prepareAccess(directory, config, options);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
-  const adapters = await prepareServer(platform, directory, config, options);
+  const listening = deferred<void>();
+  const adapters = await prepareServer(platform, directory, config, options, listening.resolve);
   const client = createApiClient(platform, {
     servers: config.apiServers,
     tls: 'mutual',
@@ -59,11 +65,33 @@ export async function runServer(
       runManifestLoop(platform, client, join(directory, manifestsDirectory), each),
     ),
   ];
+  if (access !== undefined) {
+    const reloadCertificate = async (): Promise<void> =>
+      platform.renewTls(await loadCertificate(config.name, config.pkiDirectory));
+    tasks.push((each) =>
+      access.run(platform, { client, listening: listening.promise, reloadCertificate }, each),
+    );
+  }
   if (printInstructions !== undefined) {
     const server = { client, directory, config, print: printInstructions };
     tasks.push(contained('join-instructions', (each) => printJoinInstructions(platform, server, each)));
   }
   await runTogether(tasks, signal);
+}
+
+/** Brings the certificates up to date. Returns undefined for a server of `drydock up`, which issues them itself. */
+async function prepareAccess(
+  directory: string,
+  config: ServerConfig,
+  options: ApiAccessOptions,
+): Promise<AccessSync | undefined> {
+  if (config.bindHost === undefined) {
+    if (options.tlsSan.length === 0 && options.virtualIp === undefined) return undefined;
+    throw new UserError('--tls-san and --virtual-ip cannot be used with a server of `drydock up`');
+  }
+  const access = new AccessSync(directory, config, options);
+  await access.prepare();
+  return access;
 }
 
 /**
@@ -75,6 +103,7 @@ async function prepareServer(
   directory: string,
   config: ServerConfig,
   options: ServerStartOptions,
+  onListening: () => void,
 ): Promise<ServerAdapters> {
   const { etcdSocket } = options;
   const { name, pkiDirectory } = config;
@@ -82,14 +111,12 @@ async function prepareServer(
     createComponentPlatform(name, join(pkiDirectory, 'kube-scheduler')),
     createComponentPlatform(name, join(pkiDirectory, 'kube-controller-manager')),
   ]);
-  const { api, peer } = listenAddressesOf(config);
   const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
   const credentials = {
     identities: { 'kube-scheduler': scheduler, 'kube-controller-manager': controllerManager },
     tokenKeys: await openTokenKeyRing(tokenKeyPath, await ensureTokenKey(tokenKeyPath)),
     clusterCa: readClusterCa(pkiDirectory),
   };
-  await checkPortsFree([api, peer], 'change it in server.json');
   rejectLostLog(directory, name);
   const policy = config.policy === undefined ? undefined : await loadStoredPolicy(config.policy, platform);
   let store: StoreWorker | undefined;
@@ -107,7 +134,15 @@ async function prepareServer(
     },
     async loadControlPlane() {
       const { prepareControlPlane } = await import('./control-plane.ts');
-      return prepareControlPlane({ platform, directory, config, saveSnapshot, policy, ...credentials });
+      return prepareControlPlane({
+        platform,
+        directory,
+        config,
+        saveSnapshot,
+        onListening,
+        policy,
+        ...credentials,
+      });
     },
     // `drydock up` issues its servers' certificates itself. Only its servers have no `bindHost`.
     certificates: config.bindHost === undefined ? undefined : serverCertificateFiles(directory, config),

@@ -1,8 +1,12 @@
-import { existsSync } from 'node:fs';
+import { X509Certificate } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { join } from 'node:path';
 
 import { AddressRange } from '../../apiserver/services/address-range.ts';
 import { must } from '../../base/assert.ts';
+import { parseIpAddress } from '../../linux/command-values.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Authority } from '../../platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
@@ -12,15 +16,25 @@ import { serverComponents, serverUser } from '../../cluster/settings.ts';
 import { UserError } from '../../base/user-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
 import { writeConfig } from '../files/config-file.ts';
+import { loadCertificate } from '../pki/certificates.ts';
 import { derivedCas, ensureCaCertificate, readClusterCa } from '../pki/derived-cas.ts';
 import { issueFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { ensureTokenKey } from '../pki/token-key.ts';
+import {
+  readApiAccess,
+  serversOf,
+  sharedNamesOf,
+  virtualIpOf,
+  type ApiAccess,
+} from './api-access/api-access.ts';
 import { manifestsDirectory } from './manifests.ts';
 
 /** File names in a server's data directory. */
 export const serverConfigFile = 'server.json';
 export const kubeconfigFile = 'kubeconfig';
+
+const adminUser = 'kubernetes-admin';
 
 /**
  * Imports the certificate library lazily. It takes 200 ms to load, and an existing server rarely needs it.
@@ -55,13 +69,8 @@ export async function saveJoinedServer(
   writeConfig(join(directory, serverConfigFile), config);
 }
 
-/** Issues new certificates for a server's components and its administrator, and rewrites the kubeconfig. */
-export async function issueServerCertificates(
-  ca: Authority,
-  directory: string,
-  { name, apiListen, serviceCidr, pkiDirectory }: ServerConfig,
-): Promise<void> {
-  const { issueCertificate, saveTlsMaterial } = await loadPki();
+/** Returns the names and addresses that a server's certificate must have. */
+function servedNamesOf({ name, apiListen, serviceCidr }: ServerConfig, access: ApiAccess): readonly string[] {
   const hosts = [
     name,
     apiListen.host,
@@ -70,19 +79,96 @@ export async function issueServerCertificates(
     // The address and names by which pods reach the API server.
     new AddressRange(serviceCidr).first,
     ...['', '.default', '.default.svc', '.default.svc.cluster.local'].map((domain) => `kubernetes${domain}`),
+    ...sharedNamesOf(access),
+    virtualIpOf(access),
   ];
+  return [...new Set(hosts.filter((host) => host !== undefined))];
+}
+
+function readServingCertificate({ pkiDirectory }: ServerConfig): X509Certificate {
+  return new X509Certificate(readFileSync(join(pkiDirectory, tlsFiles.cert)));
+}
+
+/** Reports whether the server's certificate is valid for a DNS name or an IP address. */
+export function isServedName(config: ServerConfig, host: string): boolean {
+  const certificate = readServingCertificate(config);
+  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined;
+}
+
+/**
+ * Issues new certificates if the server's has other names than it must have, or if `isForced` is set. Reports whether
+ * it did.
+ *
+ * @throws UserError or DiskError
+ */
+export async function ensureServerCertificates(
+  directory: string,
+  config: ServerConfig,
+  isForced = false,
+): Promise<boolean> {
+  const canonical = (hosts: readonly string[]): string =>
+    [...new Set(hosts.map((host) => parseIpAddress(host) ?? host))].toSorted().join(' ');
+  const present = (readServingCertificate(config).subjectAltName ?? '')
+    .split(', ')
+    .map((entry) => entry.replace(/^(DNS|IP Address):/, ''));
+  const required = servedNamesOf(config, readApiAccess(directory, config));
+  if (!isForced && canonical(present) === canonical(required)) return false;
+  await issueServerCertificates(
+    await (await loadPki()).loadAuthority(config.pkiDirectory),
+    directory,
+    config,
+  );
+  return true;
+}
+
+/** Renders a server's kubeconfig. If `url` is set, the default context uses it. @throws UserError */
+export async function renderServerKubeconfig(
+  config: ServerConfig,
+  access: ApiAccess,
+  url?: Address,
+): Promise<string> {
+  const front = access.front === undefined ? undefined : { ...config.apiListen, host: access.front };
+  const admin = await loadCertificate(adminUser, join(config.pkiDirectory, 'admin'));
+  return kubeconfig(serversOf(access, config), admin, url ?? front ?? config.apiListen);
+}
+
+export async function writeServerKubeconfig(
+  directory: string,
+  config: ServerConfig,
+  access: ApiAccess,
+): Promise<void> {
+  writeFileAtomically(join(directory, kubeconfigFile), await renderServerKubeconfig(config, access));
+}
+
+/** Serializes the issuing in this process, because a renewal and a change of names write the same files. */
+let issuing: Promise<unknown> = Promise.resolve();
+
+/** Issues new certificates for a server's components and its administrator, and rewrites the kubeconfig. */
+export function issueServerCertificates(
+  ca: Authority,
+  directory: string,
+  config: ServerConfig,
+): Promise<void> {
+  const issued = issuing.then(() => issueAll(ca, directory, config));
+  // The caller handles the failure.
+  issuing = issued.catch(() => {});
+  return issued;
+}
+
+async function issueAll(ca: Authority, directory: string, config: ServerConfig): Promise<void> {
+  const { name, pkiDirectory } = config;
+  const { issueCertificate, saveTlsMaterial } = await loadPki();
   const issue = (
     target: string,
     commonName: string,
     organizations: readonly string[],
     certificateHosts: readonly string[],
   ) =>
-    issueCertificate(ca, { commonName, organizations, hosts: certificateHosts }).then(async (material) => {
-      await saveTlsMaterial(target, material);
-      return material;
-    });
-  const [admin] = await Promise.all([
-    issue(join(pkiDirectory, 'admin'), 'kubernetes-admin', ['system:masters'], []),
+    issueCertificate(ca, { commonName, organizations, hosts: certificateHosts }).then((material) =>
+      saveTlsMaterial(target, material),
+    );
+  await Promise.all([
+    issue(join(pkiDirectory, 'admin'), adminUser, ['system:masters'], []),
     ...serverComponents.map((component) =>
       issue(join(pkiDirectory, component), `system:${component}`, [], []),
     ),
@@ -91,9 +177,10 @@ export async function issueServerCertificates(
   await ensureCaCertificate(pkiDirectory, clusterCa, derivedCas.kubeletServing);
   await issueFrontProxyCertificate(pkiDirectory, clusterCa);
   makeDirectory(join(directory, manifestsDirectory));
-  writeFileAtomically(join(directory, kubeconfigFile), kubeconfig([{ name, apiListen }], admin));
+  const access = readApiAccess(directory, config);
+  await writeServerKubeconfig(directory, config, access);
   // Issue this one last: its age decides when all are renewed, so a crash before this point causes a retry.
-  await issue(pkiDirectory, serverUser(name), ['system:masters'], [...new Set(hosts)]);
+  await issue(pkiDirectory, serverUser(name), ['system:masters'], servedNamesOf(config, access));
 }
 
 /** Checks that no process is using the data directory. @throws UserError if one is */

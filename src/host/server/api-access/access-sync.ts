@@ -1,0 +1,250 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+
+import { ApiError, isApiError } from '../../../api/meta/status.ts';
+import { UserError } from '../../../base/user-error.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { tryHttpGet } from '../../../client/http-get.ts';
+import { configMaps } from '../../../client/resources.ts';
+import { runTogether } from '../../../client/run-together.ts';
+import { createInformer } from '../../../client/shared-informer.ts';
+import { membersPath, type ListedMember } from '../../../cluster/join/join-service.ts';
+import { addressOf } from '../../../etcd/membership/cluster.ts';
+import { runContained } from '../../../platform/containment.ts';
+import { DiskError, NetworkError } from '../../../platform/errors.ts';
+import { tlsFiles } from '../../../platform/os/net/tls.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { Wakeup } from '../../../platform/wakeup.ts';
+import { loadCertificate } from '../../pki/certificates.ts';
+import { isDue } from '../../pki/node-certificate-files.ts';
+import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
+import { ensureServerCertificates, writeServerKubeconfig } from '../server-files.ts';
+import {
+  parseAccessEntry,
+  readApiAccess,
+  sharedNamesOf,
+  virtualIpOf,
+  writeApiAccess,
+  type AccessEntry,
+  type ApiAccess,
+} from './api-access.ts';
+import { chooseFront, probeName } from './front.ts';
+import { locateVirtualIp, runVirtualIp } from './virtual-ip.ts';
+
+const configMap = { namespace: 'kube-system', name: 'drydock-api-access' };
+/** Changes of the membership and of DNS records cause no event. */
+const resyncMillis = 10_000;
+const membersMillisMax = 3000;
+
+export interface ApiAccessOptions {
+  readonly tlsSan: readonly string[];
+  readonly virtualIp?: string;
+}
+
+/** What the running server provides. */
+export interface AccessAdapters {
+  readonly client: ApiClient;
+  /** Resolves once the API server listens. */
+  readonly listening: Promise<void>;
+  /** Makes the API server present the certificate that is now on disk. */
+  readonly reloadCertificate: () => Promise<void>;
+}
+
+/** Keeps a server's certificate, kubeconfig and virtual IP in line with the settings of all servers. */
+export class AccessSync {
+  readonly #directory: string;
+  readonly #config: ServerConfig;
+  readonly #own: AccessEntry;
+  #access: ApiAccess;
+  #isFrontShared = false;
+  #lastWarning = '';
+
+  constructor(directory: string, config: ServerConfig, { tlsSan, virtualIp }: ApiAccessOptions) {
+    this.#directory = directory;
+    this.#config = config;
+    this.#own = { port: config.apiListen.port, tlsSan, ...(virtualIp !== undefined && { virtualIp }) };
+    this.#access = readApiAccess(directory, config);
+  }
+
+  /**
+   * Applies the server's own settings, and renews certificates that are due. Call it before the certificates are loaded.
+   *
+   * @throws UserError
+   */
+  async prepare(): Promise<void> {
+    const config = this.#config;
+    // Report a damaged certificate before anything is derived from it.
+    await loadCertificate(config.name, config.pkiDirectory);
+    await this.#save(this.#access);
+    await ensureServerCertificates(this.#directory, config, isDue(config.pkiDirectory, 'client', Date.now()));
+  }
+
+  async run(platform: Platform, adapters: AccessAdapters, signal: AbortSignal): Promise<void> {
+    const { clock, logger } = platform;
+    const { client } = adapters;
+    const [changed, applied] = [new Wakeup(clock), new Wakeup(clock)];
+    void adapters.listening.then(() => changed.notify());
+    await changed.wait(Infinity, signal);
+    const informer = createInformer(client, platform, configMaps, {
+      namespace: configMap.namespace,
+      fieldSelector: `metadata.name=${configMap.name}`,
+    });
+    const notify = (): void => changed.notify();
+    informer.addHandler({ added: notify, updated: notify, deleted: notify });
+    const reconcile = async (stopping: AbortSignal): Promise<void> => {
+      if (!(await informer.waitForSync(stopping))) return;
+      while (!stopping.aborted) {
+        try {
+          const update = async (access: ApiAccess): Promise<void> => {
+            await this.#save(access);
+            if (await ensureServerCertificates(this.#directory, this.#config)) {
+              await adapters.reloadCertificate();
+              logger.info('reissued the server certificate, because its names changed');
+            }
+            applied.notify();
+          };
+          const published = informer.lister.list()[0]?.data;
+          // Without the ConfigMap, keep the known entries until the other servers have published theirs again.
+          const entries = published === undefined ? this.#access.entries : parseEntries(published);
+          const members = (await this.#fetchMembers(platform)) ?? this.#access.members;
+          await update({ ...this.#access, entries, members });
+          if (!isDeepStrictEqual(parseEntries(published ?? {})[this.#config.name], this.#own))
+            await this.#publish(client);
+          await update(await this.#withProbedFront());
+        } catch (error) {
+          if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type))
+            throw error;
+          this.#warn(platform, 'failed to update the names of the API, retrying', (error as Error).message);
+        }
+        await changed.wait(resyncMillis, stopping);
+      }
+    };
+    await runTogether(
+      [
+        (each) => informer.run(each),
+        (each) => runContained(platform, 'api-access', reconcile, each),
+        (each) => this.#followVirtualIp(platform, client, applied, each),
+      ],
+      signal,
+    );
+  }
+
+  /** Saves `found` with this server's own settings, and updates the kubeconfig. */
+  async #save(found: ApiAccess): Promise<void> {
+    const { members } = found;
+    const entries = { ...found.entries, [this.#config.name]: this.#own };
+    const names = sharedNamesOf({ entries, members });
+    const virtualIp = virtualIpOf({ entries, members });
+    const isOnSubnet = virtualIp !== undefined && typeof locateVirtualIp(virtualIp) !== 'string';
+    const front = isOnSubnet ? virtualIp : names.find((name) => name === found.front);
+    if (front !== found.front) this.#isFrontShared = false;
+    const access = { entries, members, ...(front !== undefined && { front }) };
+    if (!isDeepStrictEqual(access, this.#access)) {
+      // The kubeconfig is written first, so that a crash in between repeats both.
+      await writeServerKubeconfig(this.#directory, this.#config, access);
+      writeApiAccess(this.#directory, access);
+      this.#access = access;
+    }
+  }
+
+  /** Returns the servers that have joined completely, or undefined if the store has no quorum. */
+  async #fetchMembers(platform: Platform): Promise<ApiAccess['members'] | undefined> {
+    const options = { tls: 'mutual', timeoutMillis: membersMillisMax } as const;
+    const response = await tryHttpGet(platform, this.#config.apiListen, membersPath, options);
+    if (response?.status !== 200) return undefined;
+    return (JSON.parse(response.text) as readonly ListedMember[]).flatMap(({ name, peerUrl, votes }) => {
+      const host = addressOf(peerUrl)?.host;
+      return votes && host !== undefined ? [{ name, host }] : [];
+    });
+  }
+
+  async #publish(client: ApiClient): Promise<void> {
+    const { name } = this.#config;
+    const object = {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: configMap,
+      data: { [name]: JSON.stringify(this.#own) },
+    } as const;
+    const { namespace } = configMap;
+    const resource = client.resource(configMaps);
+    await resource
+      .patch(configMap.name, object, { type: 'merge', namespace })
+      .catch(async (error: unknown) => {
+        if (!isApiError(error, 'NotFound')) throw error;
+        await resource.create(object, namespace);
+      });
+  }
+
+  async #withProbedFront(): Promise<ApiAccess> {
+    const access = this.#access;
+    const names = sharedNamesOf(access);
+    const usesVirtualIp = access.front !== undefined && access.front === virtualIpOf(access);
+    if (names.length === 0 || usesVirtualIp || this.#isFrontShared) return access;
+    const { apiListen, pkiDirectory } = this.#config;
+    const ca = readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8');
+    const front = await chooseFront(
+      { names, ownNames: this.#own.tlsSan, serverAddresses: access.members.map(({ host }) => host) },
+      (host) => probeName({ host, port: apiListen.port }, ca),
+    );
+    // A name that does not respond right now stays in the kubeconfig.
+    if (front === undefined) return access;
+    this.#isFrontShared = front.isShared;
+    return { ...access, front: front.name };
+  }
+
+  /** Competes for the cluster's virtual IP, and starts again whenever that changes. */
+  async #followVirtualIp(
+    platform: Platform,
+    client: ApiClient,
+    applied: Wakeup,
+    signal: AbortSignal,
+  ): Promise<void> {
+    // The copy on disk may be outdated.
+    await applied.wait(Infinity, signal);
+    while (!signal.aborted) {
+      const address = virtualIpOf(this.#access);
+      const located = address === undefined ? undefined : this.#locate(address);
+      if (typeof located === 'string')
+        this.#warn(platform, 'this server cannot have the virtual IP', `${address}: ${located}`);
+      else if (this.#own.virtualIp !== undefined && this.#own.virtualIp !== address)
+        this.#warn(
+          platform,
+          'ignoring --virtual-ip',
+          'another server has this address, or another --virtual-ip',
+        );
+      if (located === undefined || typeof located === 'string') {
+        await applied.wait(Infinity, signal);
+        continue;
+      }
+      const stop = new AbortController();
+      const hold = (each: AbortSignal): Promise<void> => runVirtualIp(platform, client, located, each);
+      const holding = runContained(platform, 'virtual-ip', hold, stop.signal);
+      while (!signal.aborted && virtualIpOf(this.#access) === address) await applied.wait(Infinity, signal);
+      stop.abort();
+      await holding;
+    }
+  }
+
+  #locate(address: string): ReturnType<typeof locateVirtualIp> {
+    if (process.getuid?.() !== 0) return 'the server does not run as root';
+    if (!['0.0.0.0', '::'].includes(this.#config.bindHost ?? '')) return '--bind-address excludes it';
+    return locateVirtualIp(address);
+  }
+
+  /** Logs a warning unless it repeats the previous one. */
+  #warn({ logger }: Platform, message: string, problem: string): void {
+    if (this.#lastWarning !== `${message} ${problem}`) logger.warn(message, { problem });
+    this.#lastWarning = `${message} ${problem}`;
+  }
+}
+
+function parseEntries(data: Readonly<Record<string, string>>): ApiAccess['entries'] {
+  return Object.fromEntries(
+    Object.entries(data).flatMap(([name, json]) => {
+      const entry = parseAccessEntry(json);
+      return entry === undefined ? [] : [[name, entry]];
+    }),
+  );
+}

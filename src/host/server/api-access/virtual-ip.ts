@@ -1,0 +1,112 @@
+/** The virtual IP: an address on the servers' subnet that the holder of a Lease assigns to its interface. */
+
+import { networkInterfaces } from 'node:os';
+
+import type { ApiClient } from '../../../client/api-client.ts';
+import { LeaderElector, type LeaderElectionTiming } from '../../../client/leader-elector.ts';
+import { cmd } from '../../../linux/command-text.ts';
+import {
+  hostPrefixOf,
+  parseIpAddress,
+  parseIpPrefix,
+  parseName,
+  prefixContains,
+  type IpAddress,
+  type Name,
+} from '../../../linux/command-values.ts';
+import { NetworkCommandError, NetworkCommands } from '../../../linux/network-commands.ts';
+import { ProcessError } from '../../../platform/errors.ts';
+import type { Platform } from '../../../platform/platform.ts';
+
+const lease = { namespace: 'kube-system', name: 'drydock-virtual-ip' };
+/** Shorter than the timing of other leases, because clients fail until the address has moved. */
+const timing: LeaderElectionTiming = {
+  leaseDurationMillis: 4000,
+  renewDeadlineMillis: 3000,
+  retryPeriodMillis: 500,
+};
+/** The kernel removes the address after this time, in case the server was killed or hangs. */
+const lifetimeSeconds = 8;
+const refreshMillis = 3000;
+/** How long a server that failed to assign the address leaves the lease to the others. */
+const failurePauseMillis = 10_000;
+
+export interface VirtualIp {
+  readonly address: IpAddress;
+  readonly device: Name;
+}
+
+/** Finds the interface that can have `text` as a virtual IP, or returns the reason that there is none. */
+export function locateVirtualIp(text: string, interfaces = networkInterfaces()): VirtualIp | string {
+  const address = parseIpAddress(text)!;
+  const subnets = Object.entries(interfaces).flatMap(([name, assigned = []]) =>
+    assigned.flatMap(({ address: own, cidr, family, internal, netmask }) => {
+      // An address label has the form DEVICE:SUFFIX.
+      const device = parseName(name.split(':')[0]);
+      const prefix = parseIpPrefix(cidr);
+      const isSubnet = family === 'IPv4' && !internal && prefix?.endsWith('/32') === false;
+      return isSubnet && device !== undefined ? [{ device, prefix, own, netmask }] : [];
+    }),
+  );
+  if (subnets.some(({ own }) => own === address)) return 'it is already an address of this host';
+  const subnet = subnets.find(({ prefix }) => prefixContains(prefix, hostPrefixOf(address)));
+  if (subnet === undefined)
+    return `it is not in a subnet of this host (${subnets.map(({ prefix }) => prefix).join(', ') || 'none'})`;
+  const hostBits = ~toInteger(subnet.netmask);
+  if ([0, hostBits].includes(toInteger(address) & hostBits))
+    return `it is the network or broadcast address of ${subnet.prefix}`;
+  return { address, device: subnet.device };
+}
+
+function toInteger(ipv4: string): number {
+  return ipv4.split('.').reduce((sum, byte) => (sum << 8) | Number(byte), 0);
+}
+
+/** Competes for the virtual IP until `signal` aborts, and has the address while it holds the lease. */
+export async function runVirtualIp(
+  platform: Platform,
+  client: ApiClient,
+  { address, device }: VirtualIp,
+  signal: AbortSignal,
+): Promise<void> {
+  const { clock, hostname, logger } = platform;
+  const commands = new NetworkCommands(platform);
+  const prefix = hostPrefixOf(address);
+  // With link scope, the kernel never chooses the address as the source of routed traffic, but does choose it as
+  // the sender of an ARP request for the address itself.
+  const assign = cmd`address replace ${prefix} dev ${device} scope link valid_lft ${lifetimeSeconds} preferred_lft ${lifetimeSeconds}`;
+  // Node has no raw sockets. Probing this entry makes the kernel broadcast the gratuitous ARP requests instead.
+  const announce = cmd`neighbor replace ${address} dev ${device} lladdr ff:ff:ff:ff:ff:ff nud probe`;
+  // Unlike `delete`, `flush` succeeds if there is nothing to remove.
+  const remove = [
+    cmd`neighbor flush to ${address} dev ${device} nud all`,
+    cmd`address flush dev ${device} to ${prefix} scope link`,
+  ];
+  const attempt = async (lines: Parameters<NetworkCommands['ip']>[0]): Promise<boolean> => {
+    try {
+      await commands.ip(lines);
+      return true;
+    } catch (error) {
+      if (!(error instanceof NetworkCommandError || error instanceof ProcessError)) throw error;
+      logger.warn('failed to configure the virtual IP', { address, device, problem: error.message });
+      return false;
+    }
+  };
+  let hasFailed = false;
+  const onStartedLeading = async (leading: AbortSignal): Promise<void> => {
+    logger.info('assigning the virtual IP', { address, device });
+    try {
+      do hasFailed = !(await attempt([assign, announce]));
+      while (!hasFailed && (await clock.sleep(refreshMillis, leading)));
+    } finally {
+      await attempt(remove);
+      logger.info('released the virtual IP', { address, device });
+    }
+  };
+  while (!signal.aborted) {
+    // The identity need not be unique per process, so that a server that was killed resumes without waiting.
+    const elector = new LeaderElector(platform, client, { ...lease, identity: hostname, timing });
+    await elector.run({ onStartedLeading }, signal);
+    if (hasFailed) await clock.sleep(failurePauseMillis, signal);
+  }
+}
