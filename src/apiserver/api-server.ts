@@ -1,4 +1,3 @@
-import type { ProcessStats } from '../base/process-metrics.ts';
 import { runContained } from '../platform/containment.ts';
 import type { HttpResponse, HttpServeOptions, HttpServerRequest } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
@@ -95,8 +94,6 @@ export interface ApiServerOptions
   readonly maxRequestsInflight?: number;
   /** The interval between store compactions, or 0 to disable them. Defaults to five minutes. */
   readonly compactionIntervalMillis?: number | undefined;
-  /** Supplies the `process_*` metrics. It is unset in simulation. */
-  readonly processFacts?: () => ProcessStats;
 }
 
 export const defaultVersion = 'v1.36.0+drydock';
@@ -139,6 +136,7 @@ export class ApiServer {
       authorizationWebhook && new WebhookAuthorizer(platform, authorizationWebhook),
     );
     const flowControl = new FlowControl(platform.clock, {
+      metrics: platform.metrics,
       seats: options.maxRequestsInflight ?? maxRequestsInflightDefault,
       queueTimeoutMillis: (options.requestTimeoutMillis ?? requestTimeoutMillisDefault) / 4,
     });
@@ -159,7 +157,14 @@ export class ApiServer {
     const { authentication } = authenticators;
     this.#chain = new HandlerChain(
       platform,
-      { metrics, authentication, audit: this.#audit, flowControl, authorization, router: this.#router },
+      {
+        metrics: metrics.requests,
+        authentication,
+        audit: this.#audit,
+        flowControl,
+        authorization,
+        router: this.#router,
+      },
       options,
     );
   }
@@ -216,12 +221,14 @@ export class ApiServer {
   }
 
   #createMetrics(version: string): ServerMetrics {
-    return new ServerMetrics(this.#platform.clock, {
+    return new ServerMetrics(this.#platform, {
       version,
       isServed: (info) => this.#router.isServed(info),
-      counts: () => this.#registries.all().map(({ resource, cache }) => [resource, cache.size] as const),
-      processFacts: this.#options.processFacts,
-      containment: this.#platform.containment,
+      counts: () =>
+        this.#registries
+          .all()
+          .flatMap(({ resource, cache }) => (cache.ready ? [[resource, cache.size] as const] : [])),
+      apiServices: () => this.#aggregator.availability(),
     });
   }
 

@@ -14,12 +14,12 @@ import { attributesOf, forbiddenError } from './authorization/authorization.ts';
 import type { Authorization } from './authorization/authorization.ts';
 import type { Admitted, FlowControl } from './flow-control/flow-control.ts';
 import { uuid } from './registry/uuid.ts';
+import type { RequestMeter, RequestMetrics } from './request-metrics.ts';
+import { isLongRunning } from './requests/long-running.ts';
 import { parseRequestInfo } from './requests/request-info.ts';
-import type { RequestInfo } from './requests/request-info.ts';
 import { errorResponse, textResponse, valueResponse } from './requests/responses.ts';
 import type { Router } from './router.ts';
 import { negotiateOrJson } from './serialization/negotiation.ts';
-import type { ServerMetrics } from './server-metrics.ts';
 import { fromEtcdError } from './storage/etcd-failure.ts';
 
 export interface HandlerChainOptions {
@@ -36,7 +36,7 @@ export interface HandlerChainOptions {
 }
 
 interface HandlerChainParts {
-  readonly metrics: ServerMetrics;
+  readonly metrics: RequestMetrics;
   readonly authentication: Authentication;
   readonly audit: Audit | undefined;
   readonly flowControl: FlowControl;
@@ -49,25 +49,6 @@ const timeoutMessage = 'request did not complete within the allotted timeout';
 const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try again later.\n', {
   'retry-after': '1',
 });
-/**
- * These subresources last as long as the client wants, so they bypass flow control. A watch holds its seat
- * only until it has started.
- */
-const longRunningSubresources: ReadonlySet<string> = new Set([
-  'attach',
-  'exec',
-  'log',
-  'portforward',
-  'proxy',
-]);
-
-function isLongRunning(info: RequestInfo): boolean {
-  return (
-    info.isResource &&
-    info.subresource !== undefined &&
-    longRunningSubresources.has(info.subresource.split('/', 1)[0]!)
-  );
-}
 
 /**
  * The filters that every request passes, in order: metrics, timeout, authentication, audit, impersonation,
@@ -106,34 +87,29 @@ export class HandlerChain {
   async #handle(request: HttpServerRequest): Promise<HttpResponse> {
     const info = parseRequestInfo(request.method, request.path);
     const id = request.headers['audit-id'] ?? uuid(this.#platform.random);
-    const ended = this.#parts.metrics.begin(info);
+    const meter = this.#parts.metrics.begin(request, info);
     const isReading = request.method === 'GET' || request.method === 'HEAD';
     const file = isReading ? this.#options.files?.get(info.path) : undefined;
     // The filters add their own headers to this object.
     const headers = { 'audit-id': id, 'cache-control': 'no-cache, private', ...this.#options.headers };
     let response: HttpResponse;
     try {
-      response =
-        file ??
-        (await this.#withTimeout(this.#runFilters(request, info, id, headers))) ??
-        errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
+      const timely = file ?? (await this.#withTimeout(this.#runFilters(meter, id, headers)));
+      if (timely === undefined) meter.isTerminated = true;
+      response = timely ?? errorResponse(timeout(timeoutMessage, 1), negotiateOrJson(request, info.query));
     } catch (error) {
       // Catch it here too, so that the request is counted and no longer in flight.
       response = this.#internalError(request, error);
     }
-    ended(response.status);
+    this.#parts.metrics.end(meter, response.status);
     Object.assign(headers, response.headers);
     if (request.method === 'HEAD') return { ...response, headers, body: emptyBytes };
     const whole = { ...response, headers };
     return this.#options.compress?.(request, whole) ?? whole;
   }
 
-  async #runFilters(
-    given: HttpServerRequest,
-    info: RequestInfo,
-    id: string,
-    headers: Record<string, string>,
-  ): Promise<HttpResponse> {
+  async #runFilters(meter: RequestMeter, id: string, headers: Record<string, string>): Promise<HttpResponse> {
+    const { request: given, info } = meter;
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
     let isAuthenticated = false;
@@ -153,16 +129,21 @@ export class HandlerChain {
       if (user !== caller) trail?.impersonated(user);
       const attributes = user === caller ? callerAttributes : attributesOf(user, info);
       if (!isLongRunning(info)) admitted = await this.#parts.flowControl.admit(attributes);
-      if (admitted !== undefined && admitted.seat === undefined) return finish(tooManyRequestsResponse);
+      meter.excludedMillis = admitted?.waitMillis ?? 0;
+      if (admitted !== undefined && admitted.seat === undefined) {
+        meter.isTerminated = true;
+        return finish(tooManyRequestsResponse);
+      }
       const verdict = await this.#parts.authorization.authorize(attributes);
       trail?.authorized(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
       // As in kube-apiserver, a client that may not make the request learns that first.
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
         throw requestEntityTooLarge(requestBodyBytesMax);
-      const pending = this.#parts.router.route(request, info, user, (key, value) =>
-        trail?.annotated(key, value),
-      );
+      const pending = this.#parts.router.route(request, info, user, {
+        annotate: (key, value) => trail?.annotated(key, value),
+        onWebhookCall: (fromMillis, untilMillis) => meter.exclude(fromMillis, untilMillis),
+      });
       return finish(await pending);
     } catch (error) {
       const serializer = negotiateOrJson(given, info.query);

@@ -1,5 +1,6 @@
 import { methodNotAllowed, unknownResource } from '../api/meta/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../platform/http.ts';
+import { metricsResponse, serveMetricsPage, type Collector } from '../platform/metrics-page.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { Aggregator } from './aggregation/aggregator.ts';
 import type { AuthenticationOptions, Authenticators } from './authentication/authenticators.ts';
@@ -17,9 +18,9 @@ import type { ServedResourcesOptions } from './registry/served-resources.ts';
 import { asPodBinding, legacyBindings } from './requests/legacy-bindings.ts';
 import type { RequestInfo, ResourceRequest } from './requests/request-info.ts';
 import { ResourceHandler } from './requests/resource-handler.ts';
-import { textResponse, valueResponse } from './requests/responses.ts';
+import { valueResponse } from './requests/responses.ts';
 import { unknownPathResponse } from './requests/unknown-path.ts';
-import type { Annotate } from './requests/write-options.ts';
+import type { RequestObserver } from './requests/write-options.ts';
 import type { ServerMetrics } from './server-metrics.ts';
 import { accessReviews } from './virtual/access-reviews.ts';
 import { componentStatuses } from './virtual/component-statuses.ts';
@@ -34,6 +35,8 @@ export interface RouterOptions
     Pick<AuthenticationOptions, 'serviceAccounts'> {
   /** The host name that discovery and OIDC documents give to clients. Defaults to the advertised host. */
   readonly externalHost?: string | undefined;
+  /** The metrics of the other components in this process, which /metrics serves too. */
+  readonly componentMetrics?: ReadonlyMap<string, Collector>;
   /** The minimum duration of a watch whose client sets no timeout. Defaults to 30 minutes. */
   readonly watchSecondsMin?: number | undefined;
   /**
@@ -53,11 +56,9 @@ interface RouterParts {
   readonly health: HealthHandler;
 }
 
-/** The content type of the Prometheus text format. */
-const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
-
 /** Dispatches an authorized request to the handler for its path. */
 export class Router {
+  readonly #platform: Platform;
   readonly #parts: RouterParts;
   readonly #options: RouterOptions;
   readonly #issuer: IssuerDocuments;
@@ -71,6 +72,7 @@ export class Router {
     const { tokens, bearerTokens } = parts.authenticators;
     const { etcd, advertise, watchSecondsMin } = options;
     const publicAddress = { ...advertise, host: options.externalHost ?? advertise.host };
+    this.#platform = platform;
     this.#parts = parts;
     this.#options = options;
     this.#issuer = new IssuerDocuments(tokens, publicAddress, options.serviceAccounts.keysUri);
@@ -113,7 +115,7 @@ export class Router {
   /** Reports whether this server serves the requested resource and subresource itself. */
   isServed(info: RequestInfo): boolean {
     if (!info.isResource) return false;
-    if (this.#virtual.find(info) !== undefined) return true;
+    if (this.#virtual.find(info) !== undefined) return info.subresource === undefined;
     const resource = this.#parts.registries.find(info.group, info.version, info.resource);
     return (
       resource !== undefined &&
@@ -126,12 +128,12 @@ export class Router {
     request: HttpServerRequest,
     info: RequestInfo,
     user: User,
-    annotate: Annotate,
+    observer: RequestObserver,
   ): HttpResponse | Promise<HttpResponse> {
     return (
       this.#parts.aggregator.handle(request, info.path, user) ??
       (info.isResource
-        ? this.#routeResource(request, info, user, annotate)
+        ? this.#routeResource(request, info, user, observer)
         : this.#routeNonResource(request, info, user))
     );
   }
@@ -140,14 +142,14 @@ export class Router {
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
-    annotate: Annotate,
+    observer: RequestObserver,
   ): HttpResponse | Promise<HttpResponse> {
     const virtual = this.#virtual.find(info);
     if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user);
     const binding = asPodBinding(request, info);
-    if (binding !== undefined) return this.#resources.handle(request, binding, user, annotate);
+    if (binding !== undefined) return this.#resources.handle(request, binding, user, observer);
     if (this.#resources.serves(info.group, info.version))
-      return this.#resources.handle(request, info, user, annotate);
+      return this.#resources.handle(request, info, user, observer);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();
     // A group that is not served returns 404 for every method.
     return unknownPathResponse(info.path, this.#options.disabledGroupVersions);
@@ -160,10 +162,12 @@ export class Router {
     if (method !== 'GET' && method !== 'HEAD') throw methodNotAllowed();
     const health = await this.#parts.health.handle(path, query);
     if (health !== undefined) return health;
-    if (path === '/metrics')
-      return textResponse(200, this.#parts.metrics.text(), { 'content-type': metricsType });
-    if (path === '/metrics/slis')
-      return textResponse(200, this.#parts.health.metrics.text(), { 'content-type': metricsType });
+    if (path === '/metrics') {
+      const collect: Collector = () => Promise.resolve(this.#parts.metrics.collect());
+      const page = { name: 'apiserver', collect, host: this.#platform.metrics };
+      return await serveMetricsPage({ ...page, others: this.#options.componentMetrics }, query);
+    }
+    if (path === '/metrics/slis') return metricsResponse(this.#parts.health.metrics.collect());
     const status = this.#debug.read(path);
     if (status !== undefined) return valueResponse(200, await status);
     if (path === tunnelPath) return this.#parts.kubelets.tunnels.accept(request, user);

@@ -1,82 +1,40 @@
 import type { Resource } from '../api/meta/resource.ts';
-import { dictionary } from '../base/dictionary.ts';
-import { Histogram, HistogramFamily, Metrics } from '../base/metrics.ts';
-import type { Counter, CounterFamily } from '../base/metrics.ts';
-import { addProcessMetrics, type ProcessStats } from '../base/process-metrics.ts';
+import type { MetricFamily } from '../base/metrics-text.ts';
+import { Metrics } from '../base/metrics.ts';
+import type { Counter, CounterFamily, Histogram, HistogramFamily } from '../base/metrics.ts';
 import { withOverrides, type EtcdClient, type TxnRequest } from '../etcd/client/client.ts';
-import { addContainmentMetrics, type Containment } from '../platform/containment.ts';
 import type { Clock } from '../platform/clock.ts';
+import { addContainmentMetrics } from '../platform/containment.ts';
+import type { Platform } from '../platform/platform.ts';
 import type { AuditCounters } from './audit/audit.ts';
+import { durationBounds, RequestMetrics } from './request-metrics.ts';
 import type { RequestInfo } from './requests/request-info.ts';
 
-/** Kubernetes' histogram buckets, in seconds. */
-const durationBounds = [
-  0.005, 0.025, 0.05, 0.1, 0.2, 0.4, 0.6, 0.8, 1, 1.25, 1.5, 2, 3, 4, 5, 6, 8, 10, 15, 20, 30, 45, 60,
-];
-const requestLabels = [
-  'component',
-  'dry_run',
-  'group',
-  'resource',
-  'scope',
-  'subresource',
-  'verb',
-  'version',
-];
 const storeLabels = ['group', 'operation', 'resource'];
 
-/** The metrics for one combination of request labels. */
-interface Series {
-  readonly duration: Histogram;
-  readonly byCode: Map<number, Counter>;
-  readonly labels: readonly string[];
+interface Sources {
+  readonly version: string;
+  readonly isServed: (info: RequestInfo) => boolean;
+  /** Returns the number of objects of each resource whose cache is filled. */
+  readonly counts: () => Iterable<readonly [Resource, number]>;
+  /** Returns the name of each APIService that has an extension server, and whether that is available. */
+  readonly apiServices: () => Iterable<readonly [name: string, isAvailable: boolean]>;
 }
 
-/**
- * Serves /metrics, with Kubernetes' metric names. Label values come only from served resources, so a client
- * cannot create unbounded series.
- */
+/** The API server's own metrics, under kube-apiserver's names. */
 export class ServerMetrics {
+  readonly requests: RequestMetrics;
   readonly audit: AuditCounters;
   readonly #metrics = new Metrics();
   readonly #clock: Clock;
-  readonly #served: (info: RequestInfo) => boolean;
-  readonly #requests: CounterFamily;
-  readonly #durations = new HistogramFamily(requestLabels, durationBounds);
-  readonly #storeDurations = new HistogramFamily(storeLabels, durationBounds);
-  readonly #series = new Map<string, Series>();
-  readonly #inflight = { mutating: 0, readOnly: 0 };
+  readonly #storeRequests: CounterFamily;
+  readonly #storeErrors: CounterFamily;
+  readonly #storeDurations: HistogramFamily;
 
-  constructor(
-    clock: Clock,
-    options: {
-      readonly version: string;
-      readonly isServed: (info: RequestInfo) => boolean;
-      readonly counts: () => Iterable<readonly [Resource, number]>;
-      readonly containment: Containment;
-      readonly processFacts?: (() => ProcessStats) | undefined;
-    },
-  ) {
-    const { version, isServed, counts, processFacts } = options;
-    this.#clock = clock;
-    this.#served = isServed;
+  constructor({ clock, containment }: Platform, { version, isServed, counts, apiServices }: Sources) {
     const metrics = this.#metrics;
-    this.#requests = metrics.counters('apiserver_request_total', 'Number of completed requests.', [
-      'code',
-      ...requestLabels,
-    ]);
-    metrics.registerHistogram(
-      'apiserver_request_duration_seconds',
-      'Response latency in seconds, excluding watches.',
-      this.#durations,
-    );
-    metrics.labelled(
-      'apiserver_current_inflight_requests',
-      'Number of requests in flight.',
-      'gauge',
-      ['request_kind'],
-      () => Object.entries(this.#inflight).map(([kind, count]) => [[kind], count]),
-    );
+    this.#clock = clock;
+    this.requests = new RequestMetrics(metrics, clock, isServed);
     this.audit = {
       events: metrics.counter('apiserver_audit_event_total', 'Number of audit events generated.'),
       errors: metrics.counters(
@@ -85,10 +43,17 @@ export class ServerMetrics {
         ['plugin'],
       ),
     };
-    metrics.registerHistogram(
+    this.#storeRequests = metrics.counters('etcd_requests_total', 'Number of etcd requests.', storeLabels);
+    this.#storeErrors = metrics.counters(
+      'etcd_request_errors_total',
+      'Number of etcd requests that failed.',
+      storeLabels,
+    );
+    this.#storeDurations = metrics.histograms(
       'etcd_request_duration_seconds',
       'Latency of etcd requests in seconds.',
-      this.#storeDurations,
+      storeLabels,
+      durationBounds,
     );
     metrics.labelled(
       'apiserver_resource_objects',
@@ -98,46 +63,59 @@ export class ServerMetrics {
       () => Array.from(counts(), ([{ group, resource }, count]) => [[group, resource], count]),
     );
     metrics.labelled(
+      'apiserver_storage_objects',
+      'Number of stored objects, under the name that older dashboards use.',
+      'gauge',
+      ['resource'],
+      () =>
+        Array.from(counts(), ([{ group, resource }, count]) => [
+          [group === '' ? resource : `${resource}.${group}`],
+          count,
+        ]),
+    );
+    metrics.labelled(
+      'aggregator_unavailable_apiservice',
+      '1 if the extension server of an APIService is unavailable, and 0 otherwise.',
+      'gauge',
+      ['name'],
+      () => Array.from(apiServices(), ([name, isAvailable]) => [[name], isAvailable ? 0 : 1]),
+    );
+    const [, major = '', minor = ''] = /^v(\d+)\.(\d+)/.exec(version) ?? [];
+    metrics.gauge(
       'kubernetes_build_info',
       'The Kubernetes version whose API is served.',
-      'gauge',
-      ['git_version'],
-      () => [[[version], 1]],
+      () => 1,
+      () => ({ git_version: version, major, minor }),
     );
-    addContainmentMetrics(metrics, options.containment);
-    if (processFacts !== undefined) addProcessMetrics(metrics, processFacts);
+    addContainmentMetrics(metrics, containment);
   }
 
-  text(): string {
-    return this.#metrics.text();
+  collect(): readonly MetricFamily[] {
+    return this.#metrics.collect();
   }
 
-  /** Records the start of a request. Call the returned function with the response's status code. */
-  begin(info: RequestInfo): (code: number) => void {
-    const kind = info.method === 'GET' || info.method === 'HEAD' ? 'readOnly' : 'mutating';
-    const startedAt = this.#clock.monotonicMillis();
-    this.#inflight[kind]++;
-    return (code) => {
-      this.#inflight[kind]--;
-      const { duration, byCode, labels } = this.#seriesOf(info);
-      if (!info.isResource || info.verb !== 'watch') {
-        duration.observe((this.#clock.monotonicMillis() - startedAt) / 1000);
-      }
-      let counter = byCode.get(code);
-      if (counter === undefined) byCode.set(code, (counter = this.#requests.of(String(code), ...labels)));
-      counter.add();
-    };
-  }
-
-  /** Wraps an etcd client to record the latency of one resource's requests. */
+  /** Wraps an etcd client to count and time one resource's requests. */
   measured(etcd: EtcdClient, { group, resource }: Resource): EtcdClient {
+    const byOperation = new Map<string, readonly [Counter, Histogram]>();
+    const observe = (operation: string, millis: number): void => {
+      let series = byOperation.get(operation);
+      if (series === undefined) {
+        const labels = [group, operation, resource];
+        series = [this.#storeRequests.of(...labels), this.#storeDurations.of(...labels)];
+        byOperation.set(operation, series);
+      }
+      series[0].add();
+      series[1].observe(millis / 1000);
+    };
     const timed = async <T>(operation: string, pending: Promise<T>): Promise<T> => {
       const startedAt = this.#clock.monotonicMillis();
       try {
         return await pending;
+      } catch (error) {
+        this.#storeErrors.of(group, operation, resource).add();
+        throw error;
       } finally {
-        const seconds = (this.#clock.monotonicMillis() - startedAt) / 1000;
-        this.#storeDurations.of(group, operation, resource).observe(seconds);
+        observe(operation, this.#clock.monotonicMillis() - startedAt);
       }
     };
     return withOverrides(etcd, {
@@ -145,42 +123,7 @@ export class ServerMetrics {
       txn: (request) => timed(operationOf(request), etcd.txn(request)),
     });
   }
-
-  #seriesOf(info: RequestInfo): Series {
-    const labels = this.#labelsOf(info);
-    const key = labels.join('\0');
-    let series = this.#series.get(key);
-    if (series === undefined) {
-      series = { duration: this.#durations.of(...labels), byCode: new Map(), labels };
-      this.#series.set(key, series);
-    }
-    return series;
-  }
-
-  /** Returns the label values in the order of `requestLabels`. */
-  #labelsOf(info: RequestInfo): readonly string[] {
-    const verb = verbLabels[info.isResource ? (info.verb ?? '') : info.method] ?? 'other';
-    if (!info.isResource || !this.#served(info)) return ['apiserver', '', '', '', '', '', verb, ''];
-    const { group, resource, version, namespace, name, subresource = '' } = info;
-    const scope = name !== undefined ? 'resource' : namespace !== undefined ? 'namespace' : 'cluster';
-    const dryRun = info.query.get('dryRun') === 'All' ? 'All' : '';
-    return ['apiserver', dryRun, group, resource, scope, subresource, verb, version];
-  }
 }
-
-const verbLabels = dictionary<string>({
-  create: 'POST',
-  update: 'PUT',
-  patch: 'PATCH',
-  delete: 'DELETE',
-  deletecollection: 'DELETECOLLECTION',
-  get: 'GET',
-  list: 'LIST',
-  watch: 'WATCH',
-  GET: 'GET',
-  HEAD: 'HEAD',
-  POST: 'POST',
-});
 
 function operationOf({ compare, success }: TxnRequest): string {
   const [first] = success;

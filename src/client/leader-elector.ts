@@ -8,6 +8,7 @@ import type { Lease } from '../api/types/coordination.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceClient } from './api-client.ts';
+import { LeaderElectionMetrics } from './client-metrics.ts';
 import { leases } from './resources.ts';
 
 export interface LeaderElectionTiming {
@@ -72,6 +73,7 @@ export class LeaderElector {
   constructor(platform: Platform, client: ApiClient, options: LeaderElectorOptions) {
     this.#platform = platform;
     this.#options = options;
+    platform.metrics?.group(LeaderElectionMetrics).electors.set(options.name, this);
     this.#timing = options.timing ?? defaultLeaderElectionTiming;
     const { leaseDurationMillis, renewDeadlineMillis, retryPeriodMillis } = this.#timing;
     // As in client-go, a request that hangs must leave time for a second one before the deadline.

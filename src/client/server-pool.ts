@@ -4,6 +4,7 @@ import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { RestClientMetrics } from './client-metrics.ts';
 import { ServerWatchdog } from './server-watchdog.ts';
 import { StreamGuard } from './stream-guard.ts';
 
@@ -47,6 +48,7 @@ const onlyServerProbeTimeoutMillis = 9000;
 export class ServerPool {
   readonly #platform: Platform;
   readonly #options: ServerPoolOptions;
+  readonly #metrics: RestClientMetrics | undefined;
   /** The server in use. */
   #current: Address;
   readonly #watchdogs = new Map<Address, ServerWatchdog>();
@@ -54,6 +56,7 @@ export class ServerPool {
   constructor(platform: Platform, options: ServerPoolOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#metrics = platform.metrics?.group(RestClientMetrics);
     this.#current = must(this.#servers()[0], 'an API client requires at least one server');
   }
 
@@ -104,12 +107,14 @@ export class ServerPool {
     const stream = this.#guard(server, this.#options.watchIdleMillis, signal);
     try {
       const response = await this.#send(server, request, stream, timeoutMillis);
+      this.#metrics?.observe(server, request.method, response.status);
       this.#watchdogOf(server).watching(stream);
       if (cannotServe(response.status)) this.#failOver(server, `status ${response.status}`);
       return { status: response.status, body: this.#guarded(server, stream, response) };
     } catch (error) {
       stream.close();
       if (stream.endedByCaller && error instanceof NetworkError) return { status: 200, body: nothing() };
+      this.#metrics?.observe(server, request.method, undefined);
       throw this.#streamFailure(server, stream, error);
     }
   }
@@ -142,15 +147,21 @@ export class ServerPool {
     timeoutMillis: number,
   ): Promise<BufferedResponse> {
     const guard = this.#guard(server, timeoutMillis, undefined);
+    const { clock } = this.#platform;
+    const startMillis = clock.monotonicMillis();
+    let status: number | undefined;
     try {
       const response = await this.#send(server, request, guard, timeoutMillis);
       const isWhole = response.body instanceof Uint8Array;
       const body = await readAll(isWhole ? response : { body: this.#chunksOf(server, guard, response) });
       guard.complete();
-      return { status: response.status, body };
+      ({ status } = response);
+      return { status, body };
     } catch (error) {
       guard.close();
       throw error instanceof NetworkError ? failureOf(guard, error) : error;
+    } finally {
+      this.#metrics?.observe(server, request.method, status, clock.monotonicMillis() - startMillis);
     }
   }
 

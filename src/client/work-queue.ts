@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
+import type { QueueMeter } from './client-metrics.ts';
 
 export interface WorkQueueOptions {
   /** The first delay of `addRateLimited` for a key. It doubles with each failure. Defaults to 5 ms. */
@@ -9,6 +10,7 @@ export interface WorkQueueOptions {
    * delay too, so a few seconds of rejections would otherwise stall it for a quarter of an hour.
    */
   readonly maxDelayMillis?: number;
+  readonly meter?: QueueMeter | undefined;
 }
 
 /**
@@ -28,6 +30,7 @@ export class WorkQueue {
   readonly #clock: Clock;
   readonly #baseDelayMillis: number;
   readonly #maxDelayMillis: number;
+  readonly #meter: QueueMeter | undefined;
   /** The waiting keys, in insertion order. */
   readonly #waiting = new Set<string>();
   readonly #processing = new Set<string>();
@@ -42,6 +45,7 @@ export class WorkQueue {
     this.#clock = clock;
     this.#baseDelayMillis = options.baseDelayMillis ?? 5;
     this.#maxDelayMillis = options.maxDelayMillis ?? 60_000;
+    this.#meter = options.meter;
   }
 
   /** The number of keys waiting for a worker. */
@@ -51,6 +55,7 @@ export class WorkQueue {
 
   add(key: string): void {
     if (this.#shutDown) return;
+    this.#meter?.added(key);
     if (this.#processing.has(key)) {
       this.#dirty.add(key);
       return;
@@ -60,6 +65,7 @@ export class WorkQueue {
       this.#waiting.add(key);
     } else {
       this.#processing.add(key);
+      this.#meter?.started(key);
       worker(key);
     }
   }
@@ -83,6 +89,7 @@ export class WorkQueue {
   addRateLimited(key: string): void {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
+    this.#meter?.retried();
     this.addAfter(key, Math.min(this.#maxDelayMillis, this.#baseDelayMillis * 2 ** Math.min(failures, 40)));
   }
 
@@ -101,6 +108,7 @@ export class WorkQueue {
     for (const key of this.#waiting) {
       this.#waiting.delete(key);
       this.#processing.add(key);
+      this.#meter?.started(key);
       return key;
     }
     return new Promise((resolve) => {
@@ -110,6 +118,7 @@ export class WorkQueue {
 
   done(key: string): void {
     assert(this.#processing.delete(key), () => `done() called for ${key}, which is not being processed`);
+    this.#meter?.done(key);
     if (this.#dirty.delete(key)) this.add(key);
   }
 
@@ -118,6 +127,7 @@ export class WorkQueue {
     this.#shutDown = true;
     this.#waiting.clear();
     this.#dirty.clear();
+    this.#meter?.dropped();
     for (const { timer } of this.#delayed.values()) timer.cancel();
     this.#delayed.clear();
     for (const worker of this.#idleWorkers.splice(0)) worker(undefined);

@@ -1,4 +1,5 @@
 import { inParallel } from '../base/parallel.ts';
+import { WorkQueueMetrics } from '../client/client-metrics.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';
 import type { LogFields } from '../platform/logger.ts';
@@ -7,6 +8,35 @@ import { isRequestError } from './request-error.ts';
 
 /** Reconciles one object with its desired state. If it rejects, the key is retried. */
 export type Reconcile = (key: ObjectKey) => Promise<void>;
+
+/** kube-controller-manager's names for the queues that are not named like their controller. */
+const queueNames: ReadonlyMap<string, string> = new Map([
+  ['certificatesigningrequest-approving', 'certificate'],
+  ['clusterrole-aggregation', 'ClusterRoleAggregator'],
+  ['endpoints', 'endpoint'],
+  ['endpointslice', 'endpoint_slice'],
+  ['endpointslice-mirroring', 'endpoint_slice_mirroring'],
+  ['ephemeral-volume', 'ephemeral_volume'],
+  ['garbage-collector', 'garbage_collector_attempt_to_delete'],
+  ['horizontal-pod-autoscaler', 'horizontalpodautoscaler'],
+  ['persistentvolume-protection', 'pvprotection'],
+  ['persistentvolumeclaim-protection', 'pvcprotection'],
+  ['replicationcontroller', 'replicationmanager'],
+  ['resourceclaim', 'resource_claim'],
+  ['resourcequota', 'resource_quota_controller_primary'],
+  ['root-ca-certificate-publisher', 'root_ca_cert_publisher'],
+  ['token-cleaner', 'token_cleaner'],
+  ['ttl', 'ttlcontroller'],
+  ['ttl-after-finished', 'ttl_jobs_to_delete'],
+]);
+
+/** Creates the controller's queue, which reports the `workqueue_*` metrics. */
+export function createWorkQueue({ platform: { clock, metrics }, controller }: ControllerContext): WorkQueue {
+  if (metrics === undefined) return new WorkQueue(clock);
+  const name = controller.replace(/-controller$/, '');
+  const meter = metrics.group(WorkQueueMetrics).createMeter(queueNames.get(name) ?? name, clock);
+  return new WorkQueue(clock, { meter });
+}
 
 /**
  * Returns a controller that reconciles keys with `workers` concurrent workers. `setUp` adds the handlers that
@@ -22,7 +52,7 @@ export function reconcilingController(
     name,
     account,
     start(context) {
-      const queue = new WorkQueue(context.platform.clock);
+      const queue = createWorkQueue(context);
       const reconcile = setUp(context, queue);
       return (signal) => runWorkers(queue, workers, reconcile, context, signal);
     },

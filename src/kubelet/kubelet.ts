@@ -38,6 +38,7 @@ import { PodWorkers } from './pod/workers.ts';
 import { EmbeddedRuntime } from './runtime/embedded-runtime.ts';
 import { ProcessIsolation } from './runtime/isolation/process-isolation.ts';
 import { LoopbackNetwork } from './runtime/loopback-network.ts';
+import { measureRuntime } from './runtime/measured-runtime.ts';
 import { RuntimeError } from './runtime/runtime.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import { configurationOf } from './server/configuration.ts';
@@ -75,7 +76,7 @@ export class Kubelet {
   async run(signal: AbortSignal): Promise<void> {
     const { logger } = this.#platform;
     const { client, nodeName, timing } = this.#options;
-    const runtime = this.#options.runtime ?? (await this.#openRuntime());
+    const runtime = measureRuntime(this.#platform, this.#options.runtime ?? (await this.#openRuntime()));
     const podInformer = createInformer(client, this.#platform, pods, {
       fieldSelector: `spec.nodeName=${nodeName}`,
     });
@@ -151,7 +152,7 @@ export class Kubelet {
       timing,
     };
     const workers = new PodWorkers(context, scope);
-    server.probedPods = () => workers.list();
+    server.workers = () => workers.list();
     server.emptyDirsOf = (uid) => workers.get(uid)?.emptyDirs() ?? [];
     const unsubscribe = runtime.subscribe((podUid) => workers.wake(podUid));
     const { eviction: policy, machineUsage, dataDirectory: directory } = this.#options;

@@ -33,6 +33,8 @@ export interface Identity {
   readonly signedBy?: readonly string[];
   /** The certificate's SHA-256 in lower-case hex. Set only if the listener has `examinesCertificates`. */
   readonly fingerprint?: string;
+  /** When the certificate expires, as wall-clock time. Set together with `fingerprint`. */
+  readonly expiresAtMillis?: number;
 }
 
 /** The PEM certificates and keys with which one side authenticates itself and verifies its peers. */

@@ -52,7 +52,7 @@ import type { PodView } from './state/pod-view.ts';
 import { PodWriter } from './driver/pod-writer.ts';
 import { defaultPolicy } from './policies/registry.ts';
 import { recordingVersion, type RecordedLine } from './driver/recording.ts';
-import type { AttemptResult, SchedulerMetrics } from './driver/scheduler-metrics.ts';
+import { SchedulerMetrics, type AttemptResult } from './driver/scheduler-metrics.ts';
 
 export interface SchedulerOptions
   extends
@@ -72,7 +72,6 @@ export interface SchedulerOptions
    */
   readonly lease?: { readonly namespace: string; readonly name: string } | 'none';
   readonly extenders?: readonly ExtenderConfiguration[];
-  readonly metrics?: SchedulerMetrics;
   /** Omits the writes that only inform users: events, and why a pod is unschedulable. Defaults to false. */
   readonly isQuiet?: boolean;
   /** Receives every input and decision of the core in order, for replay with driver/recording.ts. */
@@ -92,6 +91,8 @@ export class Scheduler {
   constructor(platform: Platform, options: SchedulerOptions) {
     this.#platform = platform;
     this.#options = options;
+    // A candidate that does not lead exports the metrics too.
+    platform.metrics?.group(SchedulerMetrics);
     const incarnation = toHex(platform.random.bytes(4));
     this.#identity = `${options.identity}_${incarnation}`;
   }
@@ -161,6 +162,7 @@ class SchedulingTerm {
   readonly #nodes: Informer<Node>;
   readonly #extenders: Extenders;
   readonly #writer: PodWriter;
+  readonly #metrics: SchedulerMetrics | undefined;
   #requestsOutstanding = 0;
   #decidedAtMillis = 0;
   #wake = (): void => {};
@@ -206,7 +208,8 @@ class SchedulingTerm {
       seed,
       contain: (error, pod) => platform.containment.contain('scheduling-cycle', error, { pod }),
     });
-    if (options.metrics !== undefined) options.metrics.pending = () => this.#core.pendingCounts();
+    this.#metrics = platform.metrics?.group(SchedulerMetrics);
+    this.#metrics?.beginTerm(() => this.#core.pendingCounts(), signal);
     this.#client = createFencedClient(options.client, signal, fencingToken);
     this.#pods = createInformer(this.#client, platform, resources.pods);
     this.#nodes = createInformer(this.#client, platform, resources.nodes);
@@ -227,7 +230,10 @@ class SchedulingTerm {
     pods.addHandler({
       added: (pod) => this.#handleInput({ type: 'pod', pod }),
       updated: (_, pod) => this.#handleInput({ type: 'pod', pod }),
-      deleted: (pod) => this.#handleInput({ type: 'pod-gone', pod }),
+      deleted: (pod) => {
+        this.#metrics?.forget(pod.metadata.uid);
+        this.#handleInput({ type: 'pod-gone', pod });
+      },
     });
     nodes.addHandler({
       added: (node) => this.#handleInput({ type: 'node', node }),
@@ -267,6 +273,7 @@ class SchedulingTerm {
       this.#decidedAtMillis = this.#platform.clock.monotonicMillis();
       const actions = this.#step({ type: 'decide' });
       if (actions.length === 0) await this.#wait(this.#core.nextWakeMillis());
+      else this.#metrics?.observeDecision(this.#platform.clock.monotonicMillis() - this.#decidedAtMillis);
       for (const action of actions) this.#perform(action);
     }
   }
@@ -310,6 +317,7 @@ class SchedulingTerm {
         this.#observeAttempt(action.pod, 'unschedulable', this.#decidedAtMillis);
         return this.#track(this.#writer.reportUnschedulable(action));
       case 'evict':
+        this.#metrics?.observePreemption(action.victims.length);
         return this.#track(this.#evict(action));
       case 'preempt':
         return this.#track(this.#writer.preempt(action));
@@ -393,9 +401,9 @@ class SchedulingTerm {
     }
   }
 
-  #observeAttempt({ shape }: PodView, result: AttemptResult, startedAtMillis: number): void {
-    const millis = this.#platform.clock.monotonicMillis() - startedAtMillis;
-    this.#options.metrics?.observeAttempt(shape.schedulerName, result, millis);
+  #observeAttempt(pod: PodView, result: AttemptResult, startedAtMillis: number): void {
+    this.#metrics?.observeAttempt(pod, result, startedAtMillis, this.#platform.clock.monotonicMillis());
+    if (this.#pods.lister.get(pod.key)?.metadata.uid !== pod.uid) this.#metrics?.forget(pod.uid);
   }
 
   #run(effect: Effect): Promise<void> {

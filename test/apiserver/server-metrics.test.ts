@@ -10,7 +10,7 @@ describe('/metrics', () => {
     for (const name of ['one', 'two']) await h.get(`/api/v1/namespaces/default/${name}`);
     const { text } = await h.get('/metrics');
     expect(text).toContain(
-      'apiserver_request_total{code="201",component="apiserver",dry_run="",group="",resource="configmaps",scope="namespace",subresource="",verb="POST",version="v1"} 1',
+      'apiserver_request_total{code="201",component="apiserver",dry_run="",group="",resource="configmaps",scope="resource",subresource="",verb="POST",version="v1"} 1',
     );
     expect(text).toMatch(/apiserver_request_duration_seconds_count\{.*resource="configmaps".*\} 1/);
     expect(text).toContain('apiserver_current_inflight_requests{request_kind="readOnly"} 1');

@@ -63,10 +63,13 @@ describe('eviction', () => {
     const cache = { name: 'cache', usedBytes: 2048 };
     const limited = { resources: { limits: { 'ephemeral-storage': '1Ki' } } };
     expect(storageExcessOf(podOf(), [{ ...cache, sizeLimit: '2Ki' }])).toBeUndefined();
-    expect(storageExcessOf(podOf(), [{ ...cache, sizeLimit: '1Ki' }])).toBe(
-      'Usage of EmptyDir volume "cache" exceeds the limit "1Ki".',
+    expect(storageExcessOf(podOf(), [{ ...cache, sizeLimit: '1Ki' }])).toEqual({
+      signal: 'emptydirfs.limit',
+      message: 'Usage of EmptyDir volume "cache" exceeds the limit "1Ki".',
+    });
+    expect(storageExcessOf(podOf({ container: limited }), [cache]).message).toContain(
+      'exceeds the total limit',
     );
-    expect(storageExcessOf(podOf({ container: limited }), [cache])).toContain('exceeds the total limit');
     expect(storageExcessOf(podOf({ container: limited }), [{ ...cache, medium: 'Memory' }])).toBeUndefined();
   });
 
@@ -81,7 +84,7 @@ describe('eviction', () => {
         podOf({ spec: { containers } }),
         [{ name: 'cache', usedBytes: emptyDirBytes }],
         [{ name: 'a', writableLayer: { usedBytes: layerBytes }, logs: { usedBytes: 24 } }, { name: 'b' }],
-      );
+      )?.message;
     expect(excess(1000, 1024)).toBeUndefined();
     expect(excess(1001, 0)).toBe('Container a exceeded its local ephemeral storage limit "1Ki".');
     expect(excess(1000, 1025)).toBe(

@@ -71,10 +71,17 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
     expect((await get('/containerLogs/default/web/main', anonymous)).status).toBe(401);
     expect((await get('/containerLogs/default/web/main', otherNode)).status).toBe(403);
     expect((await get('/pods')).status).toBe(200);
-    vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(
-      new RuntimeError('Unavailable', 'the runtime is restarting'),
-    );
-    expect((await get('/metrics')).status).toBe(500);
+    // The fake API server would deny this, so the kubelet decides by the certificate's group alone.
+    const scraper = { user: 'prometheus', groups: ['system:monitoring'] };
+    expect((await get('/metrics/cadvisor', scraper)).status).toBe(200);
+    expect((await get('/pods', scraper)).status).toBe(403);
+    expect((await get('/metrics?component=etcd', scraper)).status).toBe(400);
+    const restarting = new RuntimeError('Unavailable', 'the runtime is restarting');
+    vi.spyOn(runtime, 'listContainers').mockRejectedValueOnce(restarting).mockRejectedValueOnce(restarting);
+    expect((await get('/runningpods')).status).toBe(500);
+    const withoutRuntime = decodeUtf8((await get('/metrics')).body);
+    expect(withoutRuntime).toContain('kubelet_node_name{node="node-1"} 1');
+    expect(withoutRuntime).not.toContain('kubelet_running_pods');
     const waitingResponse = await get('/containerLogs/default/web/main');
     expect([waitingResponse.status, decodeUtf8(waitingResponse.body as Uint8Array)]).toEqual([
       400,

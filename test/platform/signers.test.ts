@@ -85,7 +85,12 @@ it('finds the CA through an intermediate certificate, even when a session is res
 it('ignores unrelated intermediates that a client sends', async () => {
   const { cert, key } = server;
   const fingerprint = new X509Certificate(cert).fingerprint256.replaceAll(':', '').toLowerCase();
-  const kim = { user: 'kim', groups: [], fingerprint };
+  const kim = {
+    user: 'kim',
+    groups: [],
+    fingerprint,
+    expiresAtMillis: Date.parse(new X509Certificate(cert).validTo),
+  };
   expect(await requestThreeTimes(cert + intermediate.certificatePem, key)).toEqual([kim, kim, kim]);
 });
 

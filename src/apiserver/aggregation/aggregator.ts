@@ -71,6 +71,14 @@ export class Aggregator {
     return this.#stale;
   }
 
+  /** Returns the name of each APIService that has an extension server, and whether that is available. */
+  availability(): readonly (readonly [name: string, isAvailable: boolean])[] {
+    return Array.from(this.#remotes, ([groupVersion, { availability }]) => {
+      const { group, version } = splitGroupVersion(groupVersion);
+      return [`${version}.${group}`, availability?.condition.status === 'True'];
+    });
+  }
+
   /** Reports whether an extension server owns this `group/version`, even if it is unavailable. */
   has(groupVersion: string): boolean {
     return this.#remotes.has(groupVersion);

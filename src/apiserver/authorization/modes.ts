@@ -25,6 +25,27 @@ const privilegedGroup: Authorizer = {
   }),
 };
 
+/**
+ * Lets `system:monitoring` read /metrics while the RBAC rules are unknown, as after a restart without a quorum. Its
+ * bootstrap binding grants the same once the rules are loaded.
+ */
+function monitoringWithoutStore(registries: RegistryLookup): Authorizer {
+  const isLoaded = (resource: string): boolean => {
+    const found = registries.find('rbac.authorization.k8s.io', 'v1', resource);
+    return found === undefined || registries.of(found).cache.ready;
+  };
+  return {
+    authorize(attributes) {
+      const isAllowed =
+        attributes.type === 'path' &&
+        attributes.path === '/metrics' &&
+        attributes.user.groups.includes('system:monitoring') &&
+        !(isLoaded('clusterroles') && isLoaded('clusterrolebindings'));
+      return { decision: isAllowed ? 'allow' : 'no-opinion', reason: '' };
+    },
+  };
+}
+
 const alwaysAllow: Authorizer = {
   authorize: () => ({ decision: 'allow', reason: '' }),
   rulesFor: () => ({ rules: [everything, everyPath], incomplete: false, error: '' }),
@@ -48,5 +69,6 @@ export function createAuthorizers(
     RBAC: () => new RbacAuthorizer(rules),
     Webhook: () => must(webhook, 'the Webhook authorization mode requires a webhook'),
   };
-  return [privilegedGroup, ...enabled.map((mode) => create[mode]())];
+  const fallback = enabled.includes('RBAC') ? [monitoringWithoutStore(registries)] : [];
+  return [privilegedGroup, ...enabled.map((mode) => create[mode]()), ...fallback];
 }

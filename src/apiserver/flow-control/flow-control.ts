@@ -1,10 +1,12 @@
 import type { ApiObject } from '../../api/types/meta.ts';
+import type { Metrics } from '../../base/metrics.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Attributes } from '../authorization/authorizer.ts';
 import { mirrorCache } from '../watch/cache-mirror.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { Seat } from './fair-queues.ts';
+import { FlowMetrics } from './flow-metrics.ts';
 import { distinguisherOf, schemaMatches } from './flow-schema.ts';
 import type { FlowSchema } from './flow-schema.ts';
 import { PriorityLevels } from './priority-levels.ts';
@@ -29,6 +31,7 @@ export interface Admitted {
   readonly headers: Readonly<Record<string, string>>;
   /** Undefined if the request is rejected. */
   readonly seat: Seat | undefined;
+  readonly waitMillis: number;
 }
 
 const group = 'flowcontrol.apiserver.k8s.io';
@@ -40,11 +43,20 @@ export class FlowControl {
   readonly #schemas = new Map<string, FlowSchema>();
   readonly #objects = new Map<string, PriorityLevel>();
   readonly #levels: PriorityLevels;
+  readonly #metrics: FlowMetrics | undefined;
   /** Sorted by matching precedence. */
   #ordered: readonly FlowSchema[] = [];
 
-  constructor(clock: Clock, options: { readonly seats: number; readonly queueTimeoutMillis: number }) {
+  constructor(
+    clock: Clock,
+    options: {
+      readonly seats: number;
+      readonly queueTimeoutMillis: number;
+      readonly metrics?: Metrics | undefined;
+    },
+  ) {
     this.#clock = clock;
+    this.#metrics = options.metrics?.group(FlowMetrics);
     this.#levels = new PriorityLevels(clock, options.seats);
     this.#queueTimeoutMillis = options.queueTimeoutMillis;
   }
@@ -89,7 +101,20 @@ export class FlowControl {
       'x-kubernetes-pf-prioritylevel-uid': level.object.metadata.uid,
     };
     const flow = `${schema.metadata.name}\n${distinguisherOf(schema, attributes)}`;
-    return { headers, seat: await level.enter(flow, this.#queueTimeoutMillis) };
+    const startMillis = this.#clock.monotonicMillis();
+    const seat = await level.enter(flow, this.#queueTimeoutMillis);
+    const waitMillis = this.#clock.monotonicMillis() - startMillis;
+    if (seat !== undefined) this.#metrics?.dispatched(schema, waitMillis);
+    else if (level.object.spec.limited?.limitResponse?.type === 'Reject')
+      this.#metrics?.rejected(schema, waitMillis, 'concurrency-limit');
+    // A full queue rejects at once. A timer can fire slightly early, so the wait may be just under the timeout.
+    else
+      this.#metrics?.rejected(
+        schema,
+        waitMillis,
+        waitMillis < this.#queueTimeoutMillis / 2 ? 'queue-full' : 'time-out',
+      );
+    return { headers, seat, waitMillis };
   }
 
   #order(): void {

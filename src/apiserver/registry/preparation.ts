@@ -167,7 +167,7 @@ export class Preparation {
       namespace,
       name,
     }: Pick<AdmissionRequest, 'operation' | 'subresource' | 'namespace' | 'name'>,
-    { dryRun, user, fieldManager, query, pathName, warn, annotate, companions }: UpdateOptions,
+    { dryRun, user, fieldManager, query, pathName, warn, annotate, onWebhookCall, companions }: UpdateOptions,
     object: T,
     old?: ApiObject,
   ): AdmissionRequest & { readonly object: T } {
@@ -187,6 +187,7 @@ export class Preparation {
       pathName,
       warn,
       annotate,
+      onWebhookCall,
       companions,
     };
   }

@@ -35,7 +35,7 @@ import { mediaTypeOf } from '../serialization/negotiation.ts';
 import type { Presentation } from '../serialization/presentation.ts';
 import type { Serializer } from '../serialization/serializer.ts';
 import { managerOf, writeParametersOf } from './write-options.ts';
-import type { Annotate, WriteOptions, WriteParameters } from './write-options.ts';
+import type { RequestObserver, WriteOptions, WriteParameters } from './write-options.ts';
 import { Conversions } from '../registry/conversions.ts';
 import { writerOf } from '../registry/writer.ts';
 
@@ -68,7 +68,7 @@ export class ResourceCall {
   readonly presentation: Presentation;
   /** The messages for the Warning header. */
   readonly warnings = new Set<string>();
-  readonly #annotate: Annotate;
+  readonly #observer: RequestObserver;
   #cachedConversions: Conversions | undefined;
   #parameters: WriteParameters | undefined;
 
@@ -78,7 +78,7 @@ export class ResourceCall {
       readonly request: HttpServerRequest;
       readonly info: ResourceRequest;
       readonly user: User;
-      readonly annotate: Annotate;
+      readonly observer: RequestObserver;
       readonly registry: Registry;
       readonly presentation: Presentation;
     },
@@ -87,7 +87,7 @@ export class ResourceCall {
     this.request = call.request;
     this.info = call.info;
     this.user = call.user;
-    this.#annotate = call.annotate;
+    this.#observer = call.observer;
     this.registry = call.registry;
     this.presentation = call.presentation;
   }
@@ -138,7 +138,8 @@ export class ResourceCall {
       query: this.info.query,
       pathName: this.info.name,
       warn: (message) => void this.warnings.add(message),
-      annotate: this.#annotate,
+      annotate: this.#observer.annotate,
+      onWebhookCall: this.#observer.onWebhookCall,
       fence: token === undefined ? undefined : fenceOf(token),
     };
   }

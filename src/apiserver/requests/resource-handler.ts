@@ -8,7 +8,7 @@ import type { ResourceRequest } from './request-info.ts';
 import { ResourceCall } from './resource-call.ts';
 import type { ServerParts } from './resource-call.ts';
 import { errorResponse, withWarnings } from './responses.ts';
-import type { Annotate } from './write-options.ts';
+import type { RequestObserver } from './write-options.ts';
 import { negotiate, negotiateOrJson } from '../serialization/negotiation.ts';
 import { presentationOf } from '../serialization/presentation.ts';
 import { scaleTable } from '../subresources/scale.ts';
@@ -55,7 +55,7 @@ export class ResourceHandler {
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
-    annotate: Annotate,
+    observer: RequestObserver,
   ): Promise<HttpResponse> {
     const { registries, platform } = this.#parts;
     const resource = registries.find(info.group, info.version, info.resource);
@@ -79,7 +79,7 @@ export class ResourceHandler {
       request,
       info,
       user,
-      annotate,
+      observer,
       registry: registries.of(resource),
       presentation: presentationOf(
         negotiateRepresentation(request, info, resource),

@@ -8,7 +8,7 @@ import type { Fence } from '../storage/fence.ts';
 import { isTrue } from './request-info.ts';
 
 /** The user and the options of a write. */
-export interface WriteOptions {
+export interface WriteOptions extends RequestObserver {
   /** Runs every step except the write to the store. */
   readonly dryRun: boolean;
   readonly user: User;
@@ -20,7 +20,6 @@ export interface WriteOptions {
   readonly pathName?: string | undefined;
   /** Adds a message to the Warning header. */
   readonly warn: (message: string) => void;
-  readonly annotate: Annotate;
   /**
    * Skips admission, for example because it has already run on the subresource request that causes this
    * write.
@@ -30,8 +29,13 @@ export interface WriteOptions {
   readonly fence?: Fence | undefined;
 }
 
-/** Adds an annotation to the request's audit events. */
-export type Annotate = (key: string, value: string) => void;
+/** Receives what the audit log and the metrics record about the handling of a request. */
+export interface RequestObserver {
+  /** Adds an annotation to the request's audit events. */
+  readonly annotate: (key: string, value: string) => void;
+  /** Reports the monotonic times at which an admission webhook was called and responded. */
+  readonly onWebhookCall?: ((fromMillis: number, untilMillis: number) => void) | undefined;
+}
 
 /** The options for the server's own writes. */
 export const ownWrites: WriteOptions = {

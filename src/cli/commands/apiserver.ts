@@ -15,7 +15,6 @@ import {
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
-import { readProcessMetrics } from '../../platform/os/process/own-metrics.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
 import { readAdmission } from '../flags/apiserver/admission.ts';
 import { administratorFile } from '../../host/pki/apiserver-administrator.ts';
@@ -144,7 +143,6 @@ async function runApiServer(
     version: version === false ? defaultVersion : version,
     serviceAccounts,
     checkCertificateRequest,
-    processFacts: readProcessMetrics,
     storageMediaType: flags['storage-media-type'] as StorageMediaType,
     ...authorization,
     // As in kube-apiserver, AlwaysAllow disables anonymous requests, because they would have full access.

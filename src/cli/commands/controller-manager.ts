@@ -3,17 +3,13 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 
 import { legacyCidrProblems } from '../../api/formats/ip.ts';
-import { Metrics } from '../../base/metrics.ts';
-import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';
 import type { ClusterSettings, Controller } from '../../controllers/controller.ts';
 import { controllers, drydockControllers } from '../../controllers/registry.ts';
 import { defaultControllerTiming } from '../../controllers/timing.ts';
-import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { SignCertificate } from '../../platform/credentials.ts';
 import { certificateSignerOf } from '../../platform/os/crypto/certificate-signer.ts';
 import { authorityOf } from '../../platform/os/crypto/pki.ts';
-import { readProcessMetrics } from '../../platform/os/process/own-metrics.ts';
 import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { flagGroups, type FlagName } from '../flags/controller-manager-flag-table.ts';
@@ -90,11 +86,7 @@ async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: A
       nodeStartupGraceMillis: millisOf('node-startup-grace-period'),
     },
   });
-  const metrics = new Metrics();
-  addProcessMetrics(metrics, readProcessMetrics);
-  addContainmentMetrics(metrics, connection.platform.containment);
-  const pages = { '/metrics': () => metrics.text() };
-  const listener = await serveComponentPages('kube-controller-manager', connection, flags, pages);
+  const listener = await serveComponentPages('kube-controller-manager', connection, flags);
   logger.info('starting controllers', { controllers: selected.length });
   try {
     await manager.run(signal);

@@ -3,9 +3,7 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 
 import type { Logger } from '../../platform/logger.ts';
-import { readProcessMetrics } from '../../platform/os/process/own-metrics.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
-import { SchedulerMetrics } from '../../scheduler/driver/scheduler-metrics.ts';
 import { connect } from '../../host/api-connection.ts';
 import { serveComponentPages } from '../flags/component-serving.ts';
 import { openDecisionLog } from '../../host/files/decision-log.ts';
@@ -61,10 +59,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
     userAgent: 'drydock-scheduler',
     logger,
   });
-  const metrics = new SchedulerMetrics(readProcessMetrics, platform.containment);
-  const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags, {
-    '/metrics': () => metrics.text(),
-  });
+  const listener = await serveComponentPages('kube-scheduler', { platform, client }, flags);
   const onDecision = openConfiguredDecisionLog(flags);
   const record = openConfiguredRecording(flags, logger);
   logger.info('starting scheduler', { profiles: [...profiles.keys()].join(',') });
@@ -77,7 +72,6 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
       backoff,
       leaderElection: timing,
       lease: isEnabled ? { namespace, name } : 'none',
-      metrics,
       ...(timeScale !== undefined && { timeScale }),
       ...(extenders.length > 0 && { extenders }),
       ...(onDecision !== undefined && { onDecision }),

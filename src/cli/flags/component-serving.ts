@@ -1,11 +1,14 @@
 import { join } from 'node:path';
 
+import { must } from '../../base/assert.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
+import { addContainmentMetrics } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import { metricsResponse } from '../../platform/metrics-page.ts';
 import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -36,7 +39,7 @@ const tokenReviews = reviews('authentication', 'TokenReview');
 const accessReviews = reviews('authorization', 'SubjectAccessReview');
 
 /**
- * Serves the health endpoints and `pages` over HTTPS. The API server authenticates and authorizes every
+ * Serves the health endpoints and /metrics over HTTPS. The API server authenticates and authorizes every
  * request outside --authorization-always-allow-paths. Returns undefined if --secure-port is 0.
  *
  * @throws UserError
@@ -45,10 +48,11 @@ export async function serveComponentPages(
   component: string,
   { platform, client }: Pick<ApiConnection, 'platform' | 'client'>,
   flags: FlagValues<ServingFlag>,
-  pages: Readonly<Record<string, () => string>>,
 ): Promise<Listener | undefined> {
   const port = integerOption('--secure-port', String(flags['secure-port']), 0, 65_535);
   if (port === 0) return undefined;
+  const metrics = must(platform.metrics);
+  addContainmentMetrics(metrics, platform.containment);
   const alwaysAllowed = listValue(flags['authorization-always-allow-paths']);
   const page = async ({ path, headers, identity }: HttpServerRequest): Promise<HttpResponse> => {
     const [name = ''] = path.split('?');
@@ -58,7 +62,7 @@ export async function serveComponentPages(
         return textResponse(rejection, rejection === 401 ? 'Unauthorized' : 'Forbidden');
     }
     if (['/healthz', '/livez', '/readyz'].includes(name)) return textResponse(200, 'ok');
-    return Object.hasOwn(pages, name) ? textResponse(200, pages[name]!()) : textResponse(404, 'not found');
+    return name === '/metrics' ? metricsResponse(metrics.collect()) : textResponse(404, 'not found');
   };
   const host = String(flags['bind-address']);
   const tls = await readTls(component, flags, host);

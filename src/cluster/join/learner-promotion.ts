@@ -27,6 +27,8 @@ export async function promoteLearner(
       }
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
+      // A voter that restarts without a quorum must still serve its status and metrics.
+      if (await administration.isVoter()) return;
       if (error.message !== loggedReason)
         logger.info('waiting for the store member to catch up', { reason: error.message });
       loggedReason = error.message;

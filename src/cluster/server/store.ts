@@ -1,5 +1,6 @@
 /** The interface between a server and its store member, which runs on another thread on a real host. */
 
+import type { MetricFamily } from '../../base/metrics-text.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import type { MemberOptions } from '../../etcd/member/options.ts';
@@ -19,11 +20,15 @@ export interface StoreMembership {
   remove(id: MemberId): Promise<void>;
   /** Promotes a learner that has caught up to a voter. */
   promote(id: MemberId): Promise<void>;
+  /** Reports whether this member is a voter according to its own state, which needs no quorum. */
+  isVoter(): Promise<boolean>;
 }
 
 export interface ServerStore {
   readonly client: EtcdClient;
   readonly administration: StoreMembership;
+  /** Reads the member's metrics, which needs no quorum. Absent in simulation. */
+  collectMetrics?(): Promise<readonly MetricFamily[]>;
   /** Resolves with the reason when the member fails. */
   readonly failed: Promise<string>;
   /** Transfers leadership, if the member has it, and stops the member. */
@@ -42,6 +47,7 @@ export function membershipOf(member: Member): StoreMembership {
     add: (peerUrl, user) => member.memberAdd([peerUrl], true, user),
     remove: (id) => member.memberRemove(id),
     promote: (id) => member.memberPromote(id),
+    isVoter: () => Promise.resolve(member.members().some(({ id, learner }) => id === member.id && !learner)),
   };
 }
 

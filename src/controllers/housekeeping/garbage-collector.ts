@@ -3,10 +3,10 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { keyOf } from '../../client/informer.ts';
-import { WorkQueue } from '../../client/work-queue.ts';
+import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { ownersPatch } from '../ownership.ts';
-import { forEachParallel, runWorkers } from '../reconcile-loop.ts';
+import { forEachParallel, createWorkQueue, runWorkers } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
 import { decideDependent, decideOwner, waitsForDependents, type OwnerState } from './garbage-decision.ts';
 import { OwnedObjects } from './owned-objects.ts';
@@ -37,7 +37,7 @@ class GarbageCollector {
 
   constructor(context: ControllerContext) {
     this.#context = context;
-    this.#queue = new WorkQueue(context.platform.clock);
+    this.#queue = createWorkQueue(context);
     context.served.addHandler({
       changed: (before, object) => this.#onChange(before, object),
       deleted: (object) => this.#onDelete(object),

@@ -13,9 +13,9 @@ import type { ServedRef } from '../../client/discovery.ts';
 import { keyOf, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import { pods, resourceQuotas, services } from '../../client/resources.ts';
-import { WorkQueue } from '../../client/work-queue.ts';
+import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
-import { runWorkers } from '../reconcile-loop.ts';
+import { createWorkQueue, runWorkers } from '../reconcile-loop.ts';
 
 const workers = 5;
 /** Interval of the full recount. Otherwise, custom resources are recounted only when one is deleted. */
@@ -38,7 +38,7 @@ const countedByContent: ReadonlySet<string> = new Set([
 export const resourceQuota: Controller = {
   name: 'resourcequota-controller',
   start(context) {
-    const queue = new WorkQueue(context.platform.clock);
+    const queue = createWorkQueue(context);
     const { informers, served } = context;
     const { lister } = watchQuotas(context, queue);
     const recount = ({ metadata: { namespace } }: ApiObject): void => {

@@ -1,6 +1,7 @@
 import type { Node } from '../../api/types/node.ts';
 import { isNodeReady } from '../../api/nodes/node-state.ts';
 import { hasEvictionTaint } from './node-health.ts';
+import type { Zone, ZoneMetrics } from './zone-metrics.ts';
 
 /**
  * Rate-limits evictions from unhealthy nodes, per zone (node_lifecycle_controller.go). When many nodes fail
@@ -20,18 +21,15 @@ export interface EvictionRates {
   readonly secondary: number;
 }
 
-interface Zone {
-  count: number;
-  downCount: number;
-}
-
 export class EvictionLimiter {
   readonly #rates: EvictionRates;
+  readonly #metrics: ZoneMetrics | undefined;
   /** The earliest time of the next eviction, by zone. */
   readonly #nextMillis = new Map<string, number>();
 
-  constructor(rates: EvictionRates) {
+  constructor(rates: EvictionRates, metrics?: ZoneMetrics) {
     this.#rates = rates;
+    this.#metrics = metrics;
   }
 
   /**
@@ -52,6 +50,7 @@ export class EvictionLimiter {
       zone.count++;
       if (isDown(node)) zone.downCount++;
     }
+    if (this.#metrics !== undefined) this.#metrics.zones = zones;
     if ([...zones.values()].every(({ count, downCount }) => count === downCount)) return new Set();
     const chosen = new Set<string>();
     for (const node of nodes.filter(isDown)) {
@@ -77,10 +76,16 @@ export class EvictionLimiter {
   #tryAcquire(zone: string, rate: number, nowMillis: number): boolean {
     if (rate === 0 || nowMillis < (this.#nextMillis.get(zone) ?? 0)) return false;
     this.#nextMillis.set(zone, nowMillis + 1000 / rate);
+    this.#metrics?.evictions.of(zone).add();
     return true;
   }
 }
 
+/** Returns the zone's key, which is empty for a node without topology labels. */
 function zoneOf({ metadata: { labels = {} } }: Node): string {
-  return `${labels['topology.kubernetes.io/region'] ?? ''}/${labels['topology.kubernetes.io/zone'] ?? ''}`;
+  const [region = '', zone = ''] = [
+    labels['topology.kubernetes.io/region'],
+    labels['topology.kubernetes.io/zone'],
+  ];
+  return region === '' && zone === '' ? '' : `${region}:${zone}`;
 }

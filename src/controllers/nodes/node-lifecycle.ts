@@ -13,6 +13,7 @@ import { isUnresponsive, nextTaints, observeHeartbeat, unknownConditions } from 
 import type { Heartbeat } from './node-health.ts';
 import { isPodReady } from '../../api/pods/state.ts';
 import { forEachParallel, reportFailure } from '../reconcile-loop.ts';
+import { ZoneMetrics } from './zone-metrics.ts';
 
 const heartbeatNamespace = 'kube-node-lease';
 
@@ -27,12 +28,14 @@ export const nodeLifecycle: Controller = {
   name: 'node-lifecycle-controller',
   account: 'node-controller',
   start(context) {
-    const monitor = new NodeMonitor(context);
+    const metrics = context.platform.metrics?.group(ZoneMetrics);
+    const monitor = new NodeMonitor(context, metrics);
     return async (signal) => {
       const { clock } = context.platform;
       do {
         await monitor.checkAll();
       } while (await clock.sleep(context.timing.nodeMonitorPeriodMillis, signal));
+      if (metrics !== undefined) metrics.zones = new Map();
     };
   },
 };
@@ -48,10 +51,10 @@ class NodeMonitor {
   readonly #limiter: EvictionLimiter;
   #allUnresponsive = false;
 
-  constructor(context: ControllerContext) {
+  constructor(context: ControllerContext, metrics: ZoneMetrics | undefined) {
     const { client, informers } = context;
     this.#context = context;
-    this.#limiter = new EvictionLimiter(context.timing.evictions);
+    this.#limiter = new EvictionLimiter(context.timing.evictions, metrics);
     this.#nodes = client.resource(nodeResource);
     this.#pods = client.resource(podResource);
     this.#nodeLister = informers.get(nodeResource).lister;

@@ -7,45 +7,22 @@ import type { Identity } from '../../platform/network.ts';
 import {
   type Counter,
   type CounterFamily,
+  defaultBounds,
   type Histogram,
   HistogramFamily,
   type Metrics,
 } from '../../base/metrics.ts';
 import { services } from '../proto/services.ts';
-
-/** The names of the status codes by number, as grpc-go spells them. */
-const codeNames = [
-  'OK',
-  'Canceled',
-  'Unknown',
-  'InvalidArgument',
-  'DeadlineExceeded',
-  'NotFound',
-  'AlreadyExists',
-  'PermissionDenied',
-  'ResourceExhausted',
-  'FailedPrecondition',
-  'Aborted',
-  'OutOfRange',
-  'Unimplemented',
-  'Internal',
-  'Unavailable',
-  'DataLoss',
-  'Unauthenticated',
-] as const;
+import { CallCounters, callLabelNames as labelNames, type MethodCounters } from './call-counters.ts';
 
 const watchPath = '/etcdserverpb.Watch/Watch';
-const labelNames = ['grpc_method', 'grpc_service', 'grpc_type'] as const;
-
-/** Prometheus' default buckets. */
-const handlingBounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
 /**
  * Wraps `methods` so that their calls are counted under go-grpc-prometheus' metric names. This allocates one
  * object per call. With a `clock`, calls are also timed (etcd's `--metrics extensive`).
  */
 export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock): GrpcMethods {
-  const handling = new HistogramFamily(labelNames, handlingBounds);
+  const handling = new HistogramFamily(labelNames, defaultBounds);
   if (clock !== undefined) {
     metrics.registerHistogram(
       'grpc_server_handling_seconds',
@@ -53,11 +30,6 @@ export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock
       handling,
     );
   }
-  const handled = metrics.counters(
-    'grpc_server_handled_total',
-    'Total number of RPCs completed on the server, regardless of success or failure.',
-    ['grpc_code', ...labelNames],
-  );
   const received = metrics.counters(
     'grpc_server_msg_received_total',
     'Total number of RPC stream messages received on the server.',
@@ -66,11 +38,6 @@ export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock
   const sent = metrics.counters(
     'grpc_server_msg_sent_total',
     'Total number of gRPC stream messages sent by the server.',
-    labelNames,
-  );
-  const started = metrics.counters(
-    'grpc_server_started_total',
-    'Total number of RPCs started on the server.',
     labelNames,
   );
   const receivedBytes = metrics.counter(
@@ -91,9 +58,7 @@ export function countCalls(methods: GrpcMethods, metrics: Metrics, clock?: Clock
       const type = clientStreams ? 'bidi_stream' : serverStreams ? 'server_stream' : 'unary';
       const labels = [name, service.name, type] as const;
       const counts = new MethodCounts(
-        handled,
-        labels,
-        started.of(...labels),
+        metrics.group(CallCounters).of(labels),
         received.of(...labels),
         sent.of(...labels),
         traffic,
@@ -160,14 +125,10 @@ class MethodCounts {
   readonly started: Counter;
   readonly received: Counter;
   readonly sent: Counter;
-  readonly #family: CounterFamily;
-  readonly #labels: readonly string[];
-  readonly #handled: (Counter | undefined)[] = [];
+  readonly #counters: MethodCounters;
 
   constructor(
-    handled: CounterFamily,
-    labels: readonly string[],
-    started: Counter,
+    counters: MethodCounters,
     received: Counter,
     sent: Counter,
     traffic: Traffic,
@@ -175,17 +136,15 @@ class MethodCounts {
   ) {
     this.timing = timing;
     this.traffic = traffic;
-    this.#family = handled;
-    this.#labels = labels;
-    this.started = started;
+    this.#counters = counters;
+    this.started = counters.started;
     this.received = received;
     this.sent = sent;
-    this.#handled[grpcCode.ok] = handled.of('OK', ...labels);
   }
 
   handled(code: number): void {
     this.open--;
-    (this.#handled[code] ??= this.#family.of(codeNames[code] ?? 'Unknown', ...this.#labels)).add();
+    this.#counters.handled(code);
   }
 }
 

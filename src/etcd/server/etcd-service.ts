@@ -1,7 +1,6 @@
 /** This directory exposes a member to clients: gRPC, the JSON gateway, health checks and metrics. */
 
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { Bcrypt, OpenTokenSigner } from '../../platform/credentials.ts';
 import type { HttpHandler, HttpServeOptions, ServerTls } from '../../platform/http.ts';
 import type { Address, Listener } from '../../platform/network.ts';
@@ -15,10 +14,9 @@ import { Passwords } from '../auth/passwords.ts';
 import { openTokenProvider } from '../auth/token-options.ts';
 import { countCalls } from './call-metrics.ts';
 import { HttpEndpoints } from './http-endpoints.ts';
-import { measureDisk } from '../storage/measured-disk.ts';
-import { Member } from '../member/member.ts';
+import { startMeasuredMember } from '../member/measured-member.ts';
+import type { Member } from '../member/member.ts';
 import type { MemberOptions } from '../member/options.ts';
-import { addMemberMetrics, countLeaderChanges } from '../member/state-metrics.ts';
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics, type ProcessStats } from '../../base/process-metrics.ts';
 import { authService } from '../services/auth.ts';
@@ -100,10 +98,7 @@ export class EtcdService {
    */
   static async start(platform: Platform, options: EtcdServiceOptions): Promise<EtcdService> {
     const metrics = new Metrics();
-    const member = await Member.start(
-      { ...platform, disk: measureDisk(platform.disk, platform.clock, metrics) },
-      { ...options.member, observer: countLeaderChanges(metrics, options.member.observer) },
-    );
+    const member = await startMeasuredMember(platform, options.member, metrics);
     try {
       return await EtcdService.of(platform, member, options, metrics);
     } catch (error) {
@@ -112,15 +107,13 @@ export class EtcdService {
     }
   }
 
-  /** Like `start`, for a member that is already running. The member keeps running if this fails. */
+  /** Like `start`, for a member that `startMeasuredMember` started with `metrics`. The member keeps running if this fails. */
   static async of(
     platform: Platform,
     member: Member,
     options: ClientServingOptions,
-    metrics = new Metrics(),
+    metrics: Metrics,
   ): Promise<EtcdService> {
-    addMemberMetrics(metrics, member);
-    addContainmentMetrics(metrics, platform.containment);
     if (options.processStats !== undefined) addProcessMetrics(metrics, options.processStats);
     const listeners: Listener[] = [];
     try {

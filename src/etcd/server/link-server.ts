@@ -1,13 +1,30 @@
+import type { Metrics } from '../../base/metrics.ts';
+import { grpcCode } from '../../grpc/status.ts';
 import { noContainment } from '../../platform/containment.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { EtcdClient, Event, Watch } from '../client/client.ts';
-import { EtcdError } from '../errors.ts';
+import { EtcdError, grpcCodes } from '../errors.ts';
 import {
   callMethods,
   type CallMethod,
   type ClientMessage,
   type ServerMessage,
 } from '../client/link-protocol.ts';
+import { CallCounters } from './call-counters.ts';
+
+/** The metric labels of the gRPC method that each call corresponds to. */
+const callLabels: Readonly<Record<CallMethod, readonly string[]>> = {
+  range: ['Range', 'etcdserverpb.KV', 'unary'],
+  put: ['Put', 'etcdserverpb.KV', 'unary'],
+  deleteRange: ['DeleteRange', 'etcdserverpb.KV', 'unary'],
+  txn: ['Txn', 'etcdserverpb.KV', 'unary'],
+  compact: ['Compact', 'etcdserverpb.KV', 'unary'],
+  leaseGrant: ['LeaseGrant', 'etcdserverpb.Lease', 'unary'],
+  leaseRevoke: ['LeaseRevoke', 'etcdserverpb.Lease', 'unary'],
+  leaseKeepAlive: ['LeaseKeepAlive', 'etcdserverpb.Lease', 'bidi_stream'],
+  status: ['Status', 'etcdserverpb.Maintenance', 'unary'],
+};
+const watchLabels = ['Watch', 'etcdserverpb.Watch', 'bidi_stream'];
 
 function toPlainEvent({ type, kv, prevKv }: Event): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
@@ -15,17 +32,32 @@ function toPlainEvent({ type, kv, prevKv }: Event): Event {
 
 /**
  * Serves `client` to the other end of `link`. The caller must pass the link's events to the returned
- * receiver.
+ * receiver. Calls are counted in `metrics` like those over gRPC, and each watch counts as a stream.
  */
-export function serveEtcdLink(client: EtcdClient, link: Link, containment = noContainment): LinkEvents {
+export function serveEtcdLink(
+  client: EtcdClient,
+  link: Link,
+  containment = noContainment,
+  metrics?: Metrics,
+): LinkEvents {
   const watches = new Map<number, Watch>();
   const send = (message: ServerMessage): void => link.send(message);
+  const counters = metrics?.group(CallCounters);
+  const callCounters = new Map(callMethods.map((method) => [method, counters?.of(callLabels[method])]));
+  const watchCounters = counters?.of(watchLabels);
+  const forgetWatch = (id: number): void => {
+    if (watches.delete(id)) watchCounters?.handled(grpcCode.ok);
+  };
 
   async function call(id: number, method: CallMethod, args: readonly unknown[]): Promise<void> {
     const run = client[method].bind(client) as (...rest: readonly unknown[]) => Promise<unknown>;
+    const counted = callCounters.get(method);
+    counted?.started.add();
     try {
       send({ type: 'result', id, value: (await run(...args)) ?? null });
+      counted?.handled(grpcCode.ok);
     } catch (error) {
+      counted?.handled(error instanceof EtcdError ? grpcCodes.indexOf(error.code) : grpcCode.unknown);
       if (error instanceof EtcdError)
         return send({ type: 'error', id, code: error.code, message: error.message });
       containment.contain('request', error, { method });
@@ -42,6 +74,7 @@ export function serveEtcdLink(client: EtcdClient, link: Link, containment = noCo
           return;
         case 'watch': {
           const { id } = message;
+          watchCounters?.started.add();
           watches.set(
             id,
             client.watch(message.request, {
@@ -51,7 +84,7 @@ export function serveEtcdLink(client: EtcdClient, link: Link, containment = noCo
                 send({ type: 'watch-events', id, events: events.map(toPlainEvent), revision }),
               progress: (revision) => send({ type: 'watch-progress', id, revision }),
               closed: (end) => {
-                watches.delete(id);
+                forgetWatch(id);
                 send({ type: 'watch-closed', id, ...end });
               },
             }),
@@ -69,13 +102,15 @@ export function serveEtcdLink(client: EtcdClient, link: Link, containment = noCo
           return;
         case 'watch-cancel':
           watches.get(message.id)?.cancel();
-          watches.delete(message.id);
+          forgetWatch(message.id);
           return;
       }
     },
     closed() {
-      for (const watch of watches.values()) watch.cancel();
-      watches.clear();
+      for (const [id, watch] of watches) {
+        watch.cancel();
+        forgetWatch(id);
+      }
     },
   };
 }

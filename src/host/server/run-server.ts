@@ -14,6 +14,7 @@ import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { createComponentPlatform } from '../component.ts';
+import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
 import { isDue } from '../pki/node-certificate-files.ts';
@@ -51,6 +52,7 @@ export async function runServer(
   const access = await prepareAccess(directory, config, options);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
   const listening = deferred<void>();
+  addCertificateMetrics(platform, config.pkiDirectory);
   const adapters = await prepareServer(platform, directory, config, options, listening.resolve);
   const client = createApiClient(platform, {
     servers: config.apiServers,

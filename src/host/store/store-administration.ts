@@ -1,12 +1,15 @@
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 
+import type { MetricFamily } from '../../base/metrics-text.ts';
+import { Metrics } from '../../base/metrics.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import { readSnapshotFile } from '../../etcd/storage/snapshot-file.ts';
 import { membershipOf, type StoreMembership } from '../../cluster/server/store.ts';
 
 /** The calls that a server makes to its store thread, apart from etcd requests. All reject with an EtcdError. */
 export interface StoreAdministration extends StoreMembership {
+  collectMetrics(): Promise<readonly MetricFamily[]>;
   /** Writes a snapshot in the format of `etcdctl snapshot save`. */
   saveSnapshot(path: string): Promise<void>;
 }
@@ -16,15 +19,18 @@ export const administrationMethods = [
   'add',
   'remove',
   'promote',
+  'isVoter',
+  'collectMetrics',
   'saveSnapshot',
 ] as const satisfies readonly (keyof StoreAdministration)[];
 
 const blobBytes = 1024 * 1024;
 
 /** Implements StoreAdministration for a member that runs in this thread. */
-export function administrationOf(member: Member): StoreAdministration {
+export function administrationOf(member: Member, metrics = new Metrics()): StoreAdministration {
   return {
     ...membershipOf(member),
+    collectMetrics: () => Promise.resolve(metrics.collect()),
     async saveSnapshot(path) {
       const view = member.view();
       const file = await open(path, 'w', 0o600);

@@ -1,5 +1,6 @@
 import { chmodSync, rmSync } from 'node:fs';
 
+import { Metrics } from '../../base/metrics.ts';
 import { EtcdService } from '../../etcd/server/etcd-service.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import { createBcrypt } from '../../platform/os/crypto/bcrypt.ts';
@@ -11,22 +12,32 @@ import type { Platform } from '../../platform/platform.ts';
  *
  * @throws NetworkError if the socket cannot be created
  */
-export async function serveOnSocket(platform: Platform, member: Member, path: string): Promise<EtcdService> {
+export async function serveOnSocket(
+  platform: Platform,
+  member: Member,
+  path: string,
+  metrics = new Metrics(),
+): Promise<EtcdService> {
   // Remove the stale socket of a killed process.
   rmSync(path, { force: true });
-  const service = await EtcdService.of(platform, member, {
-    listenClient: [{ host: path, port: 0 }],
-    authToken: 'simple',
-    authTokenTtlSeconds: 300,
-    bcrypt: createBcrypt(),
-    bcryptCost: 10,
-    readFile: () => '',
-    txnOpsMax: 128,
-    requestBytesMax: 1_572_864,
-    progressNotifyMillis: 10_000,
-    // Clients are local, so frequent pings are cheap.
-    keepalive: { minTimeMillis: 500 },
-  });
+  const service = await EtcdService.of(
+    platform,
+    member,
+    {
+      listenClient: [{ host: path, port: 0 }],
+      authToken: 'simple',
+      authTokenTtlSeconds: 300,
+      bcrypt: createBcrypt(),
+      bcryptCost: 10,
+      readFile: () => '',
+      txnOpsMax: 128,
+      requestBytesMax: 1_572_864,
+      progressNotifyMillis: 10_000,
+      // Clients are local, so frequent pings are cheap.
+      keepalive: { minTimeMillis: 500 },
+    },
+    metrics,
+  );
   chmodSync(path, 0o600);
   return service;
 }

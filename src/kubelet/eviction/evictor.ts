@@ -3,6 +3,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
+import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { podUsages } from '../node/usage.ts';
 import type { MachineUsage } from '../node/usage.ts';
 import { qosClassOf } from '../pod/status.ts';
@@ -186,7 +187,8 @@ export class Evictor {
         emptyDirs.set(pod, usages);
         const excess = isEvictable(pod) ? storageExcessOf(pod, usages, containers?.get(uid)) : undefined;
         // No DisruptionTarget condition, because the pod caused this itself.
-        if (excess !== undefined) this.#evict(pod, { message: `${excess} ` }, hardGraceMillis);
+        if (excess !== undefined)
+          this.#evict(pod, excess.signal, { message: `${excess.message} ` }, hardGraceMillis);
       } catch (error) {
         const fields = { pod: `${namespace}/${name}` };
         const problem = containFailure(this.#platform, 'background-task', error, { task, ...fields });
@@ -213,7 +215,7 @@ export class Evictor {
 
   /** Evicts the highest-ranked pod. Only one pod is evicted per check (E1 in eviction.ts). */
   async #evictOne(
-    { pressure, resource, threshold, available, graceMillisMax }: EvictionTrigger,
+    { signal, pressure, resource, threshold, available, graceMillisMax }: EvictionTrigger,
     emptyDirUsages: ReadonlyMap<Pod, readonly EmptyDirUsage[]>,
   ): Promise<void> {
     const { runtime, pods } = this.#options;
@@ -247,7 +249,7 @@ export class Evictor {
       untilMillis: this.#platform.clock.monotonicMillis() + graceMillis,
     };
     const message = `${lowResourceMessage}The pod was using ${used}. `;
-    this.#evict(chosen.pod, { message, condition: disruptionCondition(message) }, graceMillis);
+    this.#evict(chosen.pod, signal, { message, condition: disruptionCondition(message) }, graceMillis);
   }
 
   #isTerminated({ metadata, status }: Pod): boolean {
@@ -255,13 +257,14 @@ export class Evictor {
     return isTerminating || status?.phase === 'Succeeded' || status?.phase === 'Failed';
   }
 
-  #evict(pod: Pod, failure: Omit<PodFailure, 'reason'>, graceMillis: number): void {
+  #evict(pod: Pod, signal: string, failure: Omit<PodFailure, 'reason'>, graceMillis: number): void {
     const worker = this.#options.workers.get(pod.metadata.uid);
     if (worker === undefined || worker.isTerminating) return;
     this.#platform.logger.warn('pod evicted', {
       pod: `${pod.metadata.namespace}/${pod.metadata.name}`,
       message: failure.message,
     });
+    this.#platform.metrics?.group(KubeletMetrics).evictions.of(signal).add();
     worker.fail({ reason: 'Evicted', ...failure }, graceMillis);
   }
 }

@@ -12,25 +12,34 @@ export function hasStorageLimit({ spec }: Pod): boolean {
   return allContainers(spec).some(({ resources }) => resources?.limits?.[resource] !== undefined);
 }
 
-/** Returns the eviction message if the pod exceeds the limit of an emptyDir, of the pod or of a container. */
+/** Returns the eviction message and upstream's signal name if the pod exceeds the limit of an emptyDir, of the pod or of a container. */
 export function storageExcessOf(
   { spec }: Pod,
   emptyDirs: readonly EmptyDirUsage[],
   containers: readonly ContainerStorage[] = [],
-): string | undefined {
+): { readonly signal: string; readonly message: string } | undefined {
   const over = emptyDirs.find(({ sizeLimit, usedBytes }) => exceeds(usedBytes, sizeLimit));
   if (over !== undefined)
-    return `Usage of EmptyDir volume "${over.name}" exceeds the limit "${over.sizeLimit}".`;
+    return {
+      signal: 'emptydirfs.limit',
+      message: `Usage of EmptyDir volume "${over.name}" exceeds the limit "${over.sizeLimit}".`,
+    };
   // As in Kubernetes, a container without a limit adds nothing to the pod's limit.
   const total = podTotals(mapOf(spec), 'limits').get(resource);
   if (total !== undefined && podStorageOf(emptyDirs, containers).usedBytes > quantityValue(total))
-    return `Pod ephemeral local storage usage exceeds the total limit of containers ${formatQuantity(total)}.`;
+    return {
+      signal: 'ephemeralpodfs.limit',
+      message: `Pod ephemeral local storage usage exceeds the total limit of containers ${formatQuantity(total)}.`,
+    };
   for (const container of containers) {
     const limit = allContainers(spec).find(({ name }) => name === container.name)?.resources?.limits?.[
       resource
     ];
     if (exceeds(podStorageOf([], [container]).usedBytes, limit))
-      return `Container ${container.name} exceeded its local ephemeral storage limit "${limit}".`;
+      return {
+        signal: 'ephemeralcontainerfs.limit',
+        message: `Container ${container.name} exceeded its local ephemeral storage limit "${limit}".`,
+      };
   }
   return undefined;
 }

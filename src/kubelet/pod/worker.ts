@@ -9,6 +9,7 @@ import { ContainerStarter } from '../container/starter.ts';
 import { StartTracker, sandboxHold, volumesHold } from '../container/start-tracker.ts';
 import { ContainerStopper } from '../container/stopper.ts';
 import { containFailure, isExpectedFailure, problemOf } from '../failures.ts';
+import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { readHostResolver } from '../node/host-resolver.ts';
 import { planPod, replacesImage } from './actions.ts';
 import type { PodAction, PodPlan } from './actions.ts';
@@ -58,6 +59,9 @@ export class PodWorker {
   readonly #stopper: ContainerStopper;
   readonly #resizer: ContainerResizer;
   readonly #events: PodEvents;
+  readonly #metrics: KubeletMetrics | undefined;
+  /** When the worker first saw the pod, until the pod leaves the Pending phase. */
+  #pendingSinceMillis: number | undefined;
   #pod: Pod;
   #status: PodStatus | undefined;
   #vanished = false;
@@ -71,6 +75,9 @@ export class PodWorker {
     this.#context = context;
     this.#pod = pod;
     this.#status = pod.status;
+    this.#metrics = platform.metrics?.group(KubeletMetrics);
+    if ((pod.status?.phase ?? 'Pending') === 'Pending')
+      this.#pendingSinceMillis = platform.clock.monotonicMillis();
     this.#logger = platform.logger.with({ pod: `${pod.metadata.namespace ?? ''}/${pod.metadata.name}` });
     this.#wakeup = new Wakeup(platform.clock);
     this.#writer = new PodStatusWriter(platform, pods, timing, pod);
@@ -158,6 +165,10 @@ export class PodWorker {
     return this.#probers.counts;
   }
 
+  volumeStates(): ReturnType<PodVolumes['statesOf']> {
+    return this.isTerminated ? [] : this.#volumes.statesOf(this.#pod);
+  }
+
   /** Returns the pod's emptyDir volumes. */
   emptyDirs(): ReturnType<PodVolumes['emptyDirsOf']> {
     return this.#volumes.emptyDirsOf(this.#pod);
@@ -188,11 +199,17 @@ export class PodWorker {
     signal.addEventListener('abort', onAbort, { once: true });
     const writing = this.#writer.run(writerController.signal);
     let consecutiveBugs = 0;
+    let operation = 'create';
     try {
       while (!signal.aborted) {
         let wakeAtMillis: number;
         try {
+          const startMillis = platform.clock.monotonicMillis();
           const next = await this.#sync();
+          this.#metrics?.podWorkerSeconds
+            .of(operation)
+            .observe((platform.clock.monotonicMillis() - startMillis) / 1000);
+          operation = 'sync';
           if (next === 'gone') return;
           wakeAtMillis = next;
           consecutiveBugs = 0;
@@ -271,6 +288,7 @@ export class PodWorker {
       // An update with a terminal phase may have arrived since `status` was built.
       if (this.#vanished || (isTerminal(this.#status) && !isTerminal(status))) return;
       this.#status = status;
+      if (status.phase === 'Running' || status.phase === 'Succeeded') this.#observeStart();
       this.#writer.report(isRunning ? whileRunning(status, this.#pod) : status, plan.terminated);
     };
     const isDeferred = replacesImage(plan, now.containers);
@@ -289,6 +307,13 @@ export class PodWorker {
     } finally {
       timer?.cancel();
     }
+  }
+
+  #observeStart(): void {
+    if (this.#pendingSinceMillis === undefined) return;
+    const millis = this.#context.platform.clock.monotonicMillis() - this.#pendingSinceMillis;
+    this.#metrics?.podStartSeconds.observe(millis / 1000);
+    this.#pendingSinceMillis = undefined;
   }
 
   async #admit({ sandbox }: Observation): Promise<void> {

@@ -295,6 +295,14 @@ export interface ContainerStats {
   readonly cpuUsageNanos: number;
   /** Memory in use that cannot be reclaimed. */
   readonly workingSetBytes: number;
+  /** Details of the memory in use. Absent if not measured. */
+  readonly memory?: { readonly usageBytes: number; readonly rssBytes: number; readonly cacheBytes?: number };
+  /** The enforcement of the CPU limit. Absent if not measured, or if no period of a limit has elapsed. */
+  readonly throttling?: {
+    readonly periods: number;
+    readonly throttledPeriods: number;
+    readonly throttledNanos: number;
+  };
   /** The number of processes and threads. Absent if not measured. */
   readonly processCount?: number;
   /** Disk usage of the container's writable layer. It may be a few seconds old. Absent if not measured. */

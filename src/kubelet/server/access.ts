@@ -11,6 +11,11 @@ import { textResponse } from './responses.ts';
  * available.
  */
 const adminGroup = 'system:masters';
+/**
+ * Certificates of this group may read metrics, as its bootstrap role says. The API server is not consulted, because
+ * metrics matter most while it is down.
+ */
+const monitoringGroup = 'system:monitoring';
 
 /** How long authorization decisions are cached, as in the upstream kubelet. */
 const allowedMillis = 300_000;
@@ -69,6 +74,12 @@ export class KubeletAccess {
           'Unauthorized: present a client certificate of this cluster or a bearer token\n',
         );
       if (caller.groups.includes(adminGroup)) return undefined;
+      if (
+        subresource === 'metrics' &&
+        verb === 'get' &&
+        request.identity?.groups.includes(monitoringGroup) === true
+      )
+        return undefined;
       for (const each of new Set([subresource, 'proxy'])) {
         if (await this.#isAllowed(caller, verb, each)) return undefined;
       }

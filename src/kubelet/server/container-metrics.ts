@@ -1,24 +1,67 @@
 import type { ResourceList } from '../../api/types/node.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
+import type { MetricFamily } from '../../base/metrics-text.ts';
 import { cgroupParentOf, containerResourcesOf } from '../container/resources.ts';
-import type { PodUsage } from '../node/usage.ts';
+import type { ContainerUsage, PodUsage } from '../node/usage.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
-import { familiesText } from './metric-families.ts';
-import type { Sample } from './metric-families.ts';
+import { familiesOf } from './metric-families.ts';
+import type { Family, Sample } from './metric-families.ts';
 
 const nanosPerSecond = 1e9;
 const quotaPeriodMicros = 100_000;
 
+/** The metrics that not every runtime or isolation level measures. */
+const details: readonly (readonly [
+  string,
+  Family[1],
+  string,
+  (usage: ContainerUsage) => number | undefined,
+])[] = [
+  [
+    'container_memory_usage_bytes',
+    'gauge',
+    'Memory in use, including the page cache.',
+    (each) => each.memory?.usageBytes,
+  ],
+  ['container_memory_rss', 'gauge', 'Anonymous memory in bytes.', (each) => each.memory?.rssBytes],
+  ['container_memory_cache', 'gauge', 'Page cache in bytes.', (each) => each.memory?.cacheBytes],
+  [
+    'container_cpu_cfs_periods_total',
+    'counter',
+    'Elapsed periods of the CPU limit.',
+    (each) => each.throttling?.periods,
+  ],
+  [
+    'container_cpu_cfs_throttled_periods_total',
+    'counter',
+    'Periods in which the container reached its CPU limit.',
+    (each) => each.throttling?.throttledPeriods,
+  ],
+  [
+    'container_cpu_cfs_throttled_seconds_total',
+    'counter',
+    'Time for which the container was throttled.',
+    (each) => each.throttling && each.throttling.throttledNanos / nanosPerSecond,
+  ],
+  [
+    'container_fs_usage_bytes',
+    'gauge',
+    'Size of the writable layer.',
+    (each) => each.writableLayer?.usedBytes,
+  ],
+  ['container_threads', 'gauge', 'Number of threads.', (each) => each.processCount],
+];
+
 /**
- * Renders `/metrics/cadvisor`: the cAdvisor metrics that runtimes can supply, under the names that dashboards
+ * Returns the metrics of `/metrics/cadvisor`: those that runtimes can supply, under the names that dashboards
  * and alerts expect. Pod-level series have an empty `container` label.
  */
 export function containerMetrics(
   capacity: ResourceList,
   pods: readonly PodUsage[],
   nowMillis: number,
-): string {
+): readonly MetricFamily[] {
   const labelsOf = (
     { pod }: PodUsage,
     container?: PodUsage['containers'][number],
@@ -42,8 +85,13 @@ export function containerMetrics(
         (each) => [{ ...labelsOf(usage, each), ...more }, value(each), each.atMillis] as const,
       ),
     ]);
-  const ofContainers = (value: (container: PodUsage['containers'][number]) => number): Sample[] =>
-    pods.flatMap((usage) => usage.containers.map((each) => [labelsOf(usage, each), value(each)] as const));
+  const ofContainers = (value: (container: ContainerUsage) => number | undefined): Sample[] =>
+    pods.flatMap((usage) =>
+      usage.containers.flatMap((each): Sample[] => {
+        const measured = value(each);
+        return measured === undefined ? [] : [[labelsOf(usage, each), measured]];
+      }),
+    );
   const limits = (value: (resources: ContainerResources) => number | undefined): Sample[] =>
     pods.flatMap((usage) =>
       usage.containers.flatMap((each) => {
@@ -55,7 +103,7 @@ export function containerMetrics(
   const sizeOf = (resource: string): Sample[] => [
     [{}, quantityValue(mustParseQuantity(capacity[resource] ?? '0'))],
   ];
-  return familiesText([
+  return familiesOf([
     [
       'container_cpu_usage_seconds_total',
       'counter',
@@ -68,6 +116,7 @@ export function containerMetrics(
       'Current working set in bytes.',
       used(({ workingSetBytes }) => workingSetBytes),
     ],
+    ...details.map(([name, type, help, value]): Family => [name, type, help, ofContainers(value)]),
     [
       'container_last_seen',
       'gauge',

@@ -7,6 +7,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { addContainmentMetrics } from '../../platform/containment.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import { metricsResponse, serveMetricsPage, type Collector } from '../../platform/metrics-page.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container/command.ts';
@@ -22,6 +23,7 @@ import { containerLogs } from './container-logs.ts';
 import { containerMetrics } from './container-metrics.ts';
 import { probeMetrics, type ProbedPod } from './probe-metrics.ts';
 import { resourceMetrics } from './resource-metrics.ts';
+import { stateMetrics, type PodWithVolumes } from './state-metrics.ts';
 import { statsSummary } from './stats-summary.ts';
 import { StreamServer } from './stream-server.ts';
 
@@ -39,6 +41,8 @@ export interface KubeletServerOptions {
   readonly directory: string;
   /** The KubeletConfiguration that `/configz` serves. */
   readonly configuration: object;
+  /** The metrics of the other components in this process, which `/metrics` serves too. */
+  readonly componentMetrics?: ReadonlyMap<string, Collector> | undefined;
 }
 
 /** The timeout of a command run through `/run`. */
@@ -60,8 +64,8 @@ type Route = (routeRequest: RouteRequest) => HttpResponse | Promise<HttpResponse
  * authorization (access.ts).
  */
 export class KubeletServer {
-  /** Returns the pods and their probe counts. There are none until the pods have workers. */
-  probedPods: () => readonly ProbedPod[] = () => [];
+  /** Returns the pods with their probe counts and volumes. There are none until the pods have workers. */
+  workers: () => readonly (ProbedPod & PodWithVolumes)[] = () => [];
   /** Returns the emptyDirs of a pod. There are none until the pods have workers. */
   emptyDirsOf: (podUid: string) => readonly EmptyDir[] = () => [];
   readonly #platform: Platform;
@@ -69,10 +73,6 @@ export class KubeletServer {
   readonly #streams: StreamServer;
   readonly #access: KubeletAccess;
   readonly #metrics = new Metrics();
-  #running: { readonly pods: number; readonly containers: ReadonlyMap<string, number> } = {
-    pods: 0,
-    containers: new Map(),
-  };
   /** GET handlers, by the first path segment. */
   readonly #routes: Readonly<Record<string, Route>>;
 
@@ -82,33 +82,13 @@ export class KubeletServer {
     this.#streams = new StreamServer(platform, options);
     this.#access = new KubeletAccess(platform, options.client, options.nodeName);
     addContainmentMetrics(this.#metrics, platform.containment);
-    this.#metrics.gauge(
-      'kubelet_node_name',
-      "The node's name. The count is always 1.",
-      () => 1,
-      () => ({
-        node: options.nodeName,
-      }),
-    );
-    this.#metrics.gauge(
-      'kubelet_running_pods',
-      'Number of pods that have a running pod sandbox',
-      () => this.#running.pods,
-    );
-    this.#metrics.labelled(
-      'kubelet_running_containers',
-      'Number of containers currently running',
-      'gauge',
-      ['container_state'],
-      () => Array.from(this.#running.containers, ([state, count]) => [[state], count] as const),
-    );
     const { runtime, pods, configuration } = options;
     this.#routes = dictionary<Route>({
       pods: () => jsonResponse(podList(pods.list())),
       runningpods: () => this.#runningPods(),
       configz: () => jsonResponse({ kubeletconfig: configuration }),
       stats: ({ segments: [which] }) => (which === 'summary' ? this.#summary() : notFound),
-      metrics: ({ segments: [which] }) => this.#serveMetrics(which),
+      metrics: ({ segments: [which], query }) => this.#serveMetrics(which, query),
       containerLogs: ({ segments, query }) =>
         segments.length === 3
           ? containerLogs({ runtime, pods, nowMillis: platform.clock.wallMillis() }, segments, query)
@@ -178,7 +158,7 @@ export class KubeletServer {
     return jsonResponse(statsSummary(nodeName, machineUsage?.(), diskSpace, usages, clock.wallMillis()));
   }
 
-  async #serveMetrics(which: string | undefined): Promise<HttpResponse> {
+  async #serveMetrics(which: string | undefined, query: URLSearchParams): Promise<HttpResponse> {
     const { runtime, pods, machineUsage, capacity } = this.#options;
     if (which === 'resource') {
       const usages = await podUsages(runtime, pods);
@@ -188,16 +168,14 @@ export class KubeletServer {
       const usages = await podUsages(runtime, pods);
       return metricsResponse(containerMetrics(capacity, usages, this.#platform.clock.wallMillis()));
     }
-    if (which === 'probes') return metricsResponse(probeMetrics(this.probedPods()));
+    if (which === 'probes') return metricsResponse(probeMetrics(this.workers()));
     if (which !== undefined) return notFound;
-    const containers = new Map<string, number>();
-    for (const { state } of await runtime.listContainers()) {
-      const name = state.toLowerCase();
-      containers.set(name, (containers.get(name) ?? 0) + 1);
-    }
-    const sandboxes = (await runtime.listPodSandbox()).filter(({ state }) => state === 'Ready');
-    this.#running = { pods: sandboxes.length, containers };
-    return metricsResponse(this.#metrics.text());
+    const collect: Collector = async () => [
+      ...this.#metrics.collect(),
+      ...(await stateMetrics(this.#platform.files, this.#options, this.workers())),
+    ];
+    const page = { name: 'kubelet', collect, host: this.#platform.metrics };
+    return await serveMetricsPage({ ...page, others: this.#options.componentMetrics }, query);
   }
 
   /** Serves `POST /run/NS/POD/CONTAINER?cmd=ls`, which returns a command's output without streaming. */
@@ -225,11 +203,4 @@ const notFound = textResponse(404, '404 page not found\n');
 
 function podList(items: readonly object[]): object {
   return { kind: 'PodList', apiVersion: 'v1', metadata: {}, items };
-}
-
-function metricsResponse(text: string): HttpResponse {
-  return {
-    ...textResponse(200, text),
-    headers: { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' },
-  };
 }

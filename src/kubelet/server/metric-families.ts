@@ -1,5 +1,7 @@
+import { sampleOf, type Labels, type MetricFamily } from '../../base/metrics-text.ts';
+
 /** One sample: its labels, its value and an optional wall-clock timestamp. */
-export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number, atMillis?: number];
+export type Sample = readonly [labels: Labels, value: number, atMillis?: number];
 
 export type Family = readonly [
   name: string,
@@ -8,20 +10,14 @@ export type Family = readonly [
   samples: readonly Sample[],
 ];
 
-/** Renders the Prometheus text format 0.0.4. Families without samples are omitted. */
-export function familiesText(families: readonly Family[]): string {
-  return families
+/** Converts a table of metrics that were measured for one scrape. Families without samples are omitted. */
+export function familiesOf(table: readonly Family[]): readonly MetricFamily[] {
+  return table
     .filter(([, , , samples]) => samples.length > 0)
-    .map(
-      ([name, type, help, samples]) =>
-        `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${samples.map((sample) => `${name}${textOf(sample)}\n`).join('')}`,
-    )
-    .join('');
-}
-
-/** Formats a sample. Label values are not escaped, because Kubernetes names contain no special characters. */
-function textOf([labels, value, atMillis]: Sample): string {
-  const pairs = Object.entries(labels).map(([name, text]) => `${name}="${text}"`);
-  const set = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-  return `${set} ${value}${atMillis === undefined ? '' : ` ${Math.round(atMillis)}`}`;
+    .map(([name, type, help, samples]) => ({
+      name,
+      type,
+      help,
+      samples: samples.map((sample) => sampleOf(...sample)),
+    }));
 }

@@ -1,6 +1,7 @@
 import type { Pod } from '../../api/types/pod.ts';
+import type { MetricFamily } from '../../base/metrics-text.ts';
 import type { ProbeCount } from '../container/prober.ts';
-import { familiesText, type Sample } from './metric-families.ts';
+import { familiesOf, type Sample } from './metric-families.ts';
 
 export interface ProbedPod {
   readonly pod: Pod;
@@ -9,15 +10,13 @@ export interface ProbedPod {
 
 const results = { success: 'successful', failure: 'failed', unknown: 'unknown' } as const;
 
-/** Renders `/metrics/probes`. A container's counts start from zero when it restarts. */
-export function probeMetrics(pods: readonly ProbedPod[]): string {
+/** Returns the metrics of `/metrics/probes`. A container's counts start from zero when it restarts. */
+export function probeMetrics(pods: readonly ProbedPod[]): readonly MetricFamily[] {
   const samples = pods.flatMap(({ pod: { metadata }, probeCounts }) =>
     probeCounts.map(({ container, kind, outcome, count }): Sample => {
       const { name: pod, namespace = '', uid } = metadata;
       return [{ container, namespace, pod, pod_uid: uid, probe_type: kind, result: results[outcome] }, count];
     }),
   );
-  return familiesText([
-    ['prober_probe_total', 'counter', 'Probes of a container, by their result.', samples],
-  ]);
+  return familiesOf([['prober_probe_total', 'counter', 'Probes of a container, by their result.', samples]]);
 }

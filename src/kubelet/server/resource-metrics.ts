@@ -1,18 +1,19 @@
+import type { MetricFamily } from '../../base/metrics-text.ts';
 import type { MachineUsage, PodUsage } from '../node/usage.ts';
-import { familiesText } from './metric-families.ts';
+import { familiesOf } from './metric-families.ts';
 import type { Family, Sample } from './metric-families.ts';
 
 const nanosPerSecond = 1e9;
 
 /**
- * Renders `/metrics/resource`, the source for `kubectl top` and the autoscaler, in the Prometheus text
- * format. Samples carry the time of their measurement.
+ * Returns the metrics of `/metrics/resource`, the source for `kubectl top` and the autoscaler.
+ * Samples carry the time of their measurement.
  */
 export function resourceMetrics(
   node: MachineUsage | undefined,
   pods: readonly PodUsage[],
   nowMillis: number,
-): string {
+): readonly MetricFamily[] {
   const podLabels = ({ pod }: PodUsage): Record<string, string> => ({
     namespace: pod.metadata.namespace ?? '',
     pod: pod.metadata.name,
@@ -79,5 +80,5 @@ export function resourceMetrics(
         ] as const,
     ),
   ];
-  return familiesText(families);
+  return familiesOf(families);
 }

@@ -5,6 +5,7 @@ import type { Volume } from '../../api/types/volumes.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
+import { KubeletMetrics } from '../kubelet-metrics.ts';
 import { checkRelativePath, normalizeContainerPath } from '../pod/paths.ts';
 import type { EmptyDir } from '../pod/storage.ts';
 import type { Mount } from '../runtime/runtime.ts';
@@ -14,7 +15,7 @@ import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
 import { expandSubPath, resolveSubPath } from './sub-path.ts';
 import { VolumeError } from './volume.ts';
-import type { ImageSource, Payload, VolumeObjects } from './volume.ts';
+import type { VolumeState, ImageSource, Payload, VolumeObjects } from './volume.ts';
 
 export interface PodVolumesOptions {
   /** The pod's own directory, which is created on demand. */
@@ -25,6 +26,16 @@ export interface PodVolumesOptions {
   /** The node's capacity. */
   readonly capacity: ResourceList;
 }
+
+/** The upstream plugins whose names differ from the field that selects them. */
+const pluginNames: Readonly<Record<string, string>> = {
+  configMap: 'configmap',
+  downwardAPI: 'downward-api',
+  emptyDir: 'empty-dir',
+  ephemeral: 'local-volume',
+  hostPath: 'host-path',
+  persistentVolumeClaim: 'local-volume',
+};
 
 interface ReadyVolume {
   readonly path: string;
@@ -59,13 +70,11 @@ export class PodVolumes {
    * @returns the error message of the first volume that is not ready, or undefined if all are ready
    */
   async setUp(pod: Pod): Promise<string | undefined> {
-    const mounted = new Set(
-      allContainers(pod.spec).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)),
-    );
+    const { clock, metrics } = this.#platform;
     let missing: string | undefined;
     // Continue after a failure, because the token volume comes last and must still be refreshed.
-    for (const volume of volumesOf(pod)) {
-      if (!mounted.has(volume.name)) continue;
+    for (const volume of mountedVolumesOf(pod)) {
+      const startMillis = this.#ready.has(volume.name) ? undefined : clock.monotonicMillis();
       try {
         await this.#setUp(volume, pod);
       } catch (error) {
@@ -77,6 +86,9 @@ export class PodVolumes {
             problem,
           });
       }
+      if (startMillis === undefined) continue;
+      const millis = clock.monotonicMillis() - startMillis;
+      metrics?.group(KubeletMetrics).observeMount(pluginOf(volume), this.#ready.has(volume.name), millis);
     }
     return missing;
   }
@@ -136,6 +148,17 @@ export class PodVolumes {
     });
   }
 
+  statesOf(pod: Pod): readonly VolumeState[] {
+    return mountedVolumesOf(pod).map((volume) => ({
+      plugin: pluginOf(volume),
+      path: this.#ready.get(volume.name)?.path,
+      claimName:
+        volume.ephemeral === undefined
+          ? volume.persistentVolumeClaim?.claimName
+          : `${pod.metadata.name}-${volume.name}`,
+    }));
+  }
+
   /** Removes all data that belongs to the pod. Idempotent. */
   async tearDown(): Promise<void> {
     this.#ready.clear();
@@ -192,6 +215,18 @@ function checkPayloadPath(path: string): void {
   // Names that start with two dots belong to the payload writer.
   const problem = path.startsWith('..') ? "must not start with '..'" : checkRelativePath(path);
   if (problem !== undefined) throw new VolumeError(`invalid file path ${JSON.stringify(path)}: ${problem}`);
+}
+
+function mountedVolumesOf(pod: Pod): readonly Volume[] {
+  const mounted = new Set(
+    allContainers(pod.spec).flatMap(({ volumeMounts = [] }) => volumeMounts.map(({ name }) => name)),
+  );
+  return volumesOf(pod).filter(({ name }) => mounted.has(name));
+}
+
+function pluginOf(volume: Volume): string {
+  const source = volumeKinds.find((kind) => volume[kind.source] !== undefined)?.source;
+  return `kubernetes.io/${pluginNames[source ?? ''] ?? source ?? 'unsupported'}`;
 }
 
 function volumesOf(pod: Pod): readonly Volume[] {

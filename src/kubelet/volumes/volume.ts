@@ -66,6 +66,15 @@ export type VolumeContent =
   /** An image that the runtime mounts. */
   | { readonly image: ImageSource };
 
+/** A volume that a pod's containers mount, as the metrics report it. */
+export interface VolumeState {
+  /** The name of the upstream volume plugin for its type. */
+  readonly plugin: string;
+  /** Undefined until the volume is set up. */
+  readonly path: string | undefined;
+  readonly claimName: string | undefined;
+}
+
 export interface ImageSource {
   readonly reference: string;
   readonly pullPolicy?: string;

@@ -11,6 +11,8 @@
  * - O5: closing a listener closes its connections, and leaves nothing that keeps the process alive.
  */
 
+import { Metrics } from '../../base/metrics.ts';
+import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { noFaultPoints } from '../fault-points.ts';
 import type { Logger } from '../logger.ts';
 import type { Platform } from '../platform.ts';
@@ -22,6 +24,7 @@ import { OsFiles } from './disk/os-files.ts';
 import { OsHttp } from './http/os-http.ts';
 import { OsLinks } from './net/os-links.ts';
 import { OsProcesses } from './process/os-processes.ts';
+import { readProcessMetrics } from './process/own-metrics.ts';
 import { OsRandom } from './os-random.ts';
 import { OsStreams } from './net/os-streams.ts';
 import type { TlsMaterial } from './net/tls.ts';
@@ -52,6 +55,8 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const containment = createOsContainment(logger);
   const http = new OsHttp(options.tls, containment);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
+  const metrics = new Metrics();
+  addProcessMetrics(metrics, readProcessMetrics);
   return {
     hostname: options.hostname,
     clock: new OsClock(),
@@ -66,6 +71,7 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     processes: new OsProcesses(),
     logger,
     containment,
+    metrics,
     faults: noFaultPoints,
     renewTls(tls) {
       http.renewTls(tls);

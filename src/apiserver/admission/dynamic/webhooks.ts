@@ -11,6 +11,7 @@ import { mutatedObject } from './mutated-object.ts';
 import { asRequested, inVersion } from './request-versions.ts';
 import { AccessChecks } from './access-checks.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
+import { WebhookMetrics } from './webhook-metrics.ts';
 
 /** The domain of the audit annotations about webhooks. */
 const prefix = 'webhook.admission.k8s.io';
@@ -141,7 +142,15 @@ async function invokeWebhook<R extends AdmissionRequest>(
     throw badRequest(`admission webhook "${name}" does not support dry run`);
   }
   const request = await inVersion(context, original, version);
+  const { clock, metrics } = context.platform;
+  const startMillis = clock.monotonicMillis();
   const response = await callWebhook(context, request, webhook);
+  const millis = clock.monotonicMillis() - startMillis;
+  original.onWebhookCall?.(startMillis, startMillis + millis);
+  const type = auditKey.startsWith('mutating') ? 'admit' : 'validating';
+  metrics
+    ?.group(WebhookMetrics)
+    .observe({ name, operation: original.operation, type, failsOpen, millis }, response);
   if (!response.ok) {
     context.platform.logger.warn('failed to call admission webhook', { name, error: response.error });
     if (!failsOpen) throw webhookFailure(name, response.error);

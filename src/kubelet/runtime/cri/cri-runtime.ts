@@ -359,6 +359,10 @@ export class CriRuntime implements Runtime {
         containerId: attributes.id,
         cpuUsageNanos: cpu.usageCoreNanoSeconds?.value ?? 0,
         workingSetBytes: memory.workingSetBytes?.value ?? 0,
+        ...(memory.usageBytes &&
+          memory.rssBytes && {
+            memory: { usageBytes: memory.usageBytes.value, rssBytes: memory.rssBytes.value },
+          }),
         ...(usedBytes && {
           writableLayer: { usedBytes: usedBytes.value, inodesUsed: inodesUsed?.value ?? 0 },
         }),

@@ -218,7 +218,15 @@ const FilesystemUsage = message('FilesystemUsage', {
 const ContainerStats = message('ContainerStats', {
   attributes: part(1, message('ContainerAttributes', { id: string(1) })),
   cpu: part(2, message('CpuUsage', { timestamp: int64(1), usage_core_nano_seconds: part(2, UInt64Value) })),
-  memory: part(3, message('MemoryUsage', { timestamp: int64(1), working_set_bytes: part(2, UInt64Value) })),
+  memory: part(
+    3,
+    message('MemoryUsage', {
+      timestamp: int64(1),
+      working_set_bytes: part(2, UInt64Value),
+      usage_bytes: part(4, UInt64Value),
+      rss_bytes: part(5, UInt64Value),
+    }),
+  ),
   writable_layer: part(4, FilesystemUsage),
 });
 

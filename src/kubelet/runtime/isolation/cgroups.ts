@@ -158,9 +158,22 @@ export class Cgroups {
     const details = (await this.#read(path, 'memory.stat')) ?? '';
     const inactiveBytes = valueOf(details, this.isUnified ? 'inactive_file' : 'total_inactive_file');
     const count = await this.#read(path, 'pids.current');
+    const cpu = this.isUnified ? time : ((await this.#read(path, 'cpu.stat')) ?? '');
+    const throttling = {
+      periods: valueOf(cpu, 'nr_periods'),
+      throttledPeriods: valueOf(cpu, 'nr_throttled'),
+      throttledNanos: this.isUnified ? valueOf(cpu, 'throttled_usec') * 1000 : valueOf(cpu, 'throttled_time'),
+    };
+    const memory = {
+      usageBytes: Number(used),
+      rssBytes: valueOf(details, this.isUnified ? 'anon' : 'total_rss'),
+      cacheBytes: valueOf(details, this.isUnified ? 'file' : 'total_cache'),
+    };
     return {
       cpuUsageNanos: this.isUnified ? valueOf(time, 'usage_usec') * 1000 : Number(time),
       workingSetBytes: Math.max(0, Number(used) - inactiveBytes),
+      ...(details !== '' && { memory }),
+      ...(throttling.periods > 0 && { throttling }),
       ...(count !== undefined && { processCount: Number(count) }),
     };
   }

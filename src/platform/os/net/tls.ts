@@ -153,11 +153,12 @@ export function examineCertificates(server: Server): void {
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     // This is an empty object if no certificate was presented. A second `getPeerX509Certificate` call would
     // lack the chain.
-    const { fingerprint256 }: { fingerprint256?: string } = socket.getPeerCertificate();
+    const { fingerprint256, valid_to: validTo = '' }: { fingerprint256?: string; valid_to?: string } =
+      socket.getPeerCertificate();
     if (fingerprint256 === undefined) return;
     const fingerprint = fingerprint256.replaceAll(':', '').toLowerCase();
     const identity = peerIdentity(socket) ?? { user: '', groups: [], signedBy: [] };
-    identities.set(socket, { ...identity, fingerprint });
+    identities.set(socket, { ...identity, fingerprint, expiresAtMillis: Date.parse(validTo) });
   });
 }
 

@@ -1,0 +1,54 @@
+import type { Counter, CounterFamily, Histogram, HistogramFamily, Metrics } from '../../base/metrics.ts';
+import type { FlowSchema } from './flow-schema.ts';
+
+const labelNames = ['flow_schema', 'priority_level'];
+
+/** The metrics of API Priority and Fairness, under kube-apiserver's names. */
+export class FlowMetrics {
+  readonly #dispatched: CounterFamily;
+  readonly #rejected: CounterFamily;
+  readonly #waits: HistogramFamily;
+  readonly #bySchema = new WeakMap<FlowSchema, readonly [Counter, Histogram]>();
+
+  constructor(metrics: Metrics) {
+    this.#dispatched = metrics.counters(
+      'apiserver_flowcontrol_dispatched_requests_total',
+      'Number of requests that flow control admitted.',
+      labelNames,
+    );
+    this.#rejected = metrics.counters(
+      'apiserver_flowcontrol_rejected_requests_total',
+      'Number of requests that flow control rejected.',
+      [...labelNames, 'reason'],
+    );
+    this.#waits = metrics.histograms(
+      'apiserver_flowcontrol_request_wait_duration_seconds',
+      'How long requests waited for a seat.',
+      ['execute', ...labelNames],
+      [0, 0.005, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 15, 30],
+    );
+  }
+
+  dispatched(schema: FlowSchema, waitMillis: number): void {
+    let series = this.#bySchema.get(schema);
+    if (series === undefined) {
+      series = [this.#dispatched.of(...labelsOf(schema)), this.#waits.of('true', ...labelsOf(schema))];
+      this.#bySchema.set(schema, series);
+    }
+    series[0].add();
+    series[1].observe(waitMillis / 1000);
+  }
+
+  rejected(
+    schema: FlowSchema,
+    waitMillis: number,
+    reason: 'concurrency-limit' | 'queue-full' | 'time-out',
+  ): void {
+    this.#rejected.of(...labelsOf(schema), reason).add();
+    this.#waits.of('false', ...labelsOf(schema)).observe(waitMillis / 1000);
+  }
+}
+
+function labelsOf({ metadata, spec }: FlowSchema): readonly string[] {
+  return [metadata.name, spec.priorityLevelConfiguration.name];
+}
