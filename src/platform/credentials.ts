@@ -77,3 +77,24 @@ export interface SigningOptions {
  * is unsupported.
  */
 export type SignCertificate = (request: Uint8Array, terms: SigningOptions) => Promise<string>;
+
+/** The ciphers of encryption at rest, by the names of Kubernetes' providers. */
+export type CipherName = 'aescbc' | 'aesgcm' | 'secretbox';
+
+/**
+ * A symmetric cipher. It is deterministic, because the caller supplies the nonce. Only AES-GCM authenticates
+ * `context`; the others ignore it.
+ */
+export interface Cipher {
+  readonly nonceBytes: number;
+  encrypt(key: Uint8Array, nonce: Uint8Array, plaintext: Uint8Array, context: Uint8Array): Uint8Array;
+  /** Returns undefined if the authentication tag or the padding is wrong. */
+  decrypt(
+    key: Uint8Array,
+    nonce: Uint8Array,
+    ciphertext: Uint8Array,
+    context: Uint8Array,
+  ): Uint8Array | undefined;
+}
+
+export type Ciphers = Readonly<Record<CipherName, Cipher>>;

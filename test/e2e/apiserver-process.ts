@@ -146,6 +146,14 @@ export class ApiServerProcess {
     return body;
   }
 
+  /** Returns the value of a key in the store, with one character per byte. */
+  async readStored(key: string): Promise<string> {
+    const request = { method: 'POST', body: JSON.stringify({ key: btoa(key) }) };
+    const response = await fetch(`${must(this.#etcd).clientUrl}/v3/kv/range`, request);
+    const { kvs } = (await response.json()) as { kvs?: { value: string }[] };
+    return atob(must(kvs?.[0], () => `${key} is not stored`).value);
+  }
+
   /** Replaces the API server with another one that uses the same store and address. */
   async replace(options: ApiServerOptions): Promise<void> {
     await this.#stop();

@@ -14,6 +14,8 @@ export class EncodedObject {
   readonly key: Key;
   /** 0 for a dry run, which writes nothing. */
   readonly revision: number;
+  /** Whether the value was encrypted with an old key, so that even a no-op update must write it. */
+  readonly isStale: boolean;
   /** The cached run of list items that starts with this object. */
   jsonRun: ListRun | undefined;
   protobufRun: ListRun | undefined;
@@ -26,9 +28,17 @@ export class EncodedObject {
   #metadataJson: Uint8Array | undefined;
 
   /** `written` is the object that `value` was encoded from, if it is known. */
-  constructor(codec: ValueCodec, key: Key, value: Uint8Array, revision: number, written?: ApiObject) {
+  constructor(
+    codec: ValueCodec,
+    key: Key,
+    value: Uint8Array,
+    revision: number,
+    written?: ApiObject,
+    isStale = false,
+  ) {
     this.key = key;
     this.revision = revision;
+    this.isStale = isStale;
     this.#value = value;
     this.#codec = codec;
     this.#written = written;

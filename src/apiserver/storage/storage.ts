@@ -76,6 +76,11 @@ interface StoreWriteOptions {
   readonly fence?: Fence | undefined;
 }
 
+/** A value from the store. It is stale if it was not encrypted with the key that a write would use now. */
+export interface ReadValue extends KeyValue {
+  readonly isStale?: boolean;
+}
+
 /** The part of the etcd client that object storage uses. */
 export type ObjectStore = Pick<EtcdClient, 'range' | 'txn' | 'watch'>;
 
@@ -122,8 +127,8 @@ export class Storage {
   }
 
   /** Wraps a stored value, which is decoded on first use. */
-  decode({ key, value, modRevision }: KeyValue): EncodedObject {
-    return new EncodedObject(this.#codec, key, value, modRevision);
+  decode({ key, value, modRevision, isStale }: ReadValue): EncodedObject {
+    return new EncodedObject(this.#codec, key, value, modRevision, undefined, isStale);
   }
 
   /** Reads an object linearizably. `revision` is the store's revision at that time. */
@@ -196,7 +201,7 @@ export class Storage {
   /**
    * Performs a read-modify-write: reads the object, calls `decide`, and writes only if the object is
    * unchanged. Otherwise it calls `decide` again with the newer state. Exceptions from `decide` propagate. A
-   * no-op update writes nothing, and `dryRun` returns what would be written.
+   * no-op update writes nothing, unless the stored value is stale. `dryRun` returns what would be written.
    *
    * `known` is a possibly stale state from a cache, which saves a read. A write compares its revision. Any
    * other outcome, including an error, is decided again if the current state differs.
@@ -216,7 +221,8 @@ export class Storage {
       if (mayBeStale && (encoded instanceof ApiError || encoded.type === 'unchanged')) {
         mayBeStale = false;
         const present = (await this.get(key)).object;
-        if (present?.revision !== current?.revision) {
+        // The keys may have changed since the cache read the value.
+        if (present?.revision !== current?.revision || present?.isStale !== current?.isStale) {
           current = present;
           continue;
         }
@@ -271,7 +277,7 @@ export class Storage {
     }
     assert(current !== undefined || decision.type === 'write', 'cannot delete an object that does not exist');
     const written = this.#codec.write(decision.object);
-    if (decision.type === 'write' && current?.isStoredAs(written.value) === true) {
+    if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
       return { type: 'unchanged', object: current };
     }
     return { type: decision.type, written, claims: decision.claims ?? {} };

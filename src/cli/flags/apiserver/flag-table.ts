@@ -149,16 +149,15 @@ const etcd = [
     ignored: 'garbage collection is always enabled',
     acceptedValue: 'true',
   }),
-  text('encryption-provider-config', undefined, 'configuration file for encryption at rest', {
-    unsupported: "encryption at rest is not supported; encrypt the store's disk instead",
-  }),
+  text(
+    'encryption-provider-config',
+    undefined,
+    'EncryptionConfiguration file with the keys that encrypt objects in etcd; providers: aescbc, aesgcm, secretbox, identity',
+  ),
   toggle(
     'encryption-provider-config-automatic-reload',
     false,
     'reload the encryption configuration when it changes',
-    {
-      ignored: 'encryption at rest is not supported',
-    },
   ),
   duration(
     'storage-initialization-timeout',

@@ -2,17 +2,19 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
+import { withEncryption } from '../../../apiserver/encryption/encrypting-client.ts';
+import { registryPrefix } from '../../../apiserver/encryption/stored-resources.ts';
 import type { EtcdClient } from '../../../etcd/client/client.ts';
 import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
 import { withRemappedPrefix } from '../../../etcd/client/remapped-prefix.ts';
+import { runContained } from '../../../platform/containment.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import { readUrls } from '../etcd/flags.ts';
 import { startStoreWorker } from '../../../host/store/store-worker.ts';
 import { usageError } from '../../../host/options.ts';
+import { EncryptionFile } from './encryption.ts';
 import type { ApiServerFlags } from './flag-table.ts';
-
-const keysPrefix = '/registry';
 
 /** The store behind an API server: an external etcd or an embedded member. */
 export interface BackingStore {
@@ -26,12 +28,23 @@ export interface BackingStore {
 }
 
 export async function openStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
-  const store = await openUnprefixedStore(platform, flags);
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
-  if (prefix === keysPrefix) return store;
   if (prefix === '/') throw usageError('invalid --etcd-prefix: the prefix must not be empty');
-  return { ...store, client: withRemappedPrefix(store.client, keysPrefix, prefix) };
+  const encryption = new EncryptionFile(platform, flags);
+  const store = await openUnprefixedStore(platform, flags);
+  const reloading = new AbortController();
+  void runContained(platform, 'encryption-reload', (signal) => encryption.run(signal), reloading.signal);
+  // Encryption sees the keys as they are stored, because AES-GCM authenticates them.
+  const client = withEncryption(store.client, encryption, prefix);
+  return {
+    client: prefix === registryPrefix ? client : withRemappedPrefix(client, registryPrefix, prefix),
+    failed: store.failed,
+    stop() {
+      reloading.abort();
+      return store.stop();
+    },
+  };
 }
 
 async function openUnprefixedStore(platform: Platform, flags: ApiServerFlags): Promise<BackingStore> {
