@@ -45,6 +45,12 @@ export interface Backend extends BackendReader {
    * immediately. Bulk writers, such as a restore or a backlog of entries, wait for it between steps.
    */
   drained(): Promise<void>;
+  /**
+   * Replaces the backend's files with ones that hold no trace of deleted records. Reads and commits continue
+   * meanwhile. Resolves once the views of the old files are closed. Rejects with a DiskError, after which the
+   * backend is still usable unless `failed` resolves. Only a backend with free pages has this method.
+   */
+  rewrite?(): Promise<void>;
   /** If set, is called with the time that it took to make each batch of commits durable. */
   onDurable?: (millis: number) => void;
   /** Resolves with the error if the disk fails. */

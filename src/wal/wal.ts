@@ -123,6 +123,7 @@ export class Wal {
    * demand.
    */
   #spare: Promise<SpareSegment | undefined> | undefined;
+  #isCutRequested = false;
   #closed = false;
 
   private constructor(
@@ -261,6 +262,16 @@ export class Wal {
     return released;
   }
 
+  /** Makes the next sync start a new segment, so that the current one can be released. */
+  requestNewSegment(): void {
+    this.#isCutRequested = true;
+  }
+
+  /** The index up to which `release` removes all segments but the newest. Undefined if there is only one. */
+  get lastIndexOfOlderSegments(): number | undefined {
+    return this.#older.length === 0 ? undefined : Math.max(...this.#older.map(({ lastIndex }) => lastIndex));
+  }
+
   /** Waits for syncs in progress, then closes the file. Unsynced records are lost. Idempotent. */
   async close(): Promise<void> {
     if (this.#closed) return;
@@ -281,8 +292,8 @@ export class Wal {
     this.#pending = [];
     this.#pendingBytes = 0;
     try {
-      if (this.#tail.offset >= this.#segmentBytes || this.#faults.rare('wal.segment-early'))
-        await this.#cut();
+      const isDue = this.#isCutRequested || this.#tail.offset >= this.#segmentBytes;
+      if (isDue || this.#faults.rare('wal.segment-early')) await this.#cut();
       const tail = this.#tail;
       const frame = this.#encoder.encode(records, tail.offset, tail.crc);
       this.#faults.reach('wal.append.before-write');
@@ -321,6 +332,7 @@ export class Wal {
   /** Starts a new segment. This runs between two syncs, so the old segment is fully durable. */
   async #cut(): Promise<void> {
     const old = this.#tail;
+    this.#isCutRequested = false;
     const spare = await this.#spare;
     this.#spare = undefined;
     this.#tail = await beginTail(

@@ -1,5 +1,13 @@
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -50,6 +58,7 @@ for (;;) {
     backend.commit();
   }
   const before = step;
+  if (process.argv[2] === 'rewrite') void backend.rewrite();
   if (step % 3 === 0) {
     try {
       await backend.flush();
@@ -78,8 +87,9 @@ async function run(
   directory: string,
   prefix: string,
   end: (report: Report, kill: () => void) => void,
+  mode = '',
 ): Promise<readonly Report[]> {
-  const script = `${prefix} exec "$0" --input-type=module -e "$1" "$2"`;
+  const script = `${prefix} exec "$0" --input-type=module -e "$1" "$2" ${mode}`;
   const child = spawn('/bin/sh', ['-c', script, process.execPath, program, directory]);
   const reports: Report[] = [];
   let errors = '';
@@ -124,16 +134,53 @@ describe('LMDB on a real disk', () => {
     expect(existsSync(build), 'run `npm run build` first').toBe(true);
     for (let attempt = 0; attempt < 8; attempt++) {
       let killScheduled = false;
-      const reports = await run(`${directory}/db`, '', (report, kill) => {
-        // Waits for the first flush, so that there is something to lose however slow the machine is.
-        if (report.flushed === undefined || killScheduled) return;
-        killScheduled = true;
-        setTimeout(kill, (attempt * 53) % 150);
-      });
+      const reports = await run(
+        `${directory}/db`,
+        '',
+        (report, kill) => {
+          // Waits for the first flush, so that there is something to lose however slow the machine is.
+          if (report.flushed === undefined || killScheduled) return;
+          killScheduled = true;
+          setTimeout(kill, (attempt * 53) % 150);
+        },
+        attempt % 2 === 0 ? '' : 'rewrite',
+      );
       const flushed = reports.findLast((report) => report.flushed !== undefined)?.flushed ?? 0;
       expect(await check()).toBeGreaterThanOrEqual(flushed);
     }
     expect(await check()).toBeGreaterThan(100);
+  });
+
+  it('rewrites its file without deleted records, while commits and views continue', async () => {
+    const backend = await new LmdbBackends().open(`${directory}/db`);
+    const file = () => readFileSync(`${directory}/db/data.mdb`);
+    const commit = (step: number): void => {
+      backend.put(step, 0, encodeUtf8(`record ${step}${'x'.repeat((step * 37) % 900)}`));
+      if (step > kept) backend.delete(step - kept, 0);
+      backend.setValue('applied', encodeUtf8(String(step)));
+      backend.commit();
+    };
+    let step = 0;
+    while (step < kept) commit(++step);
+    await backend.flush();
+    const view = backend.view();
+    while (step < 2 * kept) commit(++step);
+    await backend.flush();
+    expect(file().includes('record 17x')).toBe(true);
+
+    const rewritten = backend.rewrite();
+    while (file().includes('record 17x')) {
+      commit(++step);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    expect(decodeUtf8(view.get(17, 0)!)).toMatch(/^record 17x/);
+    view.close();
+    await rewritten;
+    commit(++step);
+    // Closing cancels a rewrite.
+    await Promise.all([backend.rewrite(), backend.close()]);
+    expect(readdirSync(`${directory}/db`).filter((name) => name.startsWith('copy'))).toEqual([]);
+    expect(await check()).toBe(step);
   });
 
   it('reports a full disk, and retains what it had flushed', async () => {

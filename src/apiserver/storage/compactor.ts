@@ -2,6 +2,7 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { isCompacted } from './etcd-failure.ts';
 
 /** Superseded revisions are retained for between one and two intervals. */
 const intervalMillisDefault = 300_000;
@@ -35,7 +36,8 @@ export class Compactor {
         await this.#tryOnce();
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        logger.warn('failed to compact etcd', { error: error.message });
+        // A rotation of encryption keys compacts too.
+        if (!isCompacted(error)) logger.warn('failed to compact etcd', { error: error.message });
       }
     }
   }

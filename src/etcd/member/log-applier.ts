@@ -57,7 +57,8 @@ export class LogApplier {
     raft.reads.applied(last.index);
     state.watches.progress();
     const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
-    if (sinceSnapshot >= options.snapshotEntries || faults.rare('log.truncate-early')) this.#truncateLog();
+    if (sinceSnapshot >= options.snapshotEntries || faults.rare('log.truncate-early'))
+      this.#startTruncation(options.catchUpEntries);
   }
 
   /** Replaces the log and the state with a leader's snapshot. */
@@ -78,6 +79,12 @@ export class LogApplier {
     version.checkRelease();
     options.observer?.installed(id, snapshot, state.machine.store);
     raft.reads.applied(metadata.index);
+  }
+
+  /** Drops all but `entriesKept` applied entries, unless a truncation or a snapshot is in progress. */
+  async truncateLog(entriesKept: number): Promise<void> {
+    this.#startTruncation(entriesKept);
+    await this.#parts.raft.disk.idle();
   }
 
   #applyEntry(entry: Entry): void {
@@ -181,8 +188,8 @@ export class LogApplier {
   }
 
   /** Flushes the backend, then drops the applied entries, apart from those retained for slow followers. */
-  #truncateLog(): void {
-    const { options, lifecycle } = this.#context;
+  #startTruncation(entriesKept: number): void {
+    const { lifecycle } = this.#context;
     const { state, raft } = this.#parts;
     const { disk } = raft;
     if (disk.truncating) return;
@@ -193,7 +200,7 @@ export class LogApplier {
       await machine.backend.flush();
       // A leader's snapshot may have replaced the state during the flush, or be about to.
       if (lifecycle.stopped || state.machine !== machine || disk.installing) return;
-      await state.log.compact(applied, options.catchUpEntries);
+      await state.log.compact(applied, entriesKept);
     });
   }
 }

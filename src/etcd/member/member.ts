@@ -48,6 +48,7 @@ import { MemberLeases } from './leases.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';
 import { withDefaults, type MemberOptions, type ResolvedOptions } from './options.ts';
+import { purgeCompactedData } from './purge.ts';
 import { RaftDriver, type ReadyHandler } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
 import { Transport, type TransportHandler } from './transport.ts';
@@ -421,6 +422,11 @@ export class Member implements EtcdServer {
     } finally {
       this.metrics.defragmenting--;
     }
+  }
+
+  /** Removes compacted data from the member's files. @throws EtcdError */
+  purge(): Promise<void> {
+    return purgeCompactedData(this.#lifecycle, this, this.#state, this.#applier);
   }
 
   /** Throws if an invariant of Raft, the store or the log is violated. */

@@ -270,6 +270,16 @@ export class DurableLog {
     await this.#wal.release(compactIndex);
   }
 
+  /** Makes the next write start a new segment, so that `compact` can remove the current one. */
+  requestNewSegment(): void {
+    this.#wal.requestNewSegment();
+  }
+
+  /** The index up to which `compact` must discard the log to leave one segment. Undefined if there is one. */
+  get lastIndexOfOlderSegments(): number | undefined {
+    return this.#wal.lastIndexOfOlderSegments;
+  }
+
   /** Opens an empty backend to receive the snapshot at `index`. @throws DiskError */
   async openReceiving(backends: Backends, index: number): Promise<Backend> {
     return await createBackend(this.#platform, backends, backendDirectory(this.#directory, index));

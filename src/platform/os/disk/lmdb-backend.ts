@@ -17,10 +17,9 @@
  * - L4: blocks are ordered and do not overlap.
  */
 
-import { statSync } from 'node:fs';
+import { renameSync, statSync } from 'node:fs';
 
-import { open } from 'lmdb';
-import type { Database, RootDatabase, Transaction } from 'lmdb';
+import type { Transaction } from 'lmdb';
 
 import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
@@ -29,10 +28,21 @@ import { compareStrings } from '../../../base/order.ts';
 import type { Backend, Backends, BackendView, VisitRecord } from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
 
-import type { DiskFile, DiskLock } from '../../disk.ts';
-import { DiskError, replaceMemberRemedy } from '../../errors.ts';
+import type { DiskLock } from '../../disk.ts';
+import { DiskError } from '../../errors.ts';
 import { BlockReader, encodeBlocks } from './lmdb-block.ts';
 import type { RevisionRecord } from './lmdb-block.ts';
+import {
+  commitReason,
+  copyEnvironment,
+  copyFile,
+  corruptionError,
+  dataFile,
+  openEnvironment,
+  removeCopy,
+  type Counts,
+  type Environment,
+} from './lmdb-environment.ts';
 import { OsDisk } from './os-disk.ts';
 
 export interface LmdbBackendOptions {
@@ -52,17 +62,7 @@ const tailRecordsMax = 1024;
 const pendingBytesMax = 32 * 1024 * 1024;
 /** Size of the cache of recently written blocks. Most reads are for recent writes. */
 const cachedBytesMax = 4 * 1024 * 1024;
-/** The size of the memory map. It reserves address space only; the file grows as needed. */
-const mapBytes = 64 * 1024 ** 3;
 const formatVersion = 1;
-const dataFile = 'data.mdb';
-
-/** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
-interface Counts {
-  readonly format: number;
-  readonly records: number;
-  readonly liveBytes: number;
-}
 
 /** An immutable run of consecutive records (L2). */
 class Block {
@@ -106,16 +106,15 @@ export class LmdbBackends implements Backends {
     await disk.makeDirectory(directory);
     const lock = await disk.lock(directory);
     try {
-      await checkMetaPages(directory);
-      const root = openEnvironment(directory);
+      const environment = await openEnvironment(directory);
       try {
-        const backend = new LmdbBackend(directory, root, lock, this.#options);
+        const backend = new LmdbBackend(directory, environment, lock, this.#options);
         // LMDB syncs its file, but not the directory entries of new files.
         await disk.syncDirectory(directory);
         await disk.syncDirectory(`${directory}/..`);
         return backend;
       } catch (error) {
-        await root.close();
+        await environment.root.close();
         throw error;
       }
     } catch (error) {
@@ -129,9 +128,7 @@ export class LmdbBackend implements Backend {
   readonly failed: Promise<Error>;
   onDurable?: (millis: number) => void;
   readonly #directory: string;
-  readonly #root: RootDatabase<Counts, string>;
-  readonly #blockTable: Database<Buffer, Buffer>;
-  readonly #valueTable: Database<Buffer, string>;
+  #environment: Environment;
   readonly #lock: DiskLock;
   readonly #commitMillis: number;
   readonly #failure = deferred<Error>();
@@ -161,6 +158,8 @@ export class LmdbBackend implements Backend {
   #writing: readonly BlockWrite[] = [];
   #writingBytes = 0;
   #isWriting = false;
+  /** Resolves when the last transaction has ended. */
+  #transaction: Promise<void> = Promise.resolve();
   /** The number of committed steps and of durable steps. */
   #finished = 0;
   #durable = 0;
@@ -180,24 +179,21 @@ export class LmdbBackend implements Backend {
   #liveBytes = 0;
   #recordCount = 0;
   #fileBytes = 0;
-  readonly #views = new Set<BackendView>();
+  /** The open views, each with a promise that resolves when it is closed. */
+  readonly #views = new Map<BackendView, Promise<void>>();
+  #rewriting: Promise<void> | undefined;
+  /** While the file is being copied, no transaction starts. */
+  #isCopying = false;
   #lastMain = -1;
   #lastSub = -1;
   #closing: Promise<void> | undefined;
 
-  constructor(
-    directory: string,
-    root: RootDatabase<Counts, string>,
-    lock: DiskLock,
-    options: LmdbBackendOptions,
-  ) {
+  constructor(directory: string, environment: Environment, lock: DiskLock, options: LmdbBackendOptions) {
     this.failed = this.#failure.promise;
     this.#directory = directory;
-    this.#root = root;
+    this.#environment = environment;
     this.#lock = lock;
     this.#commitMillis = options.commitMillis ?? commitMillisDefault;
-    this.#blockTable = root.openDB('blocks', { encoding: 'binary', keyEncoding: 'binary' });
-    this.#valueTable = root.openDB('values', { encoding: 'binary' });
     this.#load();
   }
 
@@ -341,17 +337,63 @@ export class LmdbBackend implements Backend {
       if (bytes !== undefined) pending.set(block, bytes);
     }
     // Move to the latest durable state, which contains every block that is not pending.
-    this.#root.resetReadTxn();
+    const environment = this.#environment;
+    environment.root.resetReadTxn();
+    const closed = deferred<void>();
     const view: LmdbView = new LmdbView(
       this.#blocks.slice(),
       pending,
       new Map(this.#values),
-      this.#root.useReadTransaction(),
-      (block, transaction) => this.#readBlock(block, transaction),
-      () => void this.#views.delete(view),
+      environment.root.useReadTransaction(),
+      (block, transaction) => this.#readBlock(block, transaction, environment),
+      () => {
+        this.#views.delete(view);
+        closed.resolve();
+      },
     );
-    this.#views.add(view);
+    this.#views.set(view, closed.promise);
     return view;
+  }
+
+  rewrite(): Promise<void> {
+    this.#rewriting ??= this.#rewrite().finally(() => {
+      this.#rewriting = undefined;
+    });
+    return this.#rewriting;
+  }
+
+  /** Reads continue from the old file during the copy, and commits wait in memory. */
+  async #rewrite(): Promise<void> {
+    await this.flush();
+    const old = this.#environment;
+    this.#isCopying = true;
+    try {
+      await this.#transaction;
+      if (this.#closing !== undefined) return;
+      const copy = await copyEnvironment(this.#directory, old, () => this.#closing !== undefined);
+      if (copy === undefined) return;
+      await this.#replaceFile(copy);
+    } finally {
+      this.#isCopying = false;
+      this.#write();
+    }
+    await Promise.all(this.#views.values());
+    await old.root.close();
+    if (this.#error !== undefined) throw this.#error;
+  }
+
+  /** Both files have the same durable state, so a crash may leave either. The copy stays open. */
+  async #replaceFile(copy: Environment): Promise<void> {
+    const path = `${this.#directory}/${dataFile}`;
+    this.#environment = copy;
+    try {
+      renameSync(`${this.#directory}/${copyFile}`, path);
+      removeCopy(this.#directory);
+      await new OsDisk().syncDirectory(this.#directory);
+      this.#fileBytes = statSync(path).size;
+    } catch (error) {
+      this.#fail(error);
+    }
   }
 
   close(): Promise<void> {
@@ -367,14 +409,16 @@ export class LmdbBackend implements Backend {
     }
     clearTimeout(this.#timer);
     // Close the views first, so that LMDB does not unmap pages that are being read.
-    for (const view of this.#views) view.close();
-    await this.#root.close();
+    for (const view of this.#views.keys()) view.close();
+    // The caller of `rewrite` receives its error.
+    await this.#rewriting?.catch(() => {});
+    await this.#environment.root.close();
     await this.#lock.release();
   }
 
   /** Loads the block keys and the named values, but not the block contents. @throws DiskError */
   #load(): void {
-    const counts = this.#root.get('counts');
+    const counts = this.#environment.root.get('counts');
     if (counts !== undefined && counts.format !== formatVersion) {
       throw corruptionError(
         this.#directory,
@@ -385,10 +429,11 @@ export class LmdbBackend implements Backend {
     this.#liveBytes = this.#counts.liveBytes;
     this.#recordCount = this.#counts.records;
     this.#fileBytes = statSync(`${this.#directory}/${dataFile}`).size;
-    for (const key of this.#blockTable.getKeys()) {
+    for (const key of this.#environment.blocks.getKeys()) {
       this.#blocks.push(new Block(key.readUInt32BE(0) * 2 ** 32 + key.readUInt32BE(4), key.readUInt32BE(8)));
     }
-    for (const { key, value } of this.#valueTable.getRange()) this.#values.set(key, new Uint8Array(value));
+    for (const { key, value } of this.#environment.values.getRange())
+      this.#values.set(key, new Uint8Array(value));
     const last = this.#blocks.at(-1);
     if (last === undefined) return;
     const reader = this.#reader(last);
@@ -517,7 +562,8 @@ export class LmdbBackend implements Backend {
    * Submits all committed steps to LMDB's thread. If a transaction is in flight, `#written` calls this again.
    */
   #write(): void {
-    if (this.#isWriting || this.#error !== undefined || this.#durable === this.#finished) return;
+    if (this.#isWriting || this.#isCopying) return;
+    if (this.#error !== undefined || this.#durable === this.#finished) return;
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#seal();
@@ -533,18 +579,18 @@ export class LmdbBackend implements Backend {
     const startMillis = performance.now();
     // Each operation rejects along with the batch, so handle only the batch's error.
     const done = (operation: Promise<boolean>): void => void operation.catch(() => {});
-    const written = this.#root.batch(() => {
+    const written = this.#environment.root.batch(() => {
       for (const { block, bytes } of blockWrites) {
-        if (bytes === undefined) done(this.#blockTable.remove(blockKey(block)));
-        else done(this.#blockTable.put(blockKey(block), asBuffer(bytes)));
+        if (bytes === undefined) done(this.#environment.blocks.remove(blockKey(block)));
+        else done(this.#environment.blocks.put(blockKey(block), asBuffer(bytes)));
       }
       for (const [name, value] of valueWrites) {
-        if (value === undefined) done(this.#valueTable.remove(name));
-        else done(this.#valueTable.put(name, asBuffer(value)));
+        if (value === undefined) done(this.#environment.values.remove(name));
+        else done(this.#environment.values.put(name, asBuffer(value)));
       }
-      done(this.#root.put('counts', this.#counts));
+      done(this.#environment.root.put('counts', this.#counts));
     });
-    written.then(
+    this.#transaction = written.then(
       () => {
         this.onDurable?.(performance.now() - startMillis);
         this.#written(step);
@@ -561,7 +607,7 @@ export class LmdbBackend implements Backend {
       this.#fail(error);
       return;
     }
-    this.#root.resetReadTxn();
+    this.#environment.root.resetReadTxn();
     for (const { block, bytes } of this.#writing) {
       // If the block was replaced in the meantime, only views use it, and they hold its bytes.
       if (bytes !== undefined) this.#cache(block, bytes);
@@ -621,16 +667,16 @@ export class LmdbBackend implements Backend {
    */
   #transientReader(block: Block): BlockReader {
     if (block.bytes !== undefined || this.#last?.block === block) return this.#reader(block);
-    const bytes = must(this.#blockTable.getBinaryFast(blockKey(block, scratchKey)));
+    const bytes = must(this.#environment.blocks.getBinaryFast(blockKey(block, scratchKey)));
     // LMDB usually returns the same buffer, so the reader can be reused.
     if (this.#transient?.from !== bytes) this.#transient = { from: bytes, reader: new BlockReader(bytes) };
     return this.#transient.reader;
   }
 
   /** Reads a block from LMDB. @throws DiskError if it is missing or corrupt */
-  #readBlock(block: Block, transaction?: Transaction): Uint8Array {
+  #readBlock(block: Block, transaction?: Transaction, { blocks } = this.#environment): Uint8Array {
     const options = transaction === undefined ? undefined : { transaction };
-    const bytes = this.#blockTable.get(blockKey(block), options);
+    const bytes = blocks.get(blockKey(block), options);
     if (bytes === undefined || !new BlockReader(bytes).isIntact()) {
       throw corruptionError(
         this.#directory,
@@ -785,95 +831,4 @@ function blockKey({ main, sub }: Block, key = Buffer.allocUnsafe(12)): Buffer {
 
 function asBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-/**
- * Returns the cause of a failed transaction, which lmdb delivers through the error's `commitError` promise.
- */
-async function commitReason(failure: unknown): Promise<unknown> {
-  const details = (failure as { commitError?: Promise<unknown> }).commitError;
-  if (details === undefined) return failure;
-  const reason = details.then(
-    () => failure,
-    (cause: unknown) => cause,
-  );
-  const timeout = new Promise<unknown>((resolve) => void setTimeout(resolve, 100, failure));
-  return await Promise.race([reason, timeout]);
-}
-
-function openEnvironment(directory: string): RootDatabase<Counts, string> {
-  try {
-    const root = open<Counts, string>({
-      path: directory,
-      // Otherwise lmdb treats a path that contains a dot as a file.
-      noSubdir: false,
-      encoding: 'json',
-      maxDbs: 4,
-      mapSize: mapBytes,
-      // Resolve a commit only after it is synced (L3).
-      overlappingSync: false,
-      // Start transactions only for our explicit batches (L1).
-      eventTurnBatching: false,
-      // Buffers are fully written, so no uninitialized memory can leak into the file.
-      noMemInit: true,
-    });
-    const { pageSize, lastPageNumber } = root.getStats() as { pageSize: number; lastPageNumber: number };
-    const needed = (lastPageNumber + 1) * pageSize;
-    const { size } = statSync(`${directory}/${dataFile}`);
-    // Reading a page beyond the end of the file would kill the process with SIGBUS.
-    if (size > 0 && size < needed) {
-      void root.close();
-      throw corruptionError(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
-    }
-    return root;
-  } catch (error) {
-    if (error instanceof DiskError) throw error;
-    const reason = error instanceof Error ? error.message : String(error);
-    throw corruptionError(directory, `cannot be opened: ${reason}`, error);
-  }
-}
-
-/**
- * Offsets of the magic number, version and page size in an LMDB meta page. The file starts with two such
- * pages.
- */
-const metaLayout = { magic: 24, version: 28, pageSize: 48, bytes: 64 };
-const lmdbMagic = 0xbeef_c0de;
-const lmdbVersion = 2;
-
-/** Validates the meta pages, because LMDB trusts its file and crashes with SIGSEGV on an invalid one. */
-async function checkMetaPages(directory: string): Promise<void> {
-  const disk = new OsDisk();
-  const path = `${directory}/${dataFile}`;
-  if (!(await disk.exists(path))) return;
-  const file = await disk.open(path, 'read');
-  try {
-    // An empty file is left by an interrupted first start.
-    if ((await file.size()) === 0) return;
-    const pageSize = await checkMetaPage(directory, file, 0);
-    await checkMetaPage(directory, file, pageSize);
-  } finally {
-    await file.close();
-  }
-}
-
-/** Validates one meta page and returns its page size. @throws DiskError */
-async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
-  const meta = await file.read(offset, metaLayout.bytes);
-  if (meta.length < metaLayout.bytes) {
-    throw corruptionError(directory, `is truncated: it has ${await file.size()} bytes`);
-  }
-  const view = new DataView(meta.buffer, meta.byteOffset, meta.byteLength);
-  if (
-    view.getUint32(metaLayout.magic, true) !== lmdbMagic ||
-    view.getUint32(metaLayout.version, true) !== lmdbVersion
-  ) {
-    throw corruptionError(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
-  }
-  return view.getUint32(metaLayout.pageSize, true);
-}
-
-function corruptionError(directory: string, what: string, cause?: unknown): DiskError {
-  const message = `the database ${directory}/${dataFile} ${what}; ${replaceMemberRemedy}`;
-  return new DiskError('EOTHER', directory, message, { cause });
 }

@@ -1,0 +1,192 @@
+/** Opens and copies the LMDB files of a backend (lmdb-backend.ts). */
+
+import { rmSync, statSync } from 'node:fs';
+
+import { open } from 'lmdb';
+import type { Database, RootDatabase } from 'lmdb';
+
+import type { DiskFile } from '../../disk.ts';
+import { DiskError, replaceMemberRemedy } from '../../errors.ts';
+import { OsDisk } from './os-disk.ts';
+
+export const dataFile = 'data.mdb';
+/** The file into which a backend is copied before it replaces `dataFile`. */
+export const copyFile = 'copy.mdb';
+
+/** The size of the memory map. It reserves address space only; the file grows as needed. */
+const mapBytes = 64 * 1024 ** 3;
+/** The size of one transaction of a copy. */
+const copyBatchBytes = 2 * 1024 * 1024;
+
+/** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
+export interface Counts {
+  readonly format: number;
+  readonly records: number;
+  readonly liveBytes: number;
+}
+
+export interface Environment {
+  readonly root: RootDatabase<Counts, string>;
+  readonly blocks: Database<Buffer, Buffer>;
+  readonly values: Database<Buffer, string>;
+}
+
+/** Opens or creates the environment in `directory`. @throws DiskError */
+export async function openEnvironment(directory: string): Promise<Environment> {
+  removeCopy(directory);
+  await checkMetaPages(directory);
+  try {
+    const root = openRoot(directory, 'directory');
+    const { pageSize, lastPageNumber } = root.getStats() as { pageSize: number; lastPageNumber: number };
+    const needed = (lastPageNumber + 1) * pageSize;
+    const { size } = statSync(`${directory}/${dataFile}`);
+    // Reading a page beyond the end of the file would kill the process with SIGBUS.
+    if (size > 0 && size < needed) {
+      void root.close();
+      throw corruptionError(directory, `is truncated: it has ${size} bytes, expected at least ${needed}`);
+    }
+    return withTables(root);
+  } catch (error) {
+    if (error instanceof DiskError) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    throw corruptionError(directory, `cannot be opened: ${reason}`, error);
+  }
+}
+
+/**
+ * Copies the entries of `source`, which must not be written meanwhile, into the new file `copyFile`. Unlike
+ * LMDB's own copy, it takes no bytes from the unused parts of pages. Resolves with undefined if `isCancelled`
+ * returns true first.
+ *
+ * @throws DiskError
+ */
+export async function copyEnvironment(
+  directory: string,
+  source: Environment,
+  isCancelled: () => boolean,
+): Promise<Environment | undefined> {
+  let copy: Environment | undefined;
+  let isComplete = false;
+  try {
+    const target = (copy = withTables(openRoot(`${directory}/${copyFile}`, 'file')));
+    let writes: (() => Promise<boolean>)[] = [];
+    let bytes = 0;
+    const commit = async (): Promise<void> => {
+      // Each operation rejects along with the batch, so handle only the batch's error.
+      await target.root.batch(() => writes.forEach((write) => void write().catch(() => {})));
+      [writes, bytes] = [[], 0];
+    };
+    for (const key of Array.from(source.blocks.getKeys(), (one) => Buffer.from(one))) {
+      const block = source.blocks.get(key)!;
+      writes.push(() => target.blocks.put(key, block));
+      bytes += block.length;
+      if (bytes >= copyBatchBytes) await commit();
+      if (isCancelled()) return undefined;
+    }
+    for (const { key, value } of source.values.getRange()) writes.push(() => target.values.put(key, value));
+    const counts = source.root.get('counts');
+    if (counts !== undefined) writes.push(() => target.root.put('counts', counts));
+    await commit();
+    isComplete = !isCancelled();
+    return isComplete ? target : undefined;
+  } catch (error) {
+    const cause = await commitReason(error);
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const message = `cannot rewrite the database ${directory}: ${reason}; free disk space for a copy of ${dataFile}`;
+    throw new DiskError('EIO', directory, message, { cause });
+  } finally {
+    if (!isComplete) {
+      await copy?.root.close();
+      removeCopy(directory);
+    }
+  }
+}
+
+/** Removes what an interrupted or finished copy has left. */
+export function removeCopy(directory: string): void {
+  for (const name of [copyFile, `${copyFile}-lock`]) rmSync(`${directory}/${name}`, { force: true });
+}
+
+function openRoot(path: string, layout: 'directory' | 'file'): RootDatabase<Counts, string> {
+  return open<Counts, string>({
+    path,
+    // Otherwise lmdb treats a path that contains a dot as a file.
+    noSubdir: layout === 'file',
+    encoding: 'json',
+    maxDbs: 4,
+    mapSize: mapBytes,
+    // Resolve a commit only after it is synced (L3 in lmdb-backend.ts).
+    overlappingSync: false,
+    // Start transactions only for our explicit batches (L1).
+    eventTurnBatching: false,
+    // Zero the unused part of each page, which could otherwise take plaintext Secrets from the heap to disk.
+    noMemInit: false,
+  });
+}
+
+function withTables(root: RootDatabase<Counts, string>): Environment {
+  return {
+    root,
+    blocks: root.openDB('blocks', { encoding: 'binary', keyEncoding: 'binary' }),
+    values: root.openDB('values', { encoding: 'binary' }),
+  };
+}
+
+/**
+ * Returns the cause of a failed transaction, which lmdb delivers through the error's `commitError` promise.
+ */
+export async function commitReason(failure: unknown): Promise<unknown> {
+  const details = (failure as { commitError?: Promise<unknown> }).commitError;
+  if (details === undefined) return failure;
+  const reason = details.then(
+    () => failure,
+    (cause: unknown) => cause,
+  );
+  const timeout = new Promise<unknown>((resolve) => void setTimeout(resolve, 100, failure));
+  return await Promise.race([reason, timeout]);
+}
+
+/**
+ * Offsets of the magic number, version and page size in an LMDB meta page. The file starts with two such
+ * pages.
+ */
+const metaLayout = { magic: 24, version: 28, pageSize: 48, bytes: 64 };
+const lmdbMagic = 0xbeef_c0de;
+const lmdbVersion = 2;
+
+/** Validates the meta pages, because LMDB trusts its file and crashes with SIGSEGV on an invalid one. */
+async function checkMetaPages(directory: string): Promise<void> {
+  const disk = new OsDisk();
+  const path = `${directory}/${dataFile}`;
+  if (!(await disk.exists(path))) return;
+  const file = await disk.open(path, 'read');
+  try {
+    // An empty file is left by an interrupted first start.
+    if ((await file.size()) === 0) return;
+    const pageSize = await checkMetaPage(directory, file, 0);
+    await checkMetaPage(directory, file, pageSize);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Validates one meta page and returns its page size. @throws DiskError */
+async function checkMetaPage(directory: string, file: DiskFile, offset: number): Promise<number> {
+  const meta = await file.read(offset, metaLayout.bytes);
+  if (meta.length < metaLayout.bytes) {
+    throw corruptionError(directory, `is truncated: it has ${await file.size()} bytes`);
+  }
+  const view = new DataView(meta.buffer, meta.byteOffset, meta.byteLength);
+  if (
+    view.getUint32(metaLayout.magic, true) !== lmdbMagic ||
+    view.getUint32(metaLayout.version, true) !== lmdbVersion
+  ) {
+    throw corruptionError(directory, `cannot be opened: no LMDB meta page at offset ${offset}`);
+  }
+  return view.getUint32(metaLayout.pageSize, true);
+}
+
+export function corruptionError(directory: string, what: string, cause?: unknown): DiskError {
+  const message = `the database ${directory}/${dataFile} ${what}; ${replaceMemberRemedy}`;
+  return new DiskError('EOTHER', directory, message, { cause });
+}
