@@ -107,7 +107,7 @@ it('authorizes requests under mutual TLS, serves its endpoints, and lets a log f
       new RegExp(`^container_cpu_usage_seconds_total{${main},cpu="total"} 0 \\d+$`, 'm'),
     );
     expect(detailed).toMatch(new RegExp(`^container_spec_cpu_shares{${main}} 2$`, 'm'));
-    expect(detailed).toContain('\nmachine_memory_bytes 1073741824\n');
+    expect(detailed).toContain('\nmachine_memory_bytes 1.073741824e+09\n');
     expect(JSON.parse(await text('/stats/summary'))).toMatchObject({
       node: { nodeName: 'node-1', memory: { workingSetBytes: 40 } },
       pods: [{ podRef: { name: 'web' }, containers: [{ name: 'main' }] }],
