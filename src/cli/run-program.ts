@@ -32,6 +32,7 @@ if (process.argv[2] === 'server') (await import('../host/store/spare-thread.ts')
 const containingCommands = new Set([
   'server',
   'agent',
+  'server-agent',
   'apiserver',
   'scheduler',
   'controller-manager',
@@ -42,16 +43,33 @@ program.hook('preAction', async (_, action) => {
   (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
 });
 
+/** The commands that use this host's server or agent, and therefore its configuration file. */
+const hostCommands = new Set([
+  'server',
+  'agent',
+  'status',
+  'console',
+  'token',
+  'kubeconfig',
+  'snapshot',
+  'secrets-encrypt',
+  'certs',
+  'uninstall',
+]);
+
 const needsAllCommands = requested === 'completion' || requested === 'describe-commands';
 for (const [name, { summary, load }] of Object.entries(commandTable)) {
   // A placeholder is enough for "did you mean" suggestions.
   if (needsAllCommands || name === requested) (await load())(program);
   else program.command(name);
-  program.commands.at(-1)!.summary(summary);
+  const command = program.commands.at(-1)!.summary(summary);
+  if ((needsAllCommands || name === requested) && hostCommands.has(name))
+    (await import('./flags/config-option.ts')).addConfigOption(command);
 }
 if (requested === 'describe-commands') {
   (await import('./commands/describe-commands.ts')).addDescribeCommandsCommand(program);
 }
+if (requested === 'server-agent') (await import('./commands/server-agent.ts')).addServerAgentCommand(program);
 
 // Loaded before the command runs, because an import may fail afterwards, such as when descriptors run out.
 const errors = requested === undefined ? undefined : await import('../host/environment-error.ts');

@@ -1,8 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, isIP, isIPv6 } from 'node:net';
-import { homedir, hostname, networkInterfaces } from 'node:os';
-import { join } from 'node:path';
+import { hostname, networkInterfaces } from 'node:os';
 
 import { UserError } from '../base/user-error.ts';
 import type { DeploymentMode } from '../cluster/settings.ts';
@@ -121,11 +120,4 @@ export function machineName(): string {
     .replaceAll(/[^a-z0-9.-]/g, '-');
 }
 
-/**
- * Returns the default data directory of a role: under `/var/lib/drydock` for root, and under the XDG data
- * directory for other users.
- */
-export function defaultDataDirectory(role: 'server' | 'agent'): string {
-  if (process.getuid?.() === 0) return join('/var/lib/drydock', role);
-  return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', role);
-}
+export { defaultDataDirectory } from './data-directory.ts';

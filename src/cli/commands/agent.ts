@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { openAgent } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { writeUnit } from '../../host/systemd.ts';
+import { configureHostCommand } from '../settings/host-command.ts';
 import { agentTable } from '../settings/tables.ts';
 
 /** Adds `drydock agent`, which runs a worker node: the kubelet and the service proxy. */
@@ -26,11 +26,8 @@ Examples:
   Run pods with containerd:
     drydock agent --runtime containerd`,
     );
-  const flags = agentTable.addTo(command);
-  command.action(async ({ systemd }: { readonly systemd?: boolean }) => {
-    const settings = await agentTable.load(flags());
-    const unitArguments = systemd === true ? agentTable.unitArguments(flags()) : undefined;
-    const directory = settings.dataDir ?? defaultDataDirectory('agent');
+  configureHostCommand(command, agentTable, async (settings, { unitArguments }) => {
+    const directory = settings.dataDir;
     const config = await openAgent(directory, settings);
     if (unitArguments !== undefined) {
       writeUnit('agent', directory, unitArguments);

@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 
 import { runUntilSignal } from '../../host/component.ts';
-import { defaultDataDirectory } from '../../host/machine-address.ts';
-import { openServer } from '../../host/server/open-server.ts';
+import { agentDirectoryOf } from '../../host/data-directory.ts';
+import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
+import { openServer, readServerConfig } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
 import { writeUnit } from '../../host/systemd.ts';
-import { serverTable } from '../settings/tables.ts';
+import { configureHostCommand } from '../settings/host-command.ts';
+import { nodeTable, serverTable } from '../settings/tables.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 
 /**
@@ -25,6 +27,10 @@ Examples:
     drydock server
   Add two more servers on other hosts, to tolerate the loss of any one:
     drydock server --join https://10.0.0.1:6443 --token abcdef.0123456789abcdef.5f3a…
+  Run pods on the servers too, so that three hosts are a whole cluster (add --agent on each):
+    drydock server --agent
+  Validate /etc/drydock/config.yaml, whose keys are the names of these flags:
+    drydock server --check-config
   Restart a server that is already part of a cluster:
     drydock server
   Allow \`etcdctl --endpoints unix:///run/etcd.sock\` on this host:
@@ -32,20 +38,26 @@ Examples:
   Restart a server of \`drydock up\` that was killed:
     drydock server --data-dir .drydock/server-2`,
     );
-  const flags = serverTable.addTo(command);
-  command.action(async ({ systemd }: { readonly systemd?: boolean }) => {
-    const settings = await serverTable.load(flags());
-    const unitArguments = systemd === true ? serverTable.unitArguments(flags()) : undefined;
-    const directory = settings.dataDir ?? defaultDataDirectory('server');
+  configureHostCommand(command, serverTable, async (settings, { given, unitArguments }) => {
+    const directory = settings.dataDir;
+    const hasAgent = runsAgent(directory, settings.agent);
+    if (hasAgent) {
+      const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
+      checkServerAgent(agentDirectoryOf(directory), readServerConfig(directory));
+    }
     const { config, isNew } = await openServer(directory, settings);
+    recordRunsAgent(directory, hasAgent);
     if (unitArguments !== undefined) {
       writeUnit('server', directory, unitArguments);
       return;
     }
     const isFirstServer = isNew && config.hasJoined !== true;
     const printInstructions = isFirstServer ? (text: string) => void process.stdout.write(text) : undefined;
+    const run = (signal: AbortSignal): Promise<void> =>
+      runServer(directory, config, { ...settings, printInstructions }, signal);
+    const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
     await runUntilSignal((signal) =>
-      runServer(directory, config, { ...settings, printInstructions }, signal),
+      hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal),
     );
   });
   command.enablePositionalOptions();

@@ -2,20 +2,17 @@ import { Option, type Command } from 'commander';
 
 import { suggestion } from '../../base/nearest.ts';
 import { UserError } from '../../base/user-error.ts';
+import type { ConfigurationFile } from '../../host/files/configuration-file.ts';
 import { usageError } from '../../host/options.ts';
-import { camelCase, type Setting, type SettingGroup } from './setting.ts';
-
-/** One value as the user wrote it. */
-export interface GivenValue {
-  readonly text: string;
-  /** The directory that its paths are relative to. */
-  readonly directory: string;
-  /** `FILE:LINE`, if it comes from the configuration file. */
-  readonly location?: string;
-}
-
-/** The values that the user supplied, by the name of the setting. */
-export type GivenSettings = ReadonlyMap<string, readonly GivenValue[]>;
+import { settingsInFile } from './file-settings.ts';
+import {
+  camelCase,
+  type GivenSettings,
+  type GivenValue,
+  type LoadContext,
+  type Setting,
+  type SettingGroup,
+} from './setting.ts';
 
 /** The intersection of the results of all groups. */
 type ResultOf<Groups> = Groups extends readonly [SettingGroup<infer Result>, ...infer Rest]
@@ -30,6 +27,11 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
   constructor(groups: Groups) {
     this.#groups = groups;
     this.settings = new Map(groups.flatMap(({ settings }) => Object.entries(settings)));
+  }
+
+  /** The keys that the configuration file may have. */
+  get keys(): readonly string[] {
+    return [...this.settings].flatMap(([name, { aliases = [] }]) => [name, ...aliases]);
   }
 
   /** Adds a flag for each setting. Returns a function that returns the flags of the parsed command line. */
@@ -53,13 +55,60 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
     return () => given;
   }
 
+  /** Adds the file's values to the flags. A flag replaces the file's value, even if it is a list. @throws UserError */
+  merge(flags: GivenSettings, file: ConfigurationFile | undefined): GivenSettings {
+    const inFlags = this.#forward(flags);
+    const inFile = file === undefined ? [] : this.#forward(settingsInFile(file, this.settings));
+    const given = new Map([...inFile, ...inFlags]);
+    for (const [name, { excludes = [] }] of this.settings) {
+      for (const other of excludes.filter((each) => given.has(name) && given.has(each))) {
+        if (inFlags.has(name) === inFlags.has(other)) {
+          const { location } = given.get(other)![0]!;
+          throw usageError(
+            location === undefined
+              ? `--${name} and --${other} are mutually exclusive: remove one of them`
+              : `${location}: ${name} and ${other} are mutually exclusive: remove one of them`,
+          );
+        }
+        given.delete(inFlags.has(name) ? other : name);
+      }
+    }
+    return given;
+  }
+
+  /** Replaces the settings that have `forwards` with the settings that they set. */
+  #forward(given: GivenSettings): GivenSettings {
+    const result = new Map(given);
+    for (const [name, values] of given) {
+      const { forwards } = this.settings.get(name)!;
+      if (forwards === undefined) continue;
+      result.delete(name);
+      for (const value of values) {
+        const [, key = '', text = 'true'] = /^(?:--)?([\w-]*)(?:=(.*)$)?/s.exec(value.text)!;
+        if (!Object.hasOwn(forwards, key) || !/^[\w-]*(=|$)/.test(value.text)) {
+          const names = Object.keys(forwards);
+          throw usageError(
+            `${subjectOf(name, value)} "${key}": expected NAME=VALUE, where NAME is one of ${names.join(', ')}${names.includes(key) ? '' : suggestion(key, names)}`,
+          );
+        }
+        const target = forwards[key]!;
+        result.set(target, [...(result.get(target) ?? []), { ...value, key, text }]);
+      }
+    }
+    return result;
+  }
+
   /** Parses and validates all settings, and reads the files that they refer to. @throws UserError */
-  async load(given: GivenSettings): Promise<ResultOf<Groups>> {
+  async load(given: GivenSettings, warn: LoadContext['warn'] = () => {}): Promise<ResultOf<Groups>> {
+    const sourceOf: LoadContext['sourceOf'] = (name) => {
+      const value = given.get(name)?.[0];
+      return value && (value.location === undefined ? 'flag' : 'file');
+    };
     // Parse every value first, so that a simple mistake is reported before any policy code runs.
     const parsed = this.#groups.map((group) => ({ group, values: parseGroup(group, given) }));
     const result = {};
     for (const { group, values } of parsed) {
-      Object.assign(result, await withLocation(given, async () => group.load(values)));
+      Object.assign(result, await withLocation(given, async () => group.load(values, { sourceOf, warn })));
     }
     return result as ResultOf<Groups>;
   }
@@ -147,6 +196,10 @@ function parseItem(name: string, setting: Setting, item: GivenValue): unknown {
     if (!(error instanceof UserError)) throw error;
     reason = error.message;
   }
-  const subject = item.location === undefined ? `invalid --${name}` : `${item.location}: invalid ${name}`;
-  throw usageError(`${subject}${type.isSecret === true ? '' : ` ${JSON.stringify(item.text)}`}: ${reason}`);
+  const quoted = type.isSecret === true ? '' : ` ${JSON.stringify(item.text)}`;
+  throw usageError(`${subjectOf(name, item)}${quoted}: ${reason}`);
+}
+
+function subjectOf(name: string, { location, key = name }: GivenValue): string {
+  return location === undefined ? `invalid --${name}` : `${location}: invalid ${key}`;
 }

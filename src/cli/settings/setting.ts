@@ -11,6 +11,8 @@ interface SettingExtras {
   readonly aliases?: readonly string[];
   /** Set if the data directory records the value at the first start, so that a systemd unit does not need it. */
   readonly isFirstStartOnly?: boolean;
+  /** Alternatives to this setting. Only one may be set, and a flag overrides its alternatives in the file. */
+  readonly excludes?: readonly string[];
 }
 
 /** A setting whose value has the type `V`. */
@@ -22,6 +24,10 @@ export interface Setting<V = unknown> extends SettingExtras {
   readonly defaultText?: string;
   /** Set for a list whose items may contain commas. Other lists also accept comma-separated items. */
   readonly keepsCommas?: boolean;
+  /** Lets the file give a list as a mapping. Each key and value are joined with this text. */
+  readonly pairSeparator?: string;
+  /** Makes a list of `NAME=VALUE` set other settings, as k3s's `kubelet-arg` does. Maps each NAME to its setting. */
+  readonly forwards?: Readonly<Record<string, string>>;
   /** Returns the setting's value, given the parsed values that the user or the default supplied. */
   valueOf(items: readonly unknown[]): V;
 }
@@ -48,7 +54,7 @@ export function withDefault<T>(
 export function list<T>(
   type: ValueType<T>,
   help: string,
-  extras: SettingExtras & Pick<Setting, 'keepsCommas'> = {},
+  extras: SettingExtras & Pick<Setting, 'keepsCommas' | 'pairSeparator' | 'forwards'> = {},
 ): Setting<readonly T[]> {
   return { kind: 'list', type, help, ...extras, valueOf: (items) => items as readonly T[] };
 }
@@ -56,6 +62,32 @@ export function list<T>(
 /** A flag that needs no value. It is false by default, and `--flag=false` overrides the file. */
 export function toggle(help: string, extras: SettingExtras = {}): Setting<boolean> {
   return { kind: 'toggle', type: boolean, help, ...extras, valueOf: (items) => items.at(-1) === true };
+}
+
+/** A flag that needs no value, and is absent from the values unless it is set. */
+export function optionalToggle(help: string): Setting<boolean | undefined> {
+  return { ...optional(boolean, help), kind: 'toggle' };
+}
+
+/** One value as the user wrote it. */
+export interface GivenValue {
+  readonly text: string;
+  /** The directory that its paths are relative to. */
+  readonly directory: string;
+  /** `FILE:LINE`, if it comes from the configuration file. */
+  readonly location?: string;
+  /** The key that the file uses, which may be an alias. */
+  readonly key?: string;
+}
+
+/** The values that the user supplied, by the name of the setting. */
+export type GivenSettings = ReadonlyMap<string, readonly GivenValue[]>;
+
+export interface LoadContext {
+  /** Returns where the setting was set, or undefined if it has its default. */
+  readonly sourceOf: (name: string) => 'flag' | 'file' | undefined;
+  /** Reports a setting that is accepted, but has no effect. */
+  readonly warn: (warning: string) => void;
 }
 
 type Settings = Readonly<Record<string, Setting>>;
@@ -79,7 +111,7 @@ export interface SettingGroup<Result = unknown> {
   /** The heading of the group in the help. Groups may share one. */
   readonly title: string;
   readonly settings: Settings;
-  load(values: object): Result | Promise<Result>;
+  load(values: object, context: LoadContext): Result | Promise<Result>;
 }
 
 /**
@@ -93,7 +125,7 @@ export interface SettingGroup<Result = unknown> {
 export function group<S extends Settings, Result extends object = Values<S>>(
   title: string,
   settings: S,
-  load?: (values: Values<S>) => Result | Promise<Result>,
+  load?: (values: Values<S>, context: LoadContext) => Result | Promise<Result>,
 ): SettingGroup<Result> {
   return { title, settings, load: load ?? ((values) => values as Result) } as SettingGroup<Result>;
 }

@@ -1,6 +1,7 @@
 import { agentIdentity } from './groups/agent-identity.ts';
 import { apiAccess } from './groups/api-access.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
+import { logging } from './groups/logging.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
 import { serviceProxy } from './groups/service-proxy.ts';
@@ -28,6 +29,7 @@ const nodeGroups = [
 /** The groups that configure both a control plane and a node. */
 const commonGroups = [
   // One group per line.
+  logging,
 ] as const;
 
 export const serverTable = new SettingTable([
@@ -37,3 +39,5 @@ export const serverTable = new SettingTable([
   ...nodeGroups,
 ]);
 export const agentTable = new SettingTable([agentIdentity, ...commonGroups, ...nodeGroups]);
+/** The settings that `drydock server --agent` passes to its agent. */
+export const nodeTable = new SettingTable([...commonGroups, ...nodeGroups]);

@@ -4,6 +4,7 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
+import { signatureOf, signaturePrefix } from '../../api/tokens/cluster-info-signature.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
@@ -26,6 +27,8 @@ export interface DiscoveredCluster {
   /** A Platform that trusts the cluster CA and has no client certificate. */
   readonly platform: Platform;
   readonly serviceCidr: string;
+  /** Undefined if the cluster was created by a release that did not publish it. */
+  readonly clusterCidr: string | undefined;
   readonly failover: FailoverProfile;
 }
 
@@ -72,7 +75,7 @@ export async function discoverCluster(
   }
   const platform = platformTrusting(ca);
   // Fetches it again, now over an authenticated connection.
-  const { serviceCidr, failover } = mapOf(
+  const { serviceCidr, clusterCidr, failover } = mapOf(
     JSON.parse(textOf((await fetchClusterInfo(platform, server, 'unnamed'))['drydock']) || '{}'),
   );
   return {
@@ -80,8 +83,36 @@ export async function discoverCluster(
     ca,
     platform,
     serviceCidr: textOf(serviceCidr),
+    clusterCidr: textOf(clusterCidr) || undefined,
     failover: failover === 'fast' ? 'fast' : 'default',
   };
+}
+
+/**
+ * Returns the pin of the CA that the server presents, once the server has proved that it knows the token. As with
+ * kubeadm's token-based discovery, the proof is the token's signature of cluster-info, so the token is not sent.
+ *
+ * @throws UserError if the server does not respond or does not know the token
+ */
+export async function discoverPin(
+  server: Address,
+  token: Omit<JoinToken, 'pin'>,
+  { pinOf, platformTrusting }: DiscoveryAdapters,
+): Promise<string> {
+  const platform = platformTrusting(undefined);
+  const deadlineMillis = platform.clock.monotonicMillis() + discoveryTimeoutMillis;
+  // A cluster that has just started has not signed yet.
+  for (;;) {
+    const info = await fetchClusterInfo(platform, server, { ca: '', serverName: '', isUnchecked: true });
+    if (info[signaturePrefix + token.id] === signatureOf(textOf(info['kubeconfig']), token))
+      return pinOf(extractCa(info, server));
+    if (platform.clock.monotonicMillis() > deadlineMillis) {
+      throw new UserError(
+        `${httpsUrl(server)} does not know the token: use the secret with which the first server was created, or create a token with \`drydock token create\` on a server`,
+      );
+    }
+    await platform.clock.sleep(retryMillis);
+  }
 }
 
 /** Returns the data of the `cluster-info` ConfigMap. */

@@ -38,6 +38,6 @@ export function formatJoinToken({ id, secret, pin }: JoinToken): string {
 }
 
 /** Returns the bootstrap token, which is the part that the API server knows. */
-export function bearerOf({ id, secret }: JoinToken): string {
+export function bearerOf({ id, secret }: Omit<JoinToken, 'pin'>): string {
   return `${id}.${secret}`;
 }

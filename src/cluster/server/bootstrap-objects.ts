@@ -12,7 +12,10 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 
 const rbac = { group: 'rbac.authorization.k8s.io', version: 'v1', resource: 'clusterrolebindings' };
 
-type BootstrapSettings = Pick<ServerSettings, 'apiListen' | 'serviceCidr' | 'failover' | 'volumesDirectory'>;
+type BootstrapSettings = Pick<
+  ServerSettings,
+  'apiListen' | 'serviceCidr' | 'clusterCidr' | 'failover' | 'volumesDirectory'
+>;
 
 /**
  * Returns the ClusterRoleBinding `drydock:NAME` of `role` to `group`. A deleted binding is recreated at the
@@ -131,7 +134,7 @@ const nodeJoining: readonly BootstrapObject[] = [
  * the CA before they trust the cluster. The controllers sign it.
  */
 function clusterInfo(
-  { apiListen, serviceCidr, failover }: BootstrapSettings,
+  { apiListen, serviceCidr, clusterCidr, failover }: BootstrapSettings,
   ca: string,
 ): readonly BootstrapObject[] {
   const metadata = { name: 'cluster-info', namespace: 'kube-public' };
@@ -146,7 +149,7 @@ function clusterInfo(
       place: { group: '', version: 'v1', resource: 'configmaps' },
       metadata,
       // drydock's agents read the `drydock` key.
-      fields: { data: { kubeconfig, drydock: JSON.stringify({ serviceCidr, failover }) } },
+      fields: { data: { kubeconfig, drydock: JSON.stringify({ serviceCidr, clusterCidr, failover }) } },
     },
     {
       place: of('roles'),

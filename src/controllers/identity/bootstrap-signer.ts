@@ -1,22 +1,16 @@
-import { hmac } from '@noble/hashes/hmac.js';
-import { sha256 } from '@noble/hashes/sha2.js';
-
 import {
   bootstrapTokenNamespace,
   bootstrapTokenType,
   readBootstrapToken,
-  type BootstrapToken,
 } from '../../api/tokens/bootstrap-token.ts';
 import { equalJson } from '../../api/formats/json.ts';
-import { encodeBase64Url } from '../../base/base64.ts';
-import { encodeUtf8 } from '../../base/bytes.ts';
+import { signatureOf, signaturePrefix } from '../../api/tokens/cluster-info-signature.ts';
 import { configMaps, secrets } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
 
 const [namespace, name] = ['kube-public', 'cluster-info'];
-const signaturePrefix = 'jws-kubeconfig-';
 
 /**
  * Signs the public kube-public/cluster-info ConfigMap, which holds the cluster's address and CA, with each
@@ -52,10 +46,3 @@ export const bootstrapSigner: Controller = reconcilingController(
   },
   'bootstrap-signer',
 );
-
-/** Returns a detached JWS signature, keyed by the token's secret (RFC 7515, appendix F). */
-export function signatureOf(content: string, { id, secret }: Pick<BootstrapToken, 'id' | 'secret'>): string {
-  const header = encodeBase64Url(encodeUtf8(JSON.stringify({ alg: 'HS256', kid: id })));
-  const signed = encodeUtf8(`${header}.${encodeBase64Url(encodeUtf8(content))}`);
-  return `${header}..${encodeBase64Url(hmac(sha256, encodeUtf8(secret), signed))}`;
-}

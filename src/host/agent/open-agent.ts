@@ -13,7 +13,8 @@ import { agentConfigSchema } from '../files/config-schemas.ts';
 import { readConfig, readTextIfExists, writeConfig } from '../files/config-file.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
-import { parseJoinToken } from '../../cluster/join/join-token.ts';
+import { completeToken } from '../pki/shared-secret.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
@@ -48,12 +49,11 @@ export function updateAgentConfig(
   writeConfig(join(directory, agentConfigFile), { ...(readAgentConfig(directory) ?? running), ...changes });
 }
 
-/** Returns the ID of the agent in `directory`, and creates it on first use. */
-export function ensureAgentId(directory: string): string {
+/** Returns the ID of the agent in `directory`, and sets it to `id` on first use. */
+export function ensureAgentId(directory: string, id: string = randomUUID()): string {
   const path = join(directory, agentIdFile);
   const stored = readTextIfExists(path)?.trim();
   if (stored !== undefined && stored !== '') return stored;
-  const id = randomUUID();
   writeFileAtomically(path, `${id}\n`);
   return id;
 }
@@ -65,6 +65,8 @@ export interface AgentOptions {
   readonly name?: string;
   readonly advertiseAddress?: string;
   readonly port?: number;
+  /** Takes precedence over `port`. */
+  readonly kubeletPort?: number;
 }
 
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
@@ -87,9 +89,10 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   }
   const nodeName = options.name ?? machineName();
   const host = options.advertiseAddress ?? (await machineAddress());
-  const kubeletListen = { host, port: options.port ?? 10_250 };
-  const token = parseJoinToken(options.token);
-  const cluster = await discoverCluster(parseServerUrl('--server', options.server), token, discoveryAdapters);
+  const kubeletListen = { host, port: options.kubeletPort ?? options.port ?? 10_250 };
+  const url = parseServerUrl('--server', options.server);
+  const token = await completeToken(options.token, url);
+  const cluster = await discoverCluster(url, token, discoveryAdapters);
   const { server, ca, platform, serviceCidr, failover } = cluster;
   platform.logger.info('joining cluster', { server: `${server.host}:${server.port}`, node: nodeName });
   const pkiDirectory = join(directory, 'pki');
@@ -140,7 +143,11 @@ async function reopenAgent(
   if (isChanged) await (await import('../server/server-files.ts')).requireStopped(directory, 'agent');
   await rejoinIfExpired(config, options.token, () => ensureAgentId(directory));
   if (isChanged) updateAgentConfig(directory, stored, changes);
-  return config;
+  if (options.name !== undefined && options.name !== stored.nodeName) {
+    new ConsoleLogger().warn('ignoring --name, because a node cannot be renamed', { node: stored.nodeName });
+  }
+  const port = options.kubeletPort ?? options.port ?? stored.kubeletListen.port;
+  return { ...config, kubeletListen: { ...config.kubeletListen, port } };
 }
 
 /** Reports whether an interrupted join left a client certificate that is still usable. */

@@ -9,7 +9,6 @@ import { UserError } from '../../base/user-error.ts';
 import { hasAddress, KnownServers } from '../../cluster/agent/known-servers.ts';
 import { certificateExpiredError, rejoinAsAgent } from '../../cluster/join/agent-rejoin.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
-import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
@@ -20,6 +19,7 @@ import { discoveryAdapters } from '../pki/ca-pin.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { createRejoinProof } from '../pki/rejoin-proof.ts';
+import { resolveToken } from '../pki/shared-secret.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 
 const probeTimeoutMillis = 3000;
@@ -65,7 +65,7 @@ export async function rejoinIfExpired(
     certificateExpiredError(nodeName, formatTime(expiryMillis), must(servers[0]), cause);
   if (tokenText === undefined) throw expired();
   try {
-    const token = parseJoinToken(tokenText);
+    const token = { pin: discoveryAdapters.pinOf(previous.ca), ...resolveToken(tokenText) };
     if (token.pin !== discoveryAdapters.pinOf(previous.ca))
       throw new UserError('the token belongs to a different cluster');
     const cluster = await discoverCluster(await findRunning(servers, previous.ca), token, discoveryAdapters);

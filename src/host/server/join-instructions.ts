@@ -9,8 +9,10 @@ import { tlsFiles } from '../../platform/os/net/tls.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { httpsUrl } from '../../cluster/address.ts';
-import { formatJoinToken } from '../../cluster/join/join-token.ts';
+import { formatJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
 import type { JoinRole } from '../../cluster/join/token-secret.ts';
+import { createChosenToken, saveChosenToken } from './chosen-token.ts';
+import { runsAgent } from './agent-process.ts';
 import { createJoinToken, tokenHoursDefault } from './join-tokens.ts';
 import { kubeconfigFile } from './server-files.ts';
 
@@ -42,14 +44,18 @@ export async function printJoinInstructions(
   signal: AbortSignal,
 ): Promise<void> {
   const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
-  const createToken = async (joiner: JoinRole): Promise<string> => {
-    const token = formatJoinToken(await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault }));
+  const createToken = async (joiner: JoinRole, chosen?: JoinToken): Promise<string> => {
+    const token = formatJoinToken(
+      chosen ?? (await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault })),
+    );
     writeFileAtomically(join(directory, tokenFiles[joiner]), `${token}\n`);
     return token;
   };
   while (!signal.aborted) {
     try {
-      const [server, agent] = [await createToken('server'), await createToken('agent')];
+      const chosen = await createChosenToken(client, directory, ca);
+      const [server, agent] = [await createToken('server', chosen), await createToken('agent')];
+      saveChosenToken(directory, undefined);
       const url = httpsUrl(config.apiListen);
       const isTerminal = process.stdout.isTTY;
       // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to
@@ -63,8 +69,8 @@ The cluster runs. To use it from this host:
 To add a node that runs pods, run this on it:
   drydock agent --server ${url} --token ${tokenArgument('agent', agent)}
 To tolerate the loss of any one server, run this on two more hosts:
-  drydock server --join ${url} --token ${tokenArgument('server', server)}
-The tokens expire after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
+  drydock server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url} --token ${tokenArgument('server', server)}
+${chosen === undefined ? 'The tokens expire' : 'Your own token lets servers and agents join, and does not expire. The agent token expires'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
 
 `);
       return;

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { randomBytes } from 'node:crypto';
+import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { serverUser, serviceCidrDefault, type ServerMember } from '../../cluster/settings.ts';
@@ -11,12 +12,14 @@ import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { requestJoin } from '../../cluster/join/join-request.ts';
-import { parseJoinToken } from '../../cluster/join/join-token.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { moveServer, peerHintsOf } from './move-server.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
 import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
+import { completeToken, isJoinToken } from '../pki/shared-secret.ts';
+import { usageError } from '../options.ts';
+import { saveChosenToken } from './chosen-token.ts';
 
 /**
  * Reads the configuration of the server in `directory`. Returns undefined if there is none.
@@ -70,8 +73,13 @@ export async function openServer(
       config = { ...config, policy };
       writeConfig(join(directory, serverConfigFile), config);
     }
+    const bindHost = config.bindHost && options.bindAddress;
     return {
-      config: { ...config, ...(joinServer && { peerHints: peerHintsOf(config, joinServer) }) },
+      config: {
+        ...config,
+        ...(bindHost && { bindHost }),
+        ...(joinServer && { peerHints: peerHintsOf(config, joinServer) }),
+      },
       isNew: false,
     };
   }
@@ -95,11 +103,12 @@ export async function openServer(
   };
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, self, local), isNew: true };
-  if (options.token !== undefined) {
-    throw new UserError('--token requires --join https://HOST:6443 with the address of an existing server', {
-      exitCode: 2,
-    });
+  if (options.token !== undefined && isJoinToken(options.token)) {
+    throw usageError(
+      '--token requires --join https://HOST:6443 with the address of an existing server, because it is a join token',
+    );
   }
+  saveChosenToken(directory, options.token);
   const config: ServerConfig = {
     ...local,
     clusterToken: randomBytes(16).toString('hex'),
@@ -118,33 +127,38 @@ async function joinCluster(
   self: ServerMember,
   local: Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
 ): Promise<ServerConfig> {
-  for (const flag of ['serviceCidr', 'clusterCidr', 'failover'] as const) {
-    if (options[flag] === undefined) continue;
-    const name = flag.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-    throw new UserError(
-      `--${name} cannot be used with --join: the first server sets it for the whole cluster`,
-      {
-        exitCode: 2,
-      },
-    );
-  }
-  if (options.token === undefined) {
-    throw new UserError(
-      '--join requires --token: create one with `drydock token create --server` on an existing server',
-      { exitCode: 2 },
-    );
-  }
-  const token = parseJoinToken(options.token);
-  const discovered = await discoverCluster(parseServerUrl('--join', options.join!), token, discoveryAdapters);
+  const server = parseServerUrl('--join', options.join!);
+  const token = await completeToken(must(options.token, 'the settings require a token to join'), server);
+  const discovered = await discoverCluster(server, token, discoveryAdapters);
+  rejectOtherClusterSettings(discovered, options);
   const { logger } = discovered.platform;
   logger.info('joining cluster', { server: httpsUrl(discovered.server), name: self.name });
   const { cluster, authorityKey, tokenKey } = await requestJoin(discovered, token, self);
   logger.info('added to the cluster as a learner', {
     servers: cluster.members.map(({ name }) => name).join(' '),
   });
+  rejectOtherClusterSettings(cluster, options);
   const config: ServerConfig = { ...cluster, ...local, hasJoined: true };
   await saveJoinedServer(directory, config, { ca: discovered.ca, authorityKey, tokenKey });
   return config;
+}
+
+/** A joining server may repeat the settings of the first one, so that all servers can have the same file. */
+function rejectOtherClusterSettings(
+  cluster: { readonly [K in 'serviceCidr' | 'clusterCidr' | 'failover']?: string | undefined },
+  options: ServerOptions,
+): void {
+  const settings = [
+    ['--service-cidr', options.serviceCidr, cluster.serviceCidr],
+    ['--cluster-cidr', options.clusterCidr, cluster.clusterCidr],
+    ['--failover', options.failover, cluster.failover],
+  ] as const;
+  for (const [flag, requested, current] of settings) {
+    if (requested === undefined || current === undefined || requested === current) continue;
+    throw usageError(
+      `cannot join with ${flag} ${requested}: the first server has set it to ${current} for the whole cluster`,
+    );
+  }
 }
 
 /**
@@ -154,6 +168,12 @@ async function joinCluster(
 function rejectConflictingFlags(directory: string, stored: ServerConfig, options: ServerOptions): void {
   const settings = [
     ['--name', options.name, stored.name],
+    ['--port', options.port, stored.apiListen.port],
+    [
+      '--peer-port',
+      options.peerPort,
+      stored.members.find(({ name }) => name === stored.name)?.peerAddress.port,
+    ],
     ['--service-cidr', options.serviceCidr, stored.serviceCidr],
     ['--cluster-cidr', options.clusterCidr, stored.clusterCidr],
     ['--failover', options.failover, stored.failover],

@@ -8,6 +8,7 @@ import { serveEtcdLink } from '../../etcd/server/link-server.ts';
 import { Member } from '../../etcd/member/member.ts';
 import { serverCommitMillis, type MemberOptions } from '../../etcd/member/options.ts';
 import type { LinkEvents } from '../../platform/links.ts';
+import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { linkOverPort } from '../../platform/os/net/port-links.ts';
@@ -28,6 +29,7 @@ async function main(): Promise<void> {
   report({ type: 'loaded' });
   const [data] = (await once(must(parentPort), 'message')) as [StoreThreadData];
   const { hostname, pkiDirectory } = data;
+  configureProcessLogging(data.logging);
   const platform =
     pkiDirectory === undefined
       ? createOsPlatform({ hostname, plainLinks: true })

@@ -4,6 +4,7 @@ import { deferred, type Deferred } from '../../base/deferred.ts';
 import { EtcdError, type GrpcCode } from '../../etcd/errors.ts';
 import { LinkEtcdClient } from '../../etcd/client/link-client.ts';
 import type { MemberOptions } from '../../etcd/member/options.ts';
+import { processLogging, type Logging } from '../../platform/os/console-logger.ts';
 import { linkOverPort } from '../../platform/os/net/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
 import { takeStoreThread } from './spare-thread.ts';
@@ -18,6 +19,7 @@ export interface StoreThreadData {
   readonly member: Omit<MemberOptions, 'observer' | 'backends'>;
   /** A Unix socket on which to also serve etcd clients. */
   readonly clientSocket?: string;
+  readonly logging: Logging;
   readonly port: MessagePort;
 }
 
@@ -55,10 +57,12 @@ export interface StoreWorker extends ServerStore {
  *
  * @throws UserError with the member's message if it fails to start
  */
-export async function startStoreWorker(data: Omit<StoreThreadData, 'port'>): Promise<StoreWorker> {
+export async function startStoreWorker(
+  data: Omit<StoreThreadData, 'port' | 'logging'>,
+): Promise<StoreWorker> {
   const { port1, port2 } = new MessageChannel();
   const worker = takeStoreThread();
-  worker.postMessage({ ...data, port: port2 } satisfies StoreThreadData, [port2]);
+  worker.postMessage({ ...data, logging: processLogging(), port: port2 } satisfies StoreThreadData, [port2]);
   const exited = new Promise<number>((resolve) => {
     worker.once('exit', resolve);
   });

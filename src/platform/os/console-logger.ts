@@ -1,13 +1,25 @@
 import { isLevelEnabled, SinkLogger, type LogFields, type LogLevel } from '../logger.ts';
 
-export interface ConsoleLoggerOptions {
-  /** The minimum level to log. Defaults to `info`. */
-  readonly level?: LogLevel;
-  /**
-   * `text`, the default, writes `2026-01-31T12:00:00.000Z info message key=value`. `json` writes one object
-   * per line.
-   */
-  readonly format?: 'text' | 'json';
+export interface Logging {
+  /** The minimum level to log. */
+  readonly level: LogLevel;
+  /** `text` writes `2026-01-31T12:00:00.000Z info message key=value`. `json` writes one object per line. */
+  readonly format: 'text' | 'json';
+}
+
+let defaults: Logging = { level: 'info', format: 'text' };
+
+/** Sets the level and format of the loggers that this thread creates from now on without their own. */
+export function configureProcessLogging(logging: Logging): void {
+  defaults = logging;
+}
+
+/** Returns what `configureProcessLogging` has set, so that another thread can do the same. */
+export function processLogging(): Logging {
+  return defaults;
+}
+
+export interface ConsoleLoggerOptions extends Partial<Logging> {
   /** Receives each complete line. Defaults to writing to standard error. */
   readonly write?: (line: string) => void;
 }
@@ -15,7 +27,11 @@ export interface ConsoleLoggerOptions {
 /** A logger that writes one line per entry, by default to standard error. */
 export class ConsoleLogger extends SinkLogger {
   constructor(options: ConsoleLoggerOptions = {}, fields: LogFields = {}) {
-    const { level: minLevel = 'info', format = 'text', write = writeToStandardError } = options;
+    const {
+      level: minLevel = defaults.level,
+      format = defaults.format,
+      write = writeToStandardError,
+    } = options;
     const formatLine = format === 'json' ? formatJson : formatText;
     super(
       {

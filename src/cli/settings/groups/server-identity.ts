@@ -1,5 +1,10 @@
 import { AddressRange } from '../../../apiserver/services/address-range.ts';
-import { group, optional } from '../setting.ts';
+import { parseServerUrl } from '../../../cluster/join/discovery.ts';
+import { holds } from '../../../host/data-directory.ts';
+import { machineAddress } from '../../../host/machine-address.ts';
+import { usageError } from '../../../host/options.ts';
+import { hostAddress, loadIdentity, serverUrl, tokenFile } from '../identity.ts';
+import { group, optional, optionalToggle, toggle } from '../setting.ts';
 import { choice, path, port, secret, text, type ValueType } from '../value-types.ts';
 
 const isFirstStartOnly = true;
@@ -10,13 +15,21 @@ const cidr: ValueType<string> = {
   parse: (value) => (AddressRange.of(value) === undefined ? undefined : value),
 };
 
-export const serverIdentity = group('Cluster', {
-  join: optional(text('url'), 'join the cluster of the server at this URL, https://HOST:6443', {
+const settings = {
+  agent: optionalToggle('also run pods on this host, now and at later starts, until --agent=false'),
+  join: optional(serverUrl, 'join the cluster of the server at this URL, https://HOST:6443', {
     isFirstStartOnly,
   }),
-  token: optional(secret('token'), 'join token from `drydock token create --server`; needed only to join', {
+  server: optional(serverUrl, 'used if --join is not set, as in k3s', { isFirstStartOnly }),
+  'cluster-init': toggle('start a new cluster, as in k3s; this is the default without --join', {
     isFirstStartOnly,
   }),
+  token: optional(
+    secret('token'),
+    "to join, a token from `drydock token create --server`, or the first server's --token; on the first server, a secret of at least 16 characters with which other hosts can join",
+    { isFirstStartOnly },
+  ),
+  'token-file': tokenFile,
   'data-dir': optional(
     path('dir'),
     'data directory (default: /var/lib/drydock/server for root, otherwise ~/.local/share/drydock/server)',
@@ -24,26 +37,61 @@ export const serverIdentity = group('Cluster', {
   ),
   name: optional(text('name'), 'name of this server in the cluster (default: the host name)', {
     isFirstStartOnly,
+    aliases: ['node-name'],
   }),
   'advertise-address': optional(
-    text('ip'),
+    hostAddress,
     "IP address at which other hosts reach this server; a new value moves the server (default: the host's primary address)",
-    { isFirstStartOnly },
+    { isFirstStartOnly, aliases: ['node-ip'] },
   ),
-  'bind-address': optional(text('ip'), 'IP address to listen on (default: all addresses)', {
+  'bind-address': optional(hostAddress, 'IP address to listen on (default: all addresses)'),
+  port: optional(port, 'port of the Kubernetes API (default: 6443)', {
     isFirstStartOnly,
+    aliases: ['https-listen-port'],
   }),
-  port: optional(port, 'port of the Kubernetes API (default: 6443)', { isFirstStartOnly }),
   'peer-port': optional(port, 'port for traffic between store members (default: 2380)', { isFirstStartOnly }),
-  'service-cidr': optional(cidr, 'CIDR of Service addresses; first server only (default: 10.96.0.0/16)', {
-    isFirstStartOnly,
-  }),
-  'cluster-cidr': optional(cidr, 'CIDR of pod addresses; first server only (default: 10.244.0.0/16)', {
+  'service-cidr': optional(
+    cidr,
+    'CIDR of Service addresses; the first server sets it (default: 10.96.0.0/16)',
+    {
+      isFirstStartOnly,
+    },
+  ),
+  'cluster-cidr': optional(cidr, 'CIDR of pod addresses; the first server sets it (default: 10.244.0.0/16)', {
     isFirstStartOnly,
   }),
   failover: optional(
     choice('profile', ['default', 'fast']),
-    'failure detection timing: with default, pods leave a dead host after about six minutes, as in Kubernetes; with fast, within 20 s; first server only',
+    'failure detection timing: with default, pods leave a dead host after about six minutes, as in Kubernetes; with fast, within 20 s; the first server sets it',
     { isFirstStartOnly },
   ),
+};
+
+export const serverIdentity = group('Cluster', settings, async (values, context) => {
+  const { join, server, clusterInit, token: _token, tokenFile: _file, ...others } = values;
+  const [flag, url] = join === undefined ? ['server', server] : ['join', join];
+  // One file may serve all hosts, or this host's agent too. The server that it names starts the cluster.
+  const isNamed = url !== undefined && context.sourceOf(flag) === 'file' && (await isThisServer(url, values));
+  const identity = loadIdentity('server', values, context);
+  const joins = url !== undefined && !isNamed;
+  if (!holds('server', identity.dataDir)) {
+    if (joins && clusterInit)
+      throw usageError(`--cluster-init cannot be used with --${flag}: remove one of them`);
+    if (joins && identity.token === undefined) {
+      throw usageError(
+        `--${flag} requires --token or --token-file: create a token with \`drydock token create --server\` on an existing server`,
+      );
+    }
+  }
+  return { ...others, ...identity, ...(joins && { join: url }) };
 });
+
+async function isThisServer(
+  url: string,
+  { advertiseAddress, port: ownPort = 6443 }: { readonly advertiseAddress?: string; readonly port?: number },
+): Promise<boolean> {
+  const { host, port: urlPort } = parseServerUrl('--join', url);
+  if (urlPort !== ownPort) return false;
+  if (advertiseAddress !== undefined) return host === advertiseAddress;
+  return ['localhost', '127.0.0.1', await machineAddress().catch(() => undefined)].includes(host);
+}

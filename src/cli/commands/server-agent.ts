@@ -1,0 +1,41 @@
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+
+import type { Command } from 'commander';
+
+import { must } from '../../base/assert.ts';
+import { openAgent } from '../../host/agent/open-agent.ts';
+import { runAgent } from '../../host/agent/run-agent.ts';
+import { labelControlPlaneNode, prepareServerAgent } from '../../host/agent/server-agent.ts';
+import { runUntilSignal } from '../../host/component.ts';
+import { agentDirectoryOf } from '../../host/data-directory.ts';
+import { selectConfigurationFile } from '../../host/files/configuration-file.ts';
+import { readServerConfig } from '../../host/server/open-server.ts';
+import { configureProcessLogging } from '../../platform/os/console-logger.ts';
+import type { GivenValue } from '../settings/setting.ts';
+import { nodeTable } from '../settings/tables.ts';
+
+/** The hidden `drydock server-agent` is the child process of `drydock server --agent` (host/server/agent-process.ts). */
+export function addServerAgentCommand(program: Command): void {
+  program.command('server-agent <server-dir>', { hidden: true }).action(async (serverDirectory: string) => {
+    // The server has read the file. An edit takes effect when the server restarts, not when its agent does.
+    selectConfigurationFile(false);
+    const input = createInterface({ input: process.stdin });
+    input.once('close', () => process.kill(process.pid, 'SIGTERM'));
+    const [line] = (await once(input, 'line')) as [string];
+    const settings = await nodeTable.load(new Map(JSON.parse(line) as [string, GivenValue[]][]));
+    configureProcessLogging(settings.logging);
+    // The open pipe must not keep the process alive after a failure.
+    process.stdin.unref();
+    const server = must(readServerConfig(serverDirectory), 'the server has created its directory');
+    const directory = agentDirectoryOf(serverDirectory);
+    const options = { ...settings, ...(await prepareServerAgent(directory, server)) };
+    const config = await openAgent(directory, options);
+    await runUntilSignal(async (signal) => {
+      await Promise.all([
+        runAgent(directory, config, options, signal),
+        labelControlPlaneNode(server, config.nodeName, signal),
+      ]);
+    });
+  });
+}

@@ -1,0 +1,96 @@
+/** Sets up the agent of `drydock server --agent`. It needs no token, because its server has the key of the CA. */
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { ApiError } from '../../api/meta/status.ts';
+import { UserError } from '../../base/user-error.ts';
+import { createApiClient } from '../../client/http-api-client.ts';
+import { nodes } from '../../client/resources.ts';
+import { httpsUrl } from '../../cluster/address.ts';
+import { formatJoinToken } from '../../cluster/join/join-token.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import { tlsFiles } from '../../platform/os/net/tls.ts';
+import { createComponentPlatform } from '../component.ts';
+import { holds } from '../data-directory.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
+import { newJoinToken, pinOf } from '../pki/ca-pin.ts';
+import { finishRenewals } from '../pki/certificates.ts';
+import { isDue, saveNodeCertificate } from '../pki/node-certificate-files.ts';
+import { tryBind } from '../ports.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { ensureAgentId, readAgentConfig, type AgentOptions } from './open-agent.ts';
+
+const controlPlaneLabel = 'node-role.kubernetes.io/control-plane';
+const retryMillis = 2000;
+
+/** Checks that the server, which is undefined before its first start, can run an agent in `directory`. @throws UserError */
+export function checkServerAgent(directory: string, server: ServerConfig | undefined): void {
+  if (server !== undefined && server.bindHost === undefined)
+    throw new UserError('--agent cannot be used with a server of `drydock up`: use its --agents instead');
+  if (!holds('agent', directory)) return;
+  const agentCa = readTextIfExists(join(directory, 'pki', tlsFiles.ca));
+  if (server !== undefined && agentCa !== undefined && pinOf(agentCa) === pinOf(caOf(server))) return;
+  throw new UserError(
+    `cannot use --agent: ${directory} holds an agent of another cluster: remove it with \`drydock uninstall\``,
+  );
+}
+
+/** Issues a client certificate to the agent in `directory` if it needs one. Returns the options for `openAgent`. */
+export async function prepareServerAgent(directory: string, server: ServerConfig): Promise<AgentOptions> {
+  const name = readAgentConfig(directory)?.nodeName ?? server.name;
+  const pkiDirectory = join(directory, 'pki');
+  const ca = caOf(server);
+  finishRenewals(pkiDirectory);
+  if (isDue(pkiDirectory, 'client', Date.now())) {
+    const { issueCertificate, loadAuthority } = await import('../../platform/os/crypto/pki.ts');
+    const subject = { commonName: `system:node:${name}`, organizations: ['system:nodes'], hosts: [] };
+    writeFileAtomically(join(pkiDirectory, tlsFiles.ca), ca);
+    saveNodeCertificate(
+      pkiDirectory,
+      'client',
+      await issueCertificate(await loadAuthority(server.pkiDirectory), subject),
+    );
+  }
+  // Server names are unique, so a server that is replaced or restored on an empty host gets its Node back.
+  ensureAgentId(directory, `server-${server.name}`);
+  const { host } = server.apiListen;
+  // A server behind NAT advertises an address on which the kubelet cannot listen.
+  const isOwnAddress = (await tryBind({ host, port: 0 })) === undefined;
+  return {
+    name,
+    server: httpsUrl(server.apiListen),
+    // An agent that has a client certificate uses only the token's pin.
+    token: formatJoinToken(newJoinToken(ca)),
+    ...(isOwnAddress && { advertiseAddress: host }),
+  };
+}
+
+/** Gives the Node the role `control-plane`, with the server's credentials because a node may not set it. */
+export async function labelControlPlaneNode(
+  server: ServerConfig,
+  nodeName: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const platform = await createComponentPlatform(server.name, server.pkiDirectory);
+  const client = createApiClient(platform, {
+    servers: server.apiServers,
+    tls: 'mutual',
+    userAgent: `drydock-server/${server.name}`,
+  });
+  const patch = { metadata: { labels: { [controlPlaneLabel]: 'true' } } };
+  while (!signal.aborted) {
+    try {
+      await client.resource(nodes).patch(nodeName, patch, { type: 'merge' });
+      return;
+    } catch (error) {
+      if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
+      await platform.clock.sleep(retryMillis, signal);
+    }
+  }
+}
+
+function caOf({ pkiDirectory }: ServerConfig): string {
+  return readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8');
+}

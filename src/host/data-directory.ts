@@ -1,0 +1,57 @@
+/** Locates the data directories of this host's server and agent. */
+
+import { existsSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+
+import { readConfigurationFile } from './files/configuration-file.ts';
+import { usageError } from './options.ts';
+
+export type HostRole = 'server' | 'agent';
+
+/** Returns the directory under `/var/lib/drydock` for root, and under the XDG data directory for other users. */
+export function standardDataDirectory(role: HostRole): string {
+  if (process.getuid?.() === 0) return join('/var/lib/drydock', role);
+  return join(process.env['XDG_DATA_HOME'] ?? join(homedir(), '.local/share'), 'drydock', role);
+}
+
+/**
+ * Returns the data directory of a role if `--data-dir` is not given: that of the configuration file, or else the
+ * standard one.
+ *
+ * @throws UserError if the configuration file is invalid
+ */
+export function defaultDataDirectory(role: HostRole): string {
+  const file = readConfigurationFile();
+  const value = file?.entries.find(({ key }) => key === 'data-dir')?.value;
+  if (file === undefined || value === undefined) return standardDataDirectory(role);
+  if (value.shape !== 'scalar' || value.text === '')
+    throw usageError(`${value.location}: invalid data-dir: expected a path`);
+  return sharedDataDirectory(role, resolve(dirname(file.path), value.text));
+}
+
+/**
+ * Returns the directory of a role, given the `data-dir` of a file that a server and an agent may share. The role that
+ * starts first uses `directory` itself, and the other one uses a subdirectory.
+ */
+export function sharedDataDirectory(role: HostRole, directory: string): string {
+  if (holds(role, directory)) return directory;
+  if (role === 'agent' && holds('server', directory)) return agentDirectoryOf(directory);
+  const subdirectory = join(directory, role);
+  const other = role === 'server' ? 'agent' : 'server';
+  const isShared =
+    holds(role, subdirectory) || holds(other, directory) || holds(other, join(directory, other));
+  return isShared ? subdirectory : directory;
+}
+
+/** Returns the directory of the agent that shares a host with the server in `serverDirectory`. */
+export function agentDirectoryOf(serverDirectory: string): string {
+  const parent = dirname(serverDirectory);
+  if (serverDirectory !== join(parent, 'server')) return join(serverDirectory, 'agent');
+  return holds('agent', parent) ? parent : join(parent, 'agent');
+}
+
+/** Reports whether a server or an agent has been set up in `directory`. */
+export function holds(role: HostRole, directory: string): boolean {
+  return existsSync(join(directory, `${role}.json`));
+}

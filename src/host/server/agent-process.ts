@@ -1,0 +1,98 @@
+/**
+ * Runs the agent of `drydock server --agent` as a child process, so that its failure cannot stop the store member. The
+ * child reads its settings from standard input, and stops when that closes, even if the server was killed.
+ */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { scriptPath } from '../program.ts';
+
+/** Exists in the data directory of a server that is a node too. */
+const markerFile = 'runs-agent';
+
+const restartMillisMin = 1000;
+/** The longest delay between restarts. An agent that has run for this long restarts with the shortest delay again. */
+const restartMillisMax = 30_000;
+/** An agent needs up to 40 s to stop its pods when the host shuts down. */
+const stopMillisMax = 50_000;
+
+/** Returns whether the server in `directory` runs an agent. Without the setting, it does as at its last start. */
+export function runsAgent(directory: string, setting: boolean | undefined): boolean {
+  return setting ?? existsSync(join(directory, markerFile));
+}
+
+export function recordRunsAgent(directory: string, isOn: boolean): void {
+  if (isOn === runsAgent(directory, undefined)) return;
+  if (isOn) writeFileAtomically(join(directory, markerFile), '');
+  else rmSync(join(directory, markerFile));
+}
+
+/**
+ * Runs `runServer` and its agent until `signal` aborts or the server fails. The agent stops first, because it reports
+ * the end of its pods through the API when the host shuts down. `settings` is one line of text.
+ */
+export async function runWithAgent(
+  directory: string,
+  settings: string,
+  runServer: (signal: AbortSignal) => Promise<void>,
+  signal: AbortSignal,
+): Promise<void> {
+  const [stopAgent, stopServer] = [new AbortController(), new AbortController()];
+  signal.addEventListener('abort', () => stopAgent.abort(), { once: true });
+  const agent = superviseAgent(directory, settings, stopAgent.signal).finally(() => stopServer.abort());
+  try {
+    await runServer(stopServer.signal);
+  } finally {
+    stopAgent.abort();
+    await agent;
+  }
+}
+
+async function superviseAgent(directory: string, settings: string, signal: AbortSignal): Promise<void> {
+  const logger = new ConsoleLogger();
+  let delayMillis = restartMillisMin;
+  while (!signal.aborted) {
+    const startedAt = performance.now();
+    // Spawning fails, for example, when the host is out of memory or file descriptors.
+    const status = await runChild(directory, settings, signal).catch((error: Error) => error.message);
+    if (signal.aborted) return;
+    if (performance.now() - startedAt > restartMillisMax) delayMillis = restartMillisMin;
+    logger.error('the agent exited, restarting it', { status, retryMillis: delayMillis });
+    await sleep(delayMillis, undefined, { signal }).catch(() => {});
+    delayMillis = Math.min(2 * delayMillis, restartMillisMax);
+  }
+}
+
+/** Resolves with the exit code or the signal that ended the agent. */
+async function runChild(directory: string, settings: string, signal: AbortSignal): Promise<string> {
+  const child = spawn(process.execPath, [scriptPath('drydock'), 'server-agent', directory], {
+    stdio: ['pipe', 'inherit', 'inherit'],
+    // With its own process group, Ctrl-C reaches only the server.
+    detached: true,
+    // Only the server reports its readiness to systemd.
+    env: { ...process.env, NOTIFY_SOCKET: undefined },
+  });
+  const exited = once(child, 'exit') as Promise<[number | null, string | null]>;
+  // The agent may exit before it has read its settings, which `exited` reports.
+  child.stdin?.on('error', () => {}).write(`${settings}\n`);
+  let deadline: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    child.kill('SIGTERM');
+    deadline = setTimeout(() => child.kill('SIGKILL'), stopMillisMax);
+  };
+  signal.addEventListener('abort', stop, { once: true });
+  try {
+    const [code, killedBy] = await exited;
+    return killedBy ?? `exit code ${code}`;
+  } finally {
+    signal.removeEventListener('abort', stop);
+    clearTimeout(deadline);
+    child.stdin?.destroy();
+  }
+}
