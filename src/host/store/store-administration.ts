@@ -12,6 +12,8 @@ export interface StoreAdministration extends StoreMembership {
   collectMetrics(): Promise<readonly MetricFamily[]>;
   /** Writes a snapshot in the format of `etcdctl snapshot save`. */
   saveSnapshot(path: string): Promise<void>;
+  /** Removes compacted data from the member's files. */
+  purge(): Promise<void>;
 }
 
 export const administrationMethods = [
@@ -22,6 +24,7 @@ export const administrationMethods = [
   'isVoter',
   'collectMetrics',
   'saveSnapshot',
+  'purge',
 ] as const satisfies readonly (keyof StoreAdministration)[];
 
 const blobBytes = 1024 * 1024;
@@ -31,6 +34,7 @@ export function administrationOf(member: Member, metrics = new Metrics()): Store
   return {
     ...membershipOf(member),
     collectMetrics: () => Promise.resolve(metrics.collect()),
+    purge: () => member.purge(),
     async saveSnapshot(path) {
       const view = member.view();
       const file = await open(path, 'w', 0o600);
