@@ -38,6 +38,13 @@ const succeeds = (program: string, ...args: string[]) =>
   spawnSync(program, args, { stdio: 'ignore' }).status === 0;
 const areOnPath = (...names: string[]) => names.every((name) => findOnPath(name) !== undefined);
 const areCached = (...names: string[]) => names.every((name) => findCachedTool(name) !== undefined);
+const canMountOverlay = () =>
+  succeeds(
+    'sh',
+    '-c',
+    `d=$(mktemp -d) && trap 'rm -rf "$d"' EXIT && mkdir "$d/upper" "$d/work" &&
+    unshare --mount mount -t overlay -o "lowerdir=/etc,upperdir=$d/upper,workdir=$d/work" overlay /etc`,
+  );
 const installHostTools = 'run .ci/fetch-host-tools as root';
 
 export const requirements = {
@@ -81,6 +88,12 @@ export const requirements = {
     probe: () => existsSync('/etc/systemd/system'),
     description: 'the directory /etc/systemd/system',
     remedy: 'run the tests on a distribution that uses systemd',
+  },
+  'systemd-hosts': {
+    after: ['test-hosts', 'systemd'],
+    probe: () => existsSync('/lib/systemd/systemd') && areOnPath('systemd-analyze') && canMountOverlay(),
+    description: 'systemd, and a temporary directory that can be the upper layer of an overlay',
+    remedy: 'install systemd, and set $TMPDIR to a directory on ext4, XFS or tmpfs',
   },
 
   // System packages.

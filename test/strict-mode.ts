@@ -18,6 +18,7 @@ export function strictModeExemptions(isRoot: boolean): Partial<Record<Requiremen
     'user-namespaces': kernel,
     'test-hosts': kernel,
     systemd: kernel,
+    'systemd-hosts': kernel,
     ...(!isRoot && {
       'network-tools': packages,
       busybox: packages,

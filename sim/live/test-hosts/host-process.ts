@@ -37,7 +37,7 @@ export class HostProcess {
 
   /** Its PID as seen from outside the host. */
   get pid(): number {
-    return childOf(must(this.#child.pid));
+    return lastChildOf(must(this.#child.pid));
   }
 
   /** Sends a signal, and resolves with the exit code once the process has exited. */
@@ -60,9 +60,9 @@ export class HostProcess {
   }
 }
 
-/** Returns the only child of a process that runs another one in a PID namespace. */
-export function childOf(pid: number): number {
-  const child = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'));
+/** Returns the newest child of a process, which is the one that it runs in a PID namespace. */
+export function lastChildOf(pid: number): number {
+  const child = Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').at(-1));
   assert(child > 0, `process ${pid} has no child`);
   return child;
 }

@@ -1,7 +1,9 @@
+import { privateDirectoriesScript, systemdScript } from './systemd-script.ts';
+
 /**
- * The script for `bash -c` that implements a test host. `boot GROUP NAME DISK` runs the host from power on to
- * power off. `run GROUP PID COMMAND...` runs a command on the host whose init process is PID. GROUP names its
- * cgroups, and DISK is a directory that outlives it.
+ * The script for `bash -c` that implements a test host. `boot GROUP NAME DISK INIT` runs the host from power on
+ * to power off. `run GROUP PID COMMAND...` runs a command on the host whose init process is PID. GROUP names its
+ * cgroups, and DISK is a directory that outlives it. INIT is `bash` or `systemd`.
  *
  * The host exits when its standard input closes, so it is cleaned up even if its parent dies.
  */
@@ -15,7 +17,15 @@ trees=$(grep -oE '\\S+ cgroup2? \\S+' /proc/mounts)
 
 case $verb in
 boot)
-  name=$1 disk=$2
+  name=$1 disk=$2 init=$3
+  # systemd does not read its standard input, so another process stops the host when that closes.
+  if [ "$init" = systemd ]; then
+    {
+      while read -r _; do :; done
+      read -r _ _ _ parent _ </proc/self/stat
+      [ "$parent" != $$ ] || kill -9 $$
+    } <&0 >/dev/null 2>&1 &
+  fi
   # The host sees its own cgroup as the root, so its cleanup cannot find the pods of other hosts.
   mkdir -p $(while read -r directory _; do echo "$directory/$group"; done <<<"$trees") "$disk"/{lib,log,units}
   while read -r directory _ options; do
@@ -30,18 +40,23 @@ boot)
     echo $$ >"$directory/$group/cgroup.procs"
   done <<<"$trees"
   exec unshare --cgroup --net --mount --uts --ipc --pid --fork --kill-child --mount-proc --propagation private \\
-    bash -c "$BASH_EXECUTION_STRING" host init "$group" "$name" "$disk"
+    bash -c "$BASH_EXECUTION_STRING" host init "$group" "$name" "$disk" "$init"
   ;;
 run)
   pid=$1
   shift
-  while read -r directory _; do echo $$ >"$directory/$group/cgroup.procs"; done <<<"$trees"
+  while read -r directory _; do
+    # In cgroup v2, a cgroup whose controllers systemd has enabled for its children cannot have processes.
+    [ -d "$directory/$group/init.scope" ] && own=$group/init.scope || own=$group
+    echo $$ >"$directory/$own/cgroup.procs"
+  done <<<"$trees"
   exec nsenter -t "$pid" -C -m -u -i -n -p -- "$@"
   ;;
 esac
 
-name=$1 disk=$2
+name=$1 disk=$2 init=$3
 hostname "$name"
+if [ "$init" = systemd ]; then ${privateDirectoriesScript} fi
 mount -t sysfs sysfs /sys
 [[ $trees != */sys/fs/cgroup/* ]] || mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
 while read -r directory type options; do
@@ -74,6 +89,7 @@ mount -t tmpfs -o mode=1777 tmpfs /dev/shm
 for pod in $(grep -oE '/run/drydock/pods/[^/ ]+ ' /proc/mounts); do umount -n -l "$pod" 2>&- || :; done
 mount -t tmpfs -o mode=755 tmpfs /run
 
+if [ "$init" = systemd ]; then ${systemdScript} fi
 echo ready
 # As PID 1, bash reaps orphaned processes.
 while read -r _; do :; done

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
 import { cgroupTrees, removeCgroups } from './cgroups.ts';
-import { childOf, HostProcess } from './host-process.ts';
+import { lastChildOf, HostProcess } from './host-process.ts';
 import { hostScript } from './host-script.ts';
 
 const relaySource = `
@@ -24,6 +24,8 @@ createServer((outside) => {
  * retried.
  */
 const fillAttemptsMax = 20;
+const waitForSystemd = 'until systemctl -q is-active basic.target; do sleep 0.02; done';
+const systemdSecondsMax = 60;
 
 export interface Output {
   readonly code: number | null;
@@ -38,6 +40,7 @@ export interface TestHostOptions {
   readonly disk: string;
   /** The size of the disk. If unset, it shares this machine's. */
   readonly diskMegabytes?: number;
+  readonly init: 'bash' | 'systemd';
   /** The unique name of the host's cgroup. */
   readonly group: string;
   /**
@@ -101,10 +104,10 @@ export class TestHost {
   /** Boots the host, and resolves when its network works. */
   async boot(): Promise<void> {
     assert(!this.isUp, `${this.name} is already up`);
-    const { group, disk, plugIn, rack } = this.#options;
+    const { group, disk, init, plugIn, rack } = this.#options;
     const power = spawn(
       'nsenter',
-      ['-t', String(rack), '-m', 'bash', '-c', hostScript, 'host', 'boot', group, this.name, disk],
+      ['-t', String(rack), '-m', 'bash', '-c', hostScript, 'host', 'boot', group, this.name, disk, init],
       { stdio: 'pipe' },
     );
     this.#power = power;
@@ -116,12 +119,19 @@ export class TestHost {
         Promise.reject(new Error(`${this.name} failed to boot: ${errorOutput}`)),
       ),
     ]);
-    this.#init = childOf(must(power.pid));
+    this.#init = lastChildOf(must(power.pid));
     await plugIn(must(power.pid));
     const { code, stderr } = await this.run('ip', ['-batch', '-'], {
       input: `link set lo up\naddress add ${this.address}/24 dev eth0\nlink set eth0 up\n`,
     });
     assert(code === 0, () => `${this.name} has no network: ${stderr}`);
+    if (init === 'systemd') {
+      const booted = await this.run('timeout', [String(systemdSecondsMax), 'sh', '-c', waitForSystemd]);
+      assert(
+        booted.code === 0,
+        () => `systemd failed to start on ${this.name}: ${booted.stderr}${errorOutput}`,
+      );
+    }
     for (const [socket, forward] of this.#forwards) await this.#openForward(socket, forward);
   }
 

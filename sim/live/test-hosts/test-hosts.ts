@@ -64,6 +64,8 @@ export interface TestHostsOptions {
    * this machine's disk.
    */
   readonly diskMegabytes?: number;
+  /** With `systemd`, each host runs it as PID 1, and has its own /etc and /usr/local. Defaults to `bash`. */
+  readonly init?: 'bash' | 'systemd';
 }
 
 /** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch. */
@@ -82,7 +84,7 @@ export class TestHosts implements AsyncDisposable {
     names: readonly string[],
     directory: string,
     rack: ChildProcess,
-    { diskMegabytes }: TestHostsOptions,
+    { diskMegabytes, init = 'bash' }: TestHostsOptions,
   ) {
     this.#rack = rack;
     this.#directory = directory;
@@ -94,6 +96,7 @@ export class TestHosts implements AsyncDisposable {
         name,
         address: `10.77.0.${11 + i}`,
         disk,
+        init,
         ...(diskMegabytes !== undefined && { diskMegabytes }),
         group: `${this.#group}/${name}`,
         rack: must(rack.pid),
