@@ -23,10 +23,11 @@ const connectMillisMax = 1000;
 export async function machineAddress(): Promise<string> {
   const routed = await sourceAddressTo(probeAddress);
   if (routed !== undefined) return routed;
-  // There is no default route, so use the first external IPv4 address.
-  const external = Object.values(networkInterfaces())
-    .flat()
-    .find((candidate) => candidate !== undefined && !candidate.internal && candidate.family === 'IPv4');
+  // There is no default route, so use the first external IPv4 address. A virtual IP has no subnet of its own.
+  const candidates = Object.values(networkInterfaces())
+    .flatMap((assigned = []) => assigned)
+    .filter(({ internal, family }) => !internal && family === 'IPv4');
+  const external = candidates.find(({ cidr }) => cidr?.endsWith('/32') === false) ?? candidates[0];
   if (external !== undefined) return external.address;
   throw new UserError(
     'this host has only loopback addresses: specify the address at which other hosts reach it with --advertise-address',

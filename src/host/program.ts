@@ -1,10 +1,18 @@
 /** Locates the files of the drydock package, whether it is installed or a checkout. */
 
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 
 /** The directory that contains package.json. This module runs bundled, compiled and as source. */
 export const packageDirectory = findPackageRoot(import.meta.dirname);
+
+/** Where the install script (src/tools/release/install.sh) puts the program. */
+export const installDirectory = '/usr/local/lib/drydock';
+
+/** Reports whether the install script installed this program. npm manages its own installations. */
+export function isInstalledFromArchive(): boolean {
+  return existsSync(installDirectory) && realpathSync(installDirectory) === packageDirectory;
+}
 
 function findPackageRoot(directory: string): string {
   const isRoot = existsSync(join(directory, 'package.json')) || directory === dirname(directory);

@@ -1,60 +1,103 @@
-import { existsSync } from 'node:fs';
+/** The systemd units of a server and an agent. */
+
+import { chmodSync, existsSync } from 'node:fs';
 
 import { UserError } from '../base/user-error.ts';
 import { writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 
-export const unitDirectory = '/etc/systemd/system';
+export type ServiceRole = 'server' | 'agent';
 
-export function unitName(command: 'server' | 'agent'): string {
-  return `drydock-${command}.service`;
+/** What `--systemd` asks for. */
+export interface UnitRequest {
+  readonly role: ServiceRole;
+  /** The arguments that the unit must pass. */
+  readonly flags: readonly string[];
+  /** Whether to enable and start the unit too. */
+  readonly starts: boolean;
+}
+
+const unitDirectory = '/etc/systemd/system';
+const proxyVariable = /^(https?|no|all)_proxy$/i;
+
+export function unitName(role: ServiceRole): string {
+  return `drydock-${role}.service`;
+}
+
+export function unitPath(role: ServiceRole): string {
+  return `${unitDirectory}/${unitName(role)}`;
+}
+
+/** Returns the file with the variables that `writeUnit` saves. Only root can read it, because a URL may have a password. */
+export function environmentPath(role: ServiceRole): string {
+  return `${unitPath(role)}.env`;
+}
+
+/** A host can have unit files without running systemd as PID 1. */
+export function isSystemdRunning(): boolean {
+  return existsSync('/run/systemd/system');
+}
+
+/** Checks that a unit can be written, and started if `starts` is set. @throws UserError */
+export function checkSystemd(role: ServiceRole, starts: boolean): void {
+  const remedy = `omit --systemd and run \`drydock ${role}\` from the host's service manager`;
+  if (!existsSync(unitDirectory))
+    throw new UserError(`${unitDirectory} does not exist on this host: ${remedy}`);
+  if (starts && !isSystemdRunning()) throw new UserError(`systemd is not running on this host: ${remedy}`);
+  if (process.getuid?.() !== 0) throw new UserError(`--systemd requires root, to write ${unitPath(role)}`);
 }
 
 /**
- * Writes the systemd unit for a server or an agent. The configuration file must already exist, so that the
- * unit needs no token. `flags` are the flags that the configuration file does not persist.
- *
- * @throws UserError if the host has no systemd
+ * Writes the unit for a server or an agent that has already joined, so that the unit needs no token. Proxy variables
+ * in the environment are saved for it. Without any, those that were saved earlier stay.
  */
-export function writeUnit(
-  command: 'server' | 'agent',
-  directory: string,
-  flags: readonly string[] = [],
-): void {
-  if (!existsSync(unitDirectory)) {
-    throw new UserError(
-      `${unitDirectory} does not exist on this host: omit --systemd and run \`drydock ${command}\` from the host's service manager`,
-    );
-  }
-  const path = `${unitDirectory}/${unitName(command)}`;
-  writeFileAtomically(path, renderUnit(command, directory, flags));
-  process.stdout.write(
-    `Wrote ${path}. To start the service now and at boot:\n  systemctl daemon-reload && systemctl enable --now ${unitName(command)}\nTo follow its log:\n  journalctl -u ${unitName(command)} -f\n`,
-  );
+export function writeUnit(role: ServiceRole, directory: string, flags: readonly string[]): void {
+  const unit = renderUnit(role, directory, flags);
+  const environment = renderEnvironment(process.env);
+  if (environment !== '') writeFileAtomically(environmentPath(role), environment);
+  writeFileAtomically(unitPath(role), unit);
+  // systemd shows the contents to all users anyway, and warns about a unit that they cannot read.
+  chmodSync(unitPath(role), 0o644);
+}
+
+/** Renders the proxy variables for `EnvironmentFile=` (systemd.exec(5)). */
+export function renderEnvironment(variables: NodeJS.ProcessEnv): string {
+  return Object.entries(variables)
+    .filter(([name]) => proxyVariable.test(name))
+    .map(([name, value = '']) => `${name}="${value.replaceAll(/["\\`$]/g, '\\$&')}"\n`)
+    .join('');
 }
 
 /**
- * Renders a unit file. Pods run in the agent's cgroup, so its KillMode is `process`: stopping the agent
- * leaves them running.
+ * Renders a unit file. Pods can run in the unit's cgroup, also in that of a server, so its KillMode is `process`:
+ * stopping the service leaves them running. A start has no time limit, because a server waits for a quorum.
  */
-export function renderUnit(command: 'server' | 'agent', directory: string, flags: readonly string[]): string {
-  const quoted = [process.execPath, scriptPath('drydock'), command, '--data-dir', directory, ...flags].map(
+export function renderUnit(role: ServiceRole, directory: string, flags: readonly string[]): string {
+  const quoted = [process.execPath, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
     (word, i) => quoteUnitWord(word, i === 0),
   );
   return `[Unit]
-Description=drydock ${command}
+Description=drydock ${role}
 Wants=network-online.target
-After=network-online.target
+After=network-online.target containerd.service
+StartLimitIntervalSec=0
 
 [Service]
+Type=notify
+NotifyAccess=all
+EnvironmentFile=-${environmentPath(role)}
+EnvironmentFile=-/etc/default/drydock-${role}
 ExecStart=${quoted.join(' ')}
+SyslogIdentifier=drydock
+TimeoutStartSec=infinity
 Restart=always
 RestartSec=1
-KillMode=${command === 'agent' ? 'process' : 'mixed'}
-Delegate=${command === 'agent' ? 'yes' : 'no'}
+KillMode=process
+Delegate=yes
 LimitNOFILE=1048576
 TasksMax=infinity
 OOMScoreAdjust=-999
+OOMPolicy=continue
 
 [Install]
 WantedBy=multi-user.target

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { renderUnit } from '../../src/host/systemd.ts';
+import { renderEnvironment, renderUnit } from '../../src/host/systemd.ts';
 
 it('escapes what systemd would expand or split in a command line', () => {
   const unit = renderUnit('agent', String.raw`/data/50%h "$HOME" a\b`, ['--name', '${USER}']);
@@ -16,5 +16,12 @@ it.each(['\n', '\r', '\0'])('rejects the control character %j', (character) => {
   );
   expect(() => renderUnit('agent', '/data', ['--runtime', character])).toThrow(
     'contains a control character',
+  );
+});
+
+it('saves only the proxy variables, and quotes their values', () => {
+  const variables = { HTTPS_PROXY: 'http://user:p"$\\@proxy:3128', no_proxy: 'a, b', HOME: '/root' };
+  expect(renderEnvironment(variables)).toBe(
+    `${String.raw`HTTPS_PROXY="http://user:p\"\$\\@proxy:3128"`}\nno_proxy="a, b"\n`,
   );
 });

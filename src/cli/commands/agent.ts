@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { openAgent } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import { writeUnit } from '../../host/systemd.ts';
+import { installService, notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { agentTable } from '../settings/tables.ts';
 
@@ -12,7 +12,6 @@ export function addAgentCommand(program: Command): void {
   const command = program
     .command('agent')
     .description('run a worker node: the kubelet (runs pods) and the proxy (routes Services)')
-    .option('--systemd', 'write a systemd unit that starts the agent at boot, instead of running it now')
     .addHelpText(
       'after',
       `
@@ -26,13 +25,16 @@ Examples:
   Run pods with containerd:
     drydock agent --runtime containerd`,
     );
-  configureHostCommand(command, agentTable, async (settings, { unitArguments }) => {
+  configureHostCommand(command, agentTable, async (settings, { unit }) => {
     const directory = settings.dataDir;
     const config = await openAgent(directory, settings);
-    if (unitArguments !== undefined) {
-      writeUnit('agent', directory, unitArguments);
+    if (unit !== undefined) {
+      process.stdout.write(await installService(unit, directory));
       return;
     }
-    await runUntilSignal((signal) => runAgent(directory, config, settings, signal));
+    await runUntilSignal(async (signal) => {
+      await notifyWhenListening(config.kubeletListen, signal);
+      await runAgent(directory, config, settings, signal);
+    });
   });
 }

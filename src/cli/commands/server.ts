@@ -1,11 +1,13 @@
 import type { Command } from 'commander';
 
+import { listenAddressesOf } from '../../cluster/server/server.ts';
 import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf } from '../../host/data-directory.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
+import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
 import { openServer, readServerConfig } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
-import { writeUnit } from '../../host/systemd.ts';
+import { notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { nodeTable, serverTable } from '../settings/tables.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
@@ -18,7 +20,6 @@ export function addServerCommand(program: Command): void {
   const command = program
     .command('server')
     .description('run a control plane host: store member, API server, scheduler and controllers')
-    .option('--systemd', 'write a systemd unit that starts the server at boot, instead of running it now')
     .addHelpText(
       'after',
       `
@@ -38,27 +39,30 @@ Examples:
   Restart a server of \`drydock up\` that was killed:
     drydock server --data-dir .drydock/server-2`,
     );
-  configureHostCommand(command, serverTable, async (settings, { given, unitArguments }) => {
+  configureHostCommand(command, serverTable, async (settings, { given, unit }) => {
     const directory = settings.dataDir;
     const hasAgent = runsAgent(directory, settings.agent);
     if (hasAgent) {
       const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
       checkServerAgent(agentDirectoryOf(directory), readServerConfig(directory));
     }
-    const { config, isNew } = await openServer(directory, settings);
+    const { config } = await openServer(directory, settings);
     recordRunsAgent(directory, hasAgent);
-    if (unitArguments !== undefined) {
-      writeUnit('server', directory, unitArguments);
+    if (unit !== undefined) {
+      const { installServerService } = await import('../../host/server/server-service.ts');
+      process.stdout.write(await installServerService(unit, directory, config, settings.token !== undefined));
       return;
     }
-    const isFirstServer = isNew && config.hasJoined !== true;
-    const printInstructions = isFirstServer ? (text: string) => void process.stdout.write(text) : undefined;
+    const printInstructions = lacksInitialTokens(directory, config)
+      ? (text: string) => void process.stdout.write(text)
+      : undefined;
     const run = (signal: AbortSignal): Promise<void> =>
       runServer(directory, config, { ...settings, printInstructions }, signal);
     const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
-    await runUntilSignal((signal) =>
-      hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal),
-    );
+    await runUntilSignal(async (signal) => {
+      await notifyWhenListening(listenAddressesOf(config).api, signal);
+      await (hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal));
+    });
   });
   command.enablePositionalOptions();
   addServerRemoveCommand(command);

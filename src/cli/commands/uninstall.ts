@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { installedPaths, uninstall } from '../../host/admin/uninstall.ts';
+import { installedPaths, uninstall, type UninstallOptions } from '../../host/admin/uninstall.ts';
 
 /** Adds `drydock uninstall`, which removes the server and the agent from this host. */
 export function addUninstallCommand(program: Command): void {
@@ -12,6 +12,7 @@ export function addUninstallCommand(program: Command): void {
       '--container-runtime-endpoint <socket>',
       'containerd socket, if the agent uses containerd at a non-default path',
     )
+    .option('--keep-program', 'keep the program that install.sh installed, for example to join again')
     .option('--yes', 'perform the removal; without this flag, only list what would be removed')
     .addHelpText(
       'after',
@@ -19,10 +20,11 @@ export function addUninstallCommand(program: Command): void {
 First remove the host from its cluster, by running these on another server:
   kubectl delete node NAME
   drydock server remove NAME
-The drydock program and any non-default --data-dir are not removed.`,
+The program is removed too if install.sh installed it. /etc/drydock and a
+directory that was given with --data-dir are not removed.`,
     )
-    .action(async (options: { readonly yes?: boolean; readonly containerRuntimeEndpoint?: string }) => {
-      const paths = installedPaths();
+    .action(async (options: UninstallOptions & { readonly yes?: boolean }) => {
+      const paths = installedPaths(options);
       if (paths.length === 0) {
         process.stdout.write('nothing to uninstall on this host\n');
         return;
@@ -30,7 +32,7 @@ The drydock program and any non-default --data-dir are not removed.`,
       if (options.yes !== true) {
         throw new UserError(`this would permanently remove ${paths.join(', ')}: pass --yes to confirm`);
       }
-      await uninstall(options.containerRuntimeEndpoint);
+      await uninstall(options);
       process.stdout.write(`removed ${paths.join(', ')}\n`);
     });
 }

@@ -10,6 +10,8 @@ import {
   readConfigurationFile,
   selectConfigurationFile,
 } from '../../host/files/configuration-file.ts';
+import { usageError } from '../../host/options.ts';
+import { checkSystemd, type ServiceRole, type UnitRequest } from '../../host/systemd.ts';
 import { configureProcessLogging, ConsoleLogger, type Logging } from '../../platform/os/console-logger.ts';
 import { rejectUnknownKeys } from './file-settings.ts';
 import { withLocation, type SettingTable } from './setting-table.ts';
@@ -19,9 +21,11 @@ import { agentTable, serverTable } from './tables.ts';
 interface Invocation {
   /** The values of the flags and the file. */
   readonly given: GivenSettings;
-  /** With `--systemd`, the arguments that the unit must pass. */
-  readonly unitArguments: readonly string[] | undefined;
+  /** Set with `--systemd`. */
+  readonly unit: UnitRequest | undefined;
 }
+
+type HostFlags = Partial<Readonly<Record<'checkConfig' | 'systemd' | 'now', boolean>>>;
 
 /** Adds the flags of `table`, and an action that calls `run` once all settings are known to be valid. */
 export function configureHostCommand<Settings extends { readonly logging: Logging }>(
@@ -31,9 +35,20 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
   },
   run: (settings: Settings, invocation: Invocation) => Promise<void>,
 ): void {
+  const role = command.name() as ServiceRole;
+  command.option(
+    '--systemd',
+    `write a systemd unit that starts the ${role} at boot, instead of running it now`,
+  );
+  command.option(
+    '--now',
+    'with --systemd, also enable the unit, start or restart it, and wait until it is ready',
+  );
   command.option('--check-config', 'validate the settings and the files that they refer to, and exit');
   const parsedFlags = table.addTo(command);
-  command.action(async (options: { readonly checkConfig?: boolean; readonly systemd?: boolean }) => {
+  command.action(async (options: HostFlags) => {
+    const starts = options.now === true;
+    if (starts && options.systemd !== true) throw usageError('--now requires --systemd');
     const flags = parsedFlags();
     if (explicitConfigurationFile() === undefined && isOfLocalCluster(flags)) selectConfigurationFile(false);
     const warnings: string[] = [];
@@ -45,18 +60,20 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const settings = await table.load(given, warn);
     configureProcessLogging(settings.logging);
     for (const warning of warnings) new ConsoleLogger().warn('check the configuration', { problem: warning });
+    const explicit = explicitConfigurationFile();
+    const configFlag = explicit === undefined ? [] : ['--config', explicit];
+    const unit =
+      options.systemd === true
+        ? { role, starts, flags: [...configFlag, ...table.unitArguments(flags)] }
+        : undefined;
     if (options.checkConfig === true) {
       process.stdout.write(
         file === undefined ? 'no configuration file; the flags are valid\n' : `${file.path} is valid\n`,
       );
       return;
     }
-    const explicit = explicitConfigurationFile();
-    const unitArguments =
-      options.systemd === true
-        ? [...(explicit === undefined ? [] : ['--config', explicit]), ...table.unitArguments(flags)]
-        : undefined;
-    await withLocation(given, () => run(settings, { given, unitArguments }));
+    if (unit !== undefined) checkSystemd(role, starts);
+    await withLocation(given, () => run(settings, { given, unit }));
   });
 }
 

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { ApiError } from '../../api/meta/status.ts';
@@ -44,39 +44,53 @@ export async function printJoinInstructions(
   signal: AbortSignal,
 ): Promise<void> {
   const ca = readFileSync(join(config.pkiDirectory, tlsFiles.ca), 'utf8');
-  const createToken = async (joiner: JoinRole, chosen?: JoinToken): Promise<string> => {
-    const token = formatJoinToken(
-      chosen ?? (await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault })),
-    );
-    writeFileAtomically(join(directory, tokenFiles[joiner]), `${token}\n`);
-    return token;
+  const createToken = async (joiner: JoinRole, chosen?: JoinToken): Promise<void> => {
+    const token = chosen ?? (await createJoinToken(client, { ca, joiner, hours: tokenHoursDefault }));
+    writeFileAtomically(join(directory, tokenFiles[joiner]), `${formatJoinToken(token)}\n`);
   };
   while (!signal.aborted) {
     try {
       const chosen = await createChosenToken(client, directory, ca);
-      const [server, agent] = [await createToken('server', chosen), await createToken('agent')];
+      await createToken('agent');
+      // This file is written last, because it marks the tokens as created.
+      await createToken('server', chosen);
       saveChosenToken(directory, undefined);
-      const url = httpsUrl(config.apiListen);
-      const isTerminal = process.stdout.isTTY;
-      // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to
-      // join.
-      const tokenArgument = (joiner: JoinRole, token: string): string =>
-        isTerminal ? token : `$(cat ${join(directory, tokenFiles[joiner])})`;
-      print(`
-The cluster runs. To use it from this host:
-  export KUBECONFIG=${join(directory, kubeconfigFile)}
-  kubectl get nodes
-To add a node that runs pods, run this on it:
-  drydock agent --server ${url} --token ${tokenArgument('agent', agent)}
-To tolerate the loss of any one server, run this on two more hosts:
-  drydock server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url} --token ${tokenArgument('server', server)}
-${chosen === undefined ? 'The tokens expire' : 'Your own token lets servers and agents join, and does not expire. The agent token expires'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
-
-`);
+      print(joinInstructions(directory, config, { program: 'drydock', hasOwnToken: chosen !== undefined }));
       return;
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
       await clock.sleep(retryMillis, signal);
     }
   }
+}
+
+/** Reports whether this is the first server of a cluster, and has not created the initial join tokens yet. */
+export function lacksInitialTokens(directory: string, { bindHost, hasJoined }: ServerConfig): boolean {
+  // Only the servers of `drydock up` have no `bindHost`.
+  return bindHost !== undefined && hasJoined !== true && !existsSync(join(directory, tokenFiles.server));
+}
+
+/** Returns how to use and join the cluster. `program` is the command that other hosts run. */
+export function joinInstructions(
+  directory: string,
+  config: ServerConfig,
+  { program, hasOwnToken }: { readonly program: string; readonly hasOwnToken: boolean },
+): string {
+  const url = httpsUrl(config.apiListen);
+  // Print the tokens only to a terminal. Other output may go to a log whose readers must not be able to join.
+  const tokenArgument = (joiner: JoinRole): string => {
+    const file = join(directory, tokenFiles[joiner]);
+    return process.stdout.isTTY ? readFileSync(file, 'utf8').trim() : `$(cat ${file})`;
+  };
+  return `
+The cluster runs. To use it from this host:
+  export KUBECONFIG=${join(directory, kubeconfigFile)}
+  kubectl get nodes
+To add a node that runs pods, run this on it:
+  ${program} agent --server ${url} --token ${tokenArgument('agent')}
+To tolerate the loss of any one server, run this on two more hosts:
+  ${program} server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url} --token ${tokenArgument('server')}
+${hasOwnToken ? 'Your own token lets servers and agents join, and does not expire. The agent token expires' : 'The tokens expire'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
+
+`;
 }
