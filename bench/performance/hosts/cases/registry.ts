@@ -1,10 +1,12 @@
 import type { BenchCase } from '../bench-case.ts';
 import { failover } from './failover.ts';
 import { idle } from './idle.ts';
+import { install } from './install.ts';
 import { pods } from './pods.ts';
 
 /** The cases of `npm run bench:hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
+  install,
   pods,
   idle,
   failover,

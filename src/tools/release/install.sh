@@ -1,0 +1,164 @@
+#!/bin/sh
+# Installs or upgrades drydock from its release archive. It needs no network, Node.js or npm.
+set -eu
+umask 022
+
+target=/usr/local/lib/drydock
+link=/usr/local/bin/drydock
+units=/etc/systemd/system
+
+usage() {
+  cat <<EOF
+Usage: sh install.sh [--archive FILE] [server|agent [FLAGS...]]
+
+Installs drydock in $target and links it as $link.
+With "server" or "agent", it also writes that systemd unit and starts it. FLAGS are
+those of "drydock server" or "drydock agent", and replace the flags of an existing unit.
+Without them, it keeps the units as they are and restarts those that were running.
+Pods keep running during an upgrade.
+
+The archive is looked for next to this script, unless --archive names it.
+
+Examples:
+  sh install.sh server --agent
+  sh install.sh server --agent --join https://10.0.0.1:6443 --token TOKEN
+  sh install.sh agent --server https://10.0.0.1:6443 --token TOKEN
+  sh install.sh
+EOF
+}
+
+fail() {
+  printf 'install.sh: %s\n' "$1" >&2
+  exit "${2:-1}"
+}
+
+has_systemd() { [ -d /run/systemd/system ] && command -v systemctl >/dev/null; }
+
+# Prints the architecture of this host as Node.js names it.
+host_architecture() {
+  case $(uname -m) in
+  x86_64) echo x64 ;;
+  aarch64) echo arm64 ;;
+  armv7l) echo arm ;;
+  ppc64le) echo ppc64 ;;
+  *) uname -m ;;
+  esac
+}
+
+wrong_architecture() {
+  fail "$1 is for another architecture than this host's ($(host_architecture)): use an archive that was built on $(host_architecture)"
+}
+
+damaged() { fail "$source is damaged ($1): copy it to this host again"; }
+
+# Sets $source to the only archive for this host in the script's directory.
+find_archive() {
+  set -- "$here"/drydock-*-linux-"$(host_architecture)".tar.gz
+  [ $# = 1 ] || fail "found several archives in $here: choose one with --archive FILE"
+  source=$1
+  [ ! -e "$source" ] || return 0
+  set -- "$here"/drydock-*-linux-*.tar.gz
+  [ ! -e "$1" ] || wrong_architecture "$1"
+  fail "found no drydock-VERSION-linux-$(host_architecture).tar.gz in $here: copy it there, or name it with --archive FILE"
+}
+
+# Copies the contents of $source to $staged, and verifies them.
+stage() {
+  rm -rf "$staged"
+  mkdir -p "$staged"
+  if [ -d "$source" ]; then
+    cp -RP "$source/." "$staged" || fail "failed to copy $source to $staged"
+    chmod -R go-w,a+rX "$staged"
+  else
+    [ -f "$source" ] || fail "$source does not exist"
+    # The archive has checksums of its contents, so the list next to it is optional.
+    sums=$(dirname -- "$source")/SHA256SUMS
+    expected=$(name=${source##*/} awk '$2 == ENVIRON["name"] { print $1 }' "$sums" 2>/dev/null) || expected=
+    [ -z "$expected" ] || [ "$expected  -" = "$(sha256sum <"$source")" ] || damaged "its checksum differs from $sums"
+    if ! output=$(LC_ALL=C tar -xzf - -C "$staged" --strip-components 1 --no-same-owner <"$source" 2>&1); then
+      case $output in *'No space left'*) fail "failed to unpack $source: the disk of $target is full" ;; esac
+      damaged 'it cannot be unpacked'
+    fi
+  fi
+  [ -f "$staged/SHA256SUMS" ] && [ -f "$staged/ARCHITECTURE" ] || fail "$source is not a drydock release: build one with \"npm run release\""
+  [ "$(cat "$staged/ARCHITECTURE")" = "$(host_architecture)" ] || wrong_architecture "$source"
+  output=$(cd "$staged" && sha256sum -c SHA256SUMS 2>&1) || damaged "$(echo "$output" | grep -v ': OK$' | head -n 1)"
+  version=$("$staged/bin/drydock" --version 2>&1) ||
+    fail "the Node.js in $source does not run on this host, which needs glibc 2.28 or later and libstdc++: $version"
+}
+
+main() {
+  source=
+  role=
+  while [ $# -gt 0 ] && [ -z "$role" ]; do
+    case $1 in
+    server | agent) role=$1 ;;
+    --archive=*) source=${1#*=} ;;
+    --archive)
+      [ $# -gt 1 ] || fail '--archive requires a file' 2
+      source=$2
+      shift
+      ;;
+    -h | --help) usage && exit ;;
+    *) fail "unexpected argument \"$1\": expected \"server\" or \"agent\" before any flags of drydock; see --help" 2 ;;
+    esac
+    shift
+  done
+  for argument; do
+    case $argument in -h | --help) usage && exit ;; esac
+  done
+
+  [ "$(uname -s)" = Linux ] || fail "drydock needs Linux, but this host runs $(uname -s)"
+  [ "$(id -u)" = 0 ] || fail "installing to $target requires root: run this script with sudo"
+  [ -z "$role" ] || has_systemd ||
+    fail "systemd is not running on this host: run this script without \"$role\" to install only the program, and start \"drydock $role\" from the host's service manager"
+  for tool in tar gzip sha256sum awk flock; do
+    command -v $tool >/dev/null || fail "$tool is not installed: install it, and run this script again"
+  done
+
+  here=$(CDPATH='' cd -- "$(dirname -- "$0")" && pwd)
+  if [ -z "$source" ]; then
+    # The script is also part of the archive.
+    if [ -f "$here/ARCHITECTURE" ]; then source=$here; else find_archive; fi
+  fi
+
+  mkdir -p "${target%/*}" "${link%/*}"
+  exec 9<"${target%/*}"
+  flock -n 9 || fail 'another installation is in progress'
+  staged=$target.new
+  trap 'rm -rf "$staged"' EXIT
+  trap 'exit 130' INT TERM HUP
+  stage
+  # Nothing has changed so far, and a mistake in the flags or the configuration file leaves it that way.
+  [ -z "$role" ] || "$staged/bin/drydock" "$role" "$@" --systemd --check-config >/dev/null
+
+  # A running process loads code on demand, so it must stop before its files are replaced. Its pods keep running.
+  running=
+  for each in agent server; do
+    has_systemd && [ -e "$units/drydock-$each.service" ] || continue
+    case $(systemctl is-active drydock-$each) in
+    active | activating) running="drydock-$each $running" ;;
+    esac
+  done
+  # From here on, a lost terminal must not leave the services stopped.
+  trap '' HUP
+  [ -z "$running" ] || systemctl stop $running
+  rm -rf "$target.old"
+  [ ! -e "$target" ] || mv "$target" "$target.old"
+  mv "$staged" "$target"
+  ln -sfn "$target/bin/drydock" "$link"
+  rm -rf "$target.old"
+  # SELinux lets systemd run a program only if it has the label of its location.
+  ! command -v restorecon >/dev/null || restorecon -R "$target" || :
+
+  status=0
+  [ -z "$role" ] || "$link" "$role" "$@" --systemd --now || status=$?
+  for unit in $running; do
+    [ "$unit" != "drydock-$role" ] || [ $status != 0 ] || continue
+    timeout 120 systemctl start "$unit" || fail "$unit did not start: see \"journalctl -u $unit\""
+  done
+  [ $status = 0 ] || exit $status
+  echo "Installed $version as $link${running:+, and restarted ${running% }}."
+}
+
+main "$@"

@@ -1,0 +1,199 @@
+/** The release archive and its install script, on a host with systemd and without Node.js. */
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+
+import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
+import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { buildRelease } from '../../src/tools/release/archive.js';
+import { requires } from '../requirements.ts';
+import { findTool } from '../tools.ts';
+
+const timeout = 300_000;
+const program = '/usr/local/lib/drydock';
+
+describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeout }, () => {
+  let release;
+  let hosts;
+  let h1;
+  let h2;
+
+  const run = (host, script) =>
+    host.run('bash', [
+      '-c',
+      `set -e -o pipefail; cd; export KUBECONFIG=/var/lib/drydock/server/kubeconfig
+      kubectl() { ${findTool('kubectl')} "$@"; }
+      ${script}`,
+    ]);
+  async function succeed(host, script) {
+    const { code, stdout, stderr } = await run(host, script);
+    expect(code, `${script}\n${stdout}\n${stderr}`).toBe(0);
+    return stdout.trim();
+  }
+  const isUntouched = `[ -z "$(ls -d /usr/local/*/drydock* /etc/systemd/system/drydock* /var/lib/drydock/*)" ]`;
+
+  beforeAll(async () => {
+    release = mkdtempSync(join(tmpdir(), 'drydock-release-'));
+    buildRelease(release, { gzipLevel: 1 });
+    hosts = await TestHosts.create(2, { init: 'systemd' });
+    [h1, h2] = hosts.all;
+    for (const host of hosts.all) {
+      copyRelease(host, release);
+      await succeed(host, `mount --bind /dev/null ${realpathSync(process.execPath)}`);
+    }
+  }, timeout);
+
+  afterAll(async () => {
+    await hosts?.close();
+    rmSync(release, { recursive: true, force: true });
+  }, timeout);
+
+  /** Packs a small directory as if it were a release. */
+  const fake = (script) =>
+    `mkdir -p fake/x; cd fake/x; echo ${process.arch} >ARCHITECTURE; sha256sum ARCHITECTURE >SHA256SUMS
+    ${script}; cd; tar -czf fake.tgz -C fake x; sh install.sh --archive fake.tgz`;
+
+  it.each([
+    ['a flag without a role', 'sh install.sh --agent', 'expected "server" or "agent"'],
+    ['a user other than root', 'setpriv --reuid 65534 sh -s server <install.sh', 'requires root'],
+    [
+      'a host without systemd',
+      `unshare --mount sh -c 'mount -t tmpfs none /run; sh install.sh server'`,
+      'systemd is not running',
+    ],
+    [
+      'a missing archive',
+      'mkdir alone; cp install.sh alone; sh alone/install.sh',
+      'found no drydock-VERSION',
+    ],
+    [
+      'an archive for another host',
+      'touch alone/drydock-1-linux-mips.tar.gz; sh alone/install.sh',
+      'another architecture',
+    ],
+    ['a renamed archive for another host', fake('echo mips >ARCHITECTURE'), 'another architecture'],
+    [
+      'a truncated archive',
+      'head -c 99999 drydock-*.gz >cut.tgz; sh install.sh --archive cut.tgz',
+      'is damaged',
+    ],
+    [
+      'a changed file',
+      fake('echo a >file; sha256sum file >>SHA256SUMS; echo b >file'),
+      'is damaged (file: FAILED)',
+    ],
+    [
+      'a wrong checksum',
+      `cp SHA256SUMS alone; echo >alone/$(ls drydock-*.gz); sh alone/install.sh`,
+      'checksum differs',
+    ],
+    ['a foreign archive', fake('rm SHA256SUMS'), 'is not a drydock release'],
+    ['an invalid flag', 'sh install.sh server --tls-san https://api', 'invalid --tls-san'],
+  ])('rejects %s, and changes nothing', async (_, script, message) => {
+    const { code, stderr } = await run(h1, script);
+    expect(stderr).toContain(message);
+    expect(code).not.toBe(0);
+    await succeed(h1, isUntouched);
+  });
+
+  // The tutorial's test covers the first installation in every run.
+  describe('on a cluster', requires('thorough'), () => {
+    const sleepers = `pgrep -xf 'sleep 7777'`;
+    const mainPid = (role) => `systemctl show --value -p MainPID drydock-${role}`;
+
+    it('starts a server and an agent, and keeps secrets from other users', async () => {
+      const proxy = "HTTPS_PROXY='http://user:pa\"s$s@proxy.test:3128'";
+      const output = await succeed(h1, `${proxy} sh install.sh server --agent`);
+      const [join] = /sh install.sh agent --server .*/.exec(output);
+      const token = await succeed(h1, 'cat /var/lib/drydock/server/agent-token');
+      await succeed(
+        h2,
+        `tar -xf drydock-*.gz; cd drydock-*/; ${join.replace(/--token .*/, `--token ${token}`)}`,
+      );
+      await succeed(h1, 'kubectl wait --for=condition=Ready node/h1 node/h2 --timeout 120s');
+
+      for (const [host, role] of [
+        [h1, 'server'],
+        [h2, 'agent'],
+      ]) {
+        expect(await run(host, `systemd-analyze verify /etc/systemd/system/drydock-${role}.service`)).toEqual(
+          {
+            code: 0,
+            stdout: '',
+            stderr: '',
+          },
+        );
+        expect(await succeed(host, `systemctl show drydock-${role}`)).not.toMatch(/token|proxy\.test/);
+      }
+      expect(await succeed(h1, 'stat -c %a /etc/systemd/system/drydock-server.service.env')).toBe('600');
+      expect(await succeed(h1, `grep -z HTTPS_PROXY /proc/$(${mainPid('server')})/environ`)).toContain(
+        'pa"s$s@',
+      );
+    });
+
+    it('keeps pods running through an upgrade, a restart and a stop', async () => {
+      for (const { name } of hosts.all) {
+        const overrides = JSON.stringify({ spec: { nodeName: name } });
+        await succeed(
+          h1,
+          `kubectl run ${name} --image host --overrides '${overrides}' --command -- sleep 7777`,
+        );
+      }
+      await succeed(h1, 'kubectl wait --for=condition=Ready pods --all --timeout 120s');
+      for (const [host, role] of [
+        [h1, 'server'],
+        [h2, 'agent'],
+      ]) {
+        const [pod, before] = [await succeed(host, sleepers), await succeed(host, mainPid(role))];
+        await succeed(host, `touch ${program}/outdated; sh install.sh; [ ! -e ${program}/outdated ]`);
+        expect(await succeed(host, mainPid(role))).not.toBeOneOf([before, '0']);
+        await succeed(host, `systemctl restart drydock-${role}; systemctl stop drydock-${role}`);
+        expect((await run(host, `pgrep -f '${program}/bin/nod[e]'`)).stdout).toBe('');
+        // An upgrade does not start a service that the operator has stopped.
+        await succeed(host, 'sh install.sh');
+        expect(await succeed(host, mainPid(role))).toBe('0');
+        await succeed(host, `systemctl start drydock-${role}`);
+        await vi.waitFor(() => succeed(h1, `kubectl exec ${host.name} -- true`), 60_000);
+        expect(await succeed(host, sleepers)).toBe(pod);
+      }
+    });
+
+    it('changes the flags of a unit, and reports a service that fails', async () => {
+      await succeed(
+        h1,
+        'sh install.sh server --agent --tls-san api.test; drydock kubeconfig --server api.test',
+      );
+      const failed = await run(h2, 'sh install.sh agent --runtime containerd');
+      expect(failed).toMatchObject({
+        code: 1,
+        stderr: expect.stringMatching(/failed to start[^]*containerd/),
+      });
+      await succeed(h2, 'sh install.sh agent');
+    });
+
+    it('starts at boot', async () => {
+      await h2.crash();
+      await h2.boot();
+      await vi.waitFor(() => succeed(h2, sleepers), 120_000);
+    });
+
+    it('installs a CNI plugin and runs worker threads with its own Node.js', async () => {
+      const install = 'drydock cni --pod-cidr 10.244.9.0/24 --bin-dir cni --conf-dir cni >/dev/null';
+      expect(await succeed(h1, `${install}; echo {} | CNI_COMMAND=VERSION cni/drydock`)).toContain(
+        'supportedVersions',
+      );
+      await succeed(h1, 'drydock sim scenarios/leader-crash.yaml --seed 7');
+      expect(await succeed(h1, 'ln -s /usr/local/bin/drydock etcd; ./etcd --help')).toContain(
+        '--initial-cluster',
+      );
+    });
+
+    it('is undone by drydock uninstall', async () => {
+      for (const host of hosts.all) {
+        await succeed(host, `drydock uninstall --yes; ${isUntouched}`);
+        expect((await run(host, `${sleepers}; systemctl list-units --no-legend 'drydock*'`)).stdout).toBe('');
+      }
+    });
+  });
+});
