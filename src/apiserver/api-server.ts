@@ -26,6 +26,7 @@ import type { HandlerChainOptions } from './handler-chain.ts';
 import { HealthHandler } from './health-handler.ts';
 import { KubeletClient } from './kubelets/kubelet-client.ts';
 import type { KubeletClientOptions } from './kubelets/kubelet-client.ts';
+import { withServiceRouting } from './kubelets/service-routing.ts';
 import { countedAddresses, leasedAddresses } from './registration/endpoint-addresses.ts';
 import { maintainRegistration } from './registration/registration.ts';
 import type { RegistrationOptions } from './registration/registration.ts';
@@ -83,6 +84,11 @@ export interface ApiServerOptions
   readonly version?: string;
   /** Overrides how kubelets are reached. */
   readonly kubelets?: Omit<KubeletClientOptions, 'tls'>;
+  /**
+   * Sends requests for webhooks and aggregated APIs to an endpoint instead of the Service's ClusterIP, so that
+   * this host needs no proxy. Defaults to false.
+   */
+  readonly routesToEndpoints?: boolean;
   /** The client certificate that this server presents when it proxies to aggregated API servers. */
   readonly proxyClient?: ClientCertificate;
   /** If unset, audit logging is disabled. */
@@ -121,9 +127,13 @@ export class ApiServer {
     const { version = defaultVersion, authorizationMode = ['Node', 'RBAC'], authorizationWebhook } = options;
     const trust = options.tls === 'none' ? 'none' : 'mutual';
     const kubelets = new KubeletClient(platform, { ...options.kubelets, tls: trust });
+    const routed =
+      options.routesToEndpoints === true
+        ? withServiceRouting(platform, () => new CachedObjects(this.#registries), kubelets.tunnels)
+        : platform;
     const metrics = this.#createMetrics(version);
     const authorization = new Authorization();
-    const registries = new Registries(platform, {
+    const registries = new Registries(routed, {
       ...options,
       measured: (client, resource) => metrics.measured(client, resource),
       resources: servedResources(options),
@@ -143,10 +153,10 @@ export class ApiServer {
     this.#flowControl = flowControl;
     flowControl.start(registries);
     this.#audit = options.audit && new Audit(platform, options.audit, metrics.audit);
-    this.#definitions = new DefinitionController(platform, registries, () =>
+    this.#definitions = new DefinitionController(routed, registries, () =>
       reconcileLocalServices(registries, [...registries.resources, ...this.#router.virtualResources]),
     );
-    this.#aggregator = new Aggregator(platform, registries, options.proxyClient);
+    this.#aggregator = new Aggregator(routed, registries, options.proxyClient);
     const authenticators = createAuthenticators(platform, new CachedObjects(registries), trust, options);
     const shared = { version, registries, authorization, kubelets, metrics };
     this.#router = new Router(

@@ -103,7 +103,7 @@ export interface HttpRequestOptions {
   /** Timeout for receiving the response head. Defaults to 30 seconds. */
   readonly timeoutMillis?: number;
   /**
-   * A custom dialer, such as a tunnel, for cluster servers (`tls` must be `none` or `mutual`). Its
+   * A custom dialer, such as a tunnel. It excludes `proxy`, and `tls` must not be `unnamed`. Its TLS
    * connections are reused by later requests with the same function. The simulator does not support it,
    * because it does not serialize requests.
    */

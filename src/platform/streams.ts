@@ -8,10 +8,10 @@ export interface Streams {
 }
 
 /**
- * Opens a stream over an existing connection, such as a tunnel. Throws a NetworkError if that connection is
- * closed.
+ * Opens a stream over an existing connection, such as a tunnel, to the address of a request. Throws a
+ * NetworkError if that connection is closed.
  */
-export type Dial = (events: StreamEvents) => ByteStream;
+export type Dial = (events: StreamEvents, target: Address) => ByteStream;
 
 export interface StreamConnectOptions {
   /** The connect timeout. Defaults to 5 seconds. */

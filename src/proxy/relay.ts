@@ -38,10 +38,14 @@ export class Relay {
     this.#client = client;
   }
 
-  /** Tries the endpoints in order and returns the one that accepted the connection. */
+  /**
+   * Tries the endpoints in order and returns the one that accepted the connection. `attempted` is called after
+   * each attempt, with its error if it failed, and before any byte is relayed.
+   */
   async connect<Endpoint extends { readonly ip: string; readonly port: number }>(
     endpoints: readonly Endpoint[],
     connectTimeoutMillis: number,
+    attempted: (error?: NetworkError) => void = () => {},
   ): Promise<Endpoint | undefined> {
     this.#client.pause();
     for (const endpoint of endpoints) {
@@ -52,10 +56,12 @@ export class Relay {
           this.#upstreamEvents(),
           { timeoutMillis: connectTimeoutMillis },
         );
+        attempted();
         this.#start(upstream);
         return endpoint;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
+        attempted(error);
         this.#platform.logger.debug('failed to connect to endpoint, trying the next one', {
           endpoint: `${endpoint.ip}:${endpoint.port}`,
           code: error.code,

@@ -1,8 +1,10 @@
 import { badRequest } from '../../api/meta/errors.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
-import type { Dial, StreamEvents } from '../../platform/streams.ts';
+import type { ByteStream, Dial, StreamEvents } from '../../platform/streams.ts';
+import { openToTarget, tunnelTargetsHeader } from '../../streaming/tunnel-target.ts';
 import { Yamux } from '../../streaming/yamux.ts';
 import { nodeOf } from '../authentication/well-known-users.ts';
 import type { User } from '../authentication/user.ts';
@@ -23,13 +25,16 @@ export const ignoreEvents: StreamEvents = {
 };
 
 /**
- * The tunnels that agents hold open to this server. Each leads only to the kubelet of the node whose
+ * The tunnels that agents hold open to this server. Each leads only to the kubelet and the pods of the node whose
  * certificate the agent presented.
  */
 export class Tunnels {
   readonly #clock: Clock;
   /** Keyed by node name. */
-  readonly #tunnels = new Map<string, { readonly tunnel: Yamux; readonly dial: Dial }>();
+  readonly #tunnels = new Map<
+    string,
+    { readonly tunnel: Yamux; readonly dial: Dial; readonly dialPod: Dial | undefined }
+  >();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -62,7 +67,10 @@ export class Tunnels {
         });
         // An agent that reconnects has lost its previous tunnel, even if this server has not noticed yet.
         this.#tunnels.get(node)?.tunnel.close();
-        this.#tunnels.set(node, { tunnel, dial: (events) => tunnel.open(events) });
+        const dial = (events: StreamEvents): ByteStream => tunnel.open(events);
+        const dialPod: Dial = (events, target) => openToTarget(dial, target, events);
+        const leadsToPods = headers[tunnelTargetsHeader.name] === tunnelTargetsHeader.value;
+        this.#tunnels.set(node, { tunnel, dial, dialPod: leadsToPods ? dialPod : undefined });
         return tunnel;
       },
     };
@@ -74,5 +82,13 @@ export class Tunnels {
    */
   to(node: string): Dial | undefined {
     return this.#tunnels.get(node)?.dial;
+  }
+
+  /**
+   * Returns the dialer for a pod's addresses. Returns undefined if the pod uses the host's network, or if its node
+   * has no tunnel to this server that leads to pods.
+   */
+  toPod({ spec }: Pod): Dial | undefined {
+    return spec.hostNetwork === true ? undefined : this.#tunnels.get(spec.nodeName ?? '')?.dialPod;
   }
 }

@@ -1,12 +1,16 @@
-import { badRequest, internal, serviceUnavailable } from '../../api/meta/errors.ts';
-import { listOf, mapOf, textOf } from '../../api/formats/json.ts';
+import { badRequest, serviceUnavailable } from '../../api/meta/errors.ts';
+import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import type { Service } from '../../api/types/service.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import type { Dial } from '../../platform/streams.ts';
+import { CachedObjects } from '../admission/cached-objects.ts';
+import { findServiceTargets, pickServiceTarget, type ServiceTarget } from '../kubelets/service-routing.ts';
 import { forwardRequest, upgradeOf, type Send } from '../forward-request.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { ResourceCall } from '../requests/resource-call.ts';
@@ -17,6 +21,8 @@ import type { SubresourceHandler } from './handler.ts';
 interface Target {
   readonly address: Address;
   readonly tls: 'none' | 'foreign';
+  /** The tunnel that leads to the address, if it is a pod's. */
+  readonly dial?: Dial | undefined;
 }
 
 /** Handles `nodes/proxy`, `pods/proxy` and `services/proxy` by forwarding the HTTP request to the target. */
@@ -77,11 +83,12 @@ function send(
   accept: Parameters<Send>[1],
 ): Promise<HttpResponse> {
   if ('metadata' in target) return parts.kubelets.request(target, request, accept && { accept });
-  const { address, tls } = target;
+  const { address, tls, dial } = target;
   // Skip verification as kube-apiserver does, because pods have no certificates for their IPs. No credentials
   // are sent.
   const options = {
     tls: tls === 'foreign' ? { ca: '', serverName: address.host, isUnchecked: true } : tls,
+    ...(dial !== undefined && { dial }),
   } as const;
   return parts.platform.network.http.request(address, request, options, accept);
 }
@@ -107,9 +114,10 @@ async function targetOf(call: ResourceCall): Promise<Target | Node> {
   if (resource === 'pods') {
     const { podIP } = (object as Pod).status ?? {};
     if (podIP === undefined || podIP === '') throw badRequest('address not allowed');
-    return { address: { host: podIP, port: Number(port) || firstPort(object as Pod) }, tls };
+    const address = { host: podIP, port: Number(port) || firstPort(object as Pod) };
+    return { address, tls, dial: call.parts.kubelets.tunnels.toPod(object as Pod) };
   }
-  return { address: await endpointOf(call, name!, port!), tls };
+  return { ...(await endpointOf(call, object as Service, port!)), tls };
 }
 
 function firstPort(pod: Pod): number {
@@ -118,32 +126,21 @@ function firstPort(pod: Pod): number {
 }
 
 /** Picks a random ready endpoint of the service. */
-async function endpointOf(call: ResourceCall, name: string, port: string): Promise<Address> {
-  const { registries, platform } = call.parts;
-  const slices = registries.of(registries.find('discovery.k8s.io', 'v1', 'endpointslices')!);
-  await slices.waitUntilReady();
-  const { objects } = slices.cache.snapshot(slices.keyPrefixOf(call.info.namespace));
-  const service = (await call.registry.get(call.info.namespace, name)) as unknown as JsonMap;
-  const ports = listOf(mapOf(service['spec'])['ports']).map(mapOf);
-  const wanted = ports.find((one) => port === '' || one['name'] === port || String(one['port']) === port);
+async function endpointOf(call: ResourceCall, service: Service, port: string): Promise<ServiceTarget> {
+  const { registries, platform, kubelets } = call.parts;
+  const { name } = service.metadata;
+  const wanted = service.spec.ports?.find(
+    (one) => port === '' || one.name === port || String(one.port) === port,
+  );
   if (wanted === undefined)
     throw serviceUnavailable(`no service port ${JSON.stringify(port)} found for service "${name}"`);
-  const candidates = objects
-    .map(({ object }) => object)
-    .filter(({ metadata }) => metadata.labels?.['kubernetes.io/service-name'] === name)
-    .flatMap((object): Address[] => {
-      const slice = object as unknown as JsonMap;
-      const found = listOf(slice['ports'])
-        .map(mapOf)
-        .find((one) => textOf(one['name']) === textOf(wanted['name']));
-      if (found === undefined) return [];
-      return listOf(slice['endpoints'])
-        .map(mapOf)
-        .filter(({ conditions }) => mapOf(conditions)['ready'] !== false)
-        .map(({ addresses }) => ({ host: textOf(listOf(addresses)[0]), port: Number(found['port']) }));
-    });
-  if (candidates.length === 0) throw serviceUnavailable(`no endpoints available for service "${name}"`);
-  const chosen = candidates[platform.random.integer(candidates.length)];
-  if (chosen === undefined) throw internal('endpoint index out of range');
+  const targets = await findServiceTargets(
+    new CachedObjects(registries),
+    kubelets.tunnels,
+    service,
+    wanted.name ?? '',
+  );
+  const chosen = pickServiceTarget(platform, targets);
+  if (chosen === undefined) throw serviceUnavailable(`no endpoints available for service "${name}"`);
   return chosen;
 }

@@ -1,41 +1,50 @@
-import { tunnelPath, tunnelProtocol } from '../../apiserver/kubelets/tunnels.ts';
+import { ignoreEvents, tunnelPath, tunnelProtocol } from '../../apiserver/kubelets/tunnels.ts';
 import { deferred } from '../../base/deferred.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { Backoff } from '../../client/backoff.ts';
+import { AddressBlock } from '../../kubelet/network/address-block.ts';
+import { parseIpAddress, parsePort } from '../../linux/command-values.ts';
 import { runContained } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { Relay } from '../../proxy/relay.ts';
+import { acceptTarget, replyToTarget, tunnelTargetsHeader } from '../../streaming/tunnel-target.ts';
 import { Yamux } from '../../streaming/yamux.ts';
 import { formatAddress } from '../address.ts';
 
 /** How often the list of API servers is checked for changes. */
 const pollMillis = 5_000;
 const backoffLimits = { baseMillis: 1_000, maxMillis: 30_000 };
-/** The timeout for connecting to the kubelet, which runs in this process. */
+/** The timeout for connecting to the kubelet or to a pod, which both run on this host. */
 const connectMillis = 5_000;
 
 export interface TunnelOptions {
   /** Returns the currently known API servers. */
   readonly servers: () => readonly Address[];
-  /** The address of this node's kubelet, which is the only destination of the tunnels. */
+  /** The address of this node's kubelet. */
   readonly kubelet: Address;
+  /**
+   * Returns the node's pod CIDR, whose pods are the only other destinations. Absent if pods use loopback
+   * addresses, because those also reach the host's own services.
+   */
+  readonly podCidr?: (() => string) | undefined;
 }
 
 /**
  * Maintains a tunnel to each API server, through which the server can reach the kubelet if a firewall or NAT
- * blocks direct connections. The tunnel carries TLS end to end, so the kubelet authenticates and authorizes
- * it like any other connection.
+ * blocks direct connections, and this node's pods. The tunnel carries TLS end to end, so the kubelet
+ * authenticates and authorizes it like any other connection.
  */
 export async function maintainTunnels(
   platform: Platform,
-  { servers, kubelet }: TunnelOptions,
+  options: TunnelOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const tunnels = new Map<string, AbortController>();
   while (!signal.aborted) {
-    const known = new Map(servers().map((server) => [formatAddress(server), server]));
+    const known = new Map(options.servers().map((server) => [formatAddress(server), server]));
     for (const [name, tunnel] of tunnels) {
       if (known.has(name)) continue;
       tunnel.abort();
@@ -48,7 +57,7 @@ export async function maintainTunnels(
       void runContained(
         platform,
         'tunnel',
-        (each) => maintainTunnel(platform, server, kubelet, each),
+        (each) => maintainTunnel(platform, server, options, each),
         stop.signal,
       );
     }
@@ -61,7 +70,7 @@ export async function maintainTunnels(
 async function maintainTunnel(
   platform: Platform,
   server: Address,
-  kubelet: Address,
+  options: TunnelOptions,
   signal: AbortSignal,
 ): Promise<void> {
   const { clock, logger, random } = platform;
@@ -69,7 +78,7 @@ async function maintainTunnel(
   const name = formatAddress(server);
   let lastProblem = '';
   while (!signal.aborted) {
-    const problem = await serveTunnel(platform, server, kubelet, signal, () => {
+    const problem = await serveTunnel(platform, server, options, signal, () => {
       retryDelay.reset();
       lastProblem = '';
       logger.info('opened a tunnel to an API server', { server: name });
@@ -83,27 +92,56 @@ async function maintainTunnel(
   }
 }
 
+/** Relays a stream to the pod at `target`, or to the kubelet if it is undefined. */
+function relayTo(
+  platform: Platform,
+  { kubelet, podCidr }: TunnelOptions,
+  incoming: ByteStream,
+  target: Address | undefined,
+): StreamEvents {
+  const relay = new Relay(platform, incoming);
+  if (target === undefined) {
+    void relay.connect([{ ip: kubelet.host, port: kubelet.port }], connectMillis);
+    return relay.clientEvents;
+  }
+  // Only the parsed address is used, so a DNS name is never resolved.
+  const [ip, port] = [parseIpAddress(target.host), parsePort(target.port)];
+  if (
+    ip === undefined ||
+    port === undefined ||
+    podCidr === undefined ||
+    !new AddressBlock(podCidr()).isPod(ip)
+  ) {
+    replyToTarget(incoming, `${formatAddress(target)} is not the address of a pod on this node`);
+    incoming.destroy();
+    return ignoreEvents;
+  }
+  void relay.connect([{ ip, port }], connectMillis, (error) => replyToTarget(incoming, error?.message));
+  return relay.clientEvents;
+}
+
 /** Opens a tunnel and serves it. Resolves with the reason why it closed or failed to open. */
 async function serveTunnel(
   platform: Platform,
   server: Address,
-  kubelet: Address,
+  options: TunnelOptions,
   signal: AbortSignal,
   opened: () => void,
 ): Promise<string> {
   const { clock, network } = platform;
-  const headers = { connection: 'Upgrade', upgrade: tunnelProtocol };
+  const headers = {
+    connection: 'Upgrade',
+    upgrade: tunnelProtocol,
+    ...(options.podCidr !== undefined && { [tunnelTargetsHeader.name]: tunnelTargetsHeader.value }),
+  };
   const request = { method: 'GET', path: tunnelPath, headers, body: emptyBytes };
   const closed = deferred<string>();
   let close = (): void => {};
   try {
     const { status } = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
       const tunnel = new Yamux(stream, 'client', clock, {
-        opened: (incoming) => {
-          const relay = new Relay(platform, incoming);
-          void relay.connect([{ ip: kubelet.host, port: kubelet.port }], connectMillis);
-          return relay.clientEvents;
-        },
+        opened: (incoming) =>
+          acceptTarget(incoming, (target) => relayTo(platform, options, incoming, target)),
         closed: (reason) => closed.resolve(reason),
       });
       close = () => tunnel.close();

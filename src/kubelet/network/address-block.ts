@@ -40,6 +40,12 @@ export class AddressBlock {
     return this.at(1);
   }
 
+  /** Reports whether a pod can have `address`. The gateway is excluded, because it is the node itself. */
+  isPod(address: IpAddress): boolean {
+    const { family, value } = must(ipOf(address));
+    return family === this.family && value >= this.#base + 2n && value <= this.#base + BigInt(this.lastHost);
+  }
+
   at(host: number): IpAddress {
     return must(parseIpAddress(ipText({ family: this.family, value: this.#base + BigInt(host) })));
   }

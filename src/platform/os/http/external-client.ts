@@ -9,6 +9,8 @@ import type { ConnectionOptions } from 'node:tls';
 
 import type { ExternalTls } from '../../http.ts';
 import type { Address } from '../../network.ts';
+import type { Dial } from '../../streams.ts';
+import { dialTlsWith } from '../net/dialled-socket.ts';
 import { readSystemTrust, systemTrustVersion } from '../net/system-trust.ts';
 import { serverCheck } from '../net/tls.ts';
 import { addressText } from '../system-errors.ts';
@@ -29,6 +31,9 @@ interface Route {
 export class ExternalClient {
   readonly #pool: AgentOptions;
   readonly #routes = new Map<string, Route>();
+  /** Identifies each custom dialer in the keys of its routes. */
+  readonly #dialIds = new WeakMap<Dial, number>();
+  #lastDialId = 0;
   /** Shared by the routes that trust only the system's CAs, because parsing those takes time and memory. */
   #system: { readonly version: string; readonly trust: ConnectionOptions } | undefined;
 
@@ -62,10 +67,16 @@ export class ExternalClient {
     );
   }
 
-  #routeFor(tls: ExternalTls | 'none', proxy: URL | undefined): Route {
+  /** Like `send`, over the connections of a custom dialer. */
+  sendThrough(dial: Dial, request: RequestOptions, tls: ExternalTls): ClientRequest {
+    if (!this.#dialIds.has(dial)) this.#dialIds.set(dial, ++this.#lastDialId);
+    return httpsRequest({ ...request, agent: this.#routeFor(tls, undefined, dial).agent });
+  }
+
+  #routeFor(tls: ExternalTls | 'none', proxy: URL | undefined, dial?: Dial): Route {
     const trustVersion = tls !== 'none' && usesSystemTrust(tls) && systemTrustVersion();
-    const key = JSON.stringify([tls, proxy, trustVersion]);
-    const route = this.#routes.get(key) ?? this.#createRoute(tls, proxy);
+    const key = JSON.stringify([tls, proxy, trustVersion, dial && this.#dialIds.get(dial)]);
+    const route = this.#routes.get(key) ?? this.#createRoute(tls, proxy, dial);
     // Move the route to the end, so that the first is the least recently used.
     this.#routes.delete(key);
     this.#routes.set(key, route);
@@ -79,10 +90,14 @@ export class ExternalClient {
     return route;
   }
 
-  #createRoute(tls: ExternalTls | 'none', proxy: URL | undefined): Route {
+  #createRoute(tls: ExternalTls | 'none', proxy: URL | undefined, dial: Dial | undefined): Route {
     const secure = tls === 'none' ? undefined : this.#tlsOptions(tls);
     const agent =
       secure === undefined ? new HttpAgent(this.#pool) : new HttpsAgent({ ...this.#pool, ...secure });
+    if (dial !== undefined) {
+      dialTlsWith(agent, dial, () => ({}));
+      return { agent };
+    }
     if (proxy === undefined) return { agent, ...(secure && { http2: new Http2Client(() => secure) }) };
     const connect = async (target: Address): Promise<Socket> => {
       const socket = await openTunnel(proxy, target, () => this.#systemTrust());

@@ -2,7 +2,6 @@ import { Agent as HttpAgent, createServer, request as httpRequest } from 'node:h
 import type { ClientRequest, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
 import { Agent as HttpsAgent, createServer as createTlsServer, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
 
 import { assert } from '../../../base/assert.ts';
@@ -23,7 +22,7 @@ import type {
 } from '../../http.ts';
 import type { Address, Listener } from '../../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../streams.ts';
-import { DialledSocket } from '../net/dialled-socket.ts';
+import { DialledSocket, dialTlsWith } from '../net/dialled-socket.ts';
 import { ExternalClient } from './external-client.ts';
 import { headOf } from './headers.ts';
 import { Http2Client } from './http2-client.ts';
@@ -220,9 +219,10 @@ export class OsHttp implements Http {
     proxy: URL | undefined,
   ): ClientRequest {
     if (dial !== undefined) {
-      assert(tls === 'none' || tls === 'mutual', 'a custom dialer can only be used for cluster servers');
+      assert(tls !== 'unnamed', 'a custom dialer cannot be used anonymously');
+      if (typeof tls === 'object') return this.#external.sendThrough(dial, request, tls);
       return tls === 'none'
-        ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial) })
+        ? httpRequest({ ...request, createConnection: () => new DialledSocket(dial, address) })
         : httpsRequest({ ...request, agent: this.#agentFor(dial) });
     }
     if (tls === 'none' && proxy === undefined) return httpRequest({ ...request, agent: this.#plainAgent });
@@ -238,13 +238,7 @@ export class OsHttp implements Http {
     const known = this.#dialled.get(dial);
     if (known !== undefined) return known;
     const agent = new HttpsAgent(pool);
-    agent.createConnection = (options) =>
-      // The order matters: use the current certificate, but the request's own host.
-      connectTls({
-        ...this.#tlsAgent.options,
-        ...options,
-        socket: new DialledSocket(dial),
-      } as ConnectionOptions);
+    dialTlsWith(agent, dial, () => this.#tlsAgent.options);
     this.#dialled.set(dial, agent);
     return agent;
   }
