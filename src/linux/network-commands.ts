@@ -1,5 +1,5 @@
 /**
- * Runs the commands that configure a Linux host's network: `ip`, `nft` and `conntrack`.
+ * Runs the commands that configure a Linux host's network: `ip`, `bridge`, `nft` and `conntrack`.
  *
  * This directory starts programs through platform.processes and knows nothing about Kubernetes. The simulator
  * does not have these programs, so simulated components do not use it.
@@ -27,6 +27,7 @@ const outputBytesMax = 256 * 1024 * 1024;
 /** The Debian package that provides each program. */
 const packages: Readonly<Record<string, string>> = {
   ip: 'iproute2',
+  bridge: 'iproute2',
   nft: 'nftables',
   conntrack: 'conntrack',
   nsenter: 'util-linux',
@@ -96,7 +97,7 @@ export class NetworkCommands {
 
   /** Runs a program until it exits and returns its standard output. */
   async run(
-    [program, ...args]: readonly ['ip' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
+    [program, ...args]: readonly ['ip' | 'bridge' | 'nft' | 'conntrack' | 'sh', ...CommandValue[]],
     input = cmd``,
   ): Promise<string> {
     const command = [program, ...args.map(singleLine)] as const;

@@ -17,7 +17,7 @@
 
 import { assert, must } from '../../base/assert.ts';
 import { fnv1a32 } from '../../base/hash.ts';
-import { cmd, joinLines, joinScripts, joinValues } from '../../linux/command-text.ts';
+import { cmd, joinLines, joinScripts } from '../../linux/command-text.ts';
 import type { CommandText } from '../../linux/command-text.ts';
 import { parseAbsolutePath, parseMacAddress, parseName } from '../../linux/command-values.ts';
 import type { AbsolutePath, IpAddress, IpPrefix, MacAddress, Name } from '../../linux/command-values.ts';
@@ -34,7 +34,7 @@ import type { HostPort } from '../runtime/runtime.ts';
 import { AddressBlock } from './address-block.ts';
 import { bridgeTable } from './bridge-table.ts';
 import { closeHostPorts, openHostPorts, parseHostPorts } from './host-ports.ts';
-import { replaceRoutes } from './route-table.ts';
+import { applyNodeRoutes } from './route-table.ts';
 import type { NodeRoute } from './route-table.ts';
 
 /** The maximum number of addresses to try when other processes take them first. */
@@ -177,24 +177,8 @@ export class BridgeNetwork implements PodNetwork {
    * Routes other nodes' pod CIDRs to those nodes, and exempts traffic to them from masquerading. Returns the
    * errors by pod CIDR.
    */
-  async setRoutes(routes: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
-    const problems = new Map<string, string>();
-    for (const block of this.#blocks) {
-      const family = familyOf(block.cidr);
-      const desired = routes.filter(({ podCidr }) => familyOf(podCidr) === family);
-      for (const [podCidr, problem] of await replaceRoutes(this.#commands, block.family, desired)) {
-        problems.set(podCidr, problem);
-      }
-      const set = cmd`${family.table} ${this.#bridge} cluster`;
-      const members = joinValues(
-        [block.cidr, ...desired.flatMap(({ podCidr, via }) => [podCidr, via])],
-        ', ',
-      );
-      const update = joinLines([cmd`flush set ${set}`, cmd`add element ${set} { ${members} }`]);
-      // Writing the table again restores the protection of the loopback addresses if the ruleset was flushed.
-      await this.#commands.nft(joinScripts([bridgeTable(this.#bridge, block), update]));
-    }
-    return problems;
+  setRoutes(routes: readonly NodeRoute[]): Promise<ReadonlyMap<string, string>> {
+    return applyNodeRoutes(this.#commands, this.#bridge, this.#blocks, routes);
   }
 
   /** Removes the bridge, its pods' namespaces, and all routes and rules. */

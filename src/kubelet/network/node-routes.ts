@@ -7,13 +7,15 @@ import {
   parseIpPrefix,
   prefixContains,
 } from '../../linux/command-values.ts';
-import type { IpPrefix } from '../../linux/command-values.ts';
+import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
 import { SkippedValueLog, skipInto } from '../../linux/skipped-values.ts';
-import type { SkippedValue } from '../../linux/skipped-values.ts';
+import type { Skip, SkippedValue } from '../../linux/skipped-values.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
+import { podCidrProblem } from './address-block.ts';
+import { usesVxlan } from './backend.ts';
 import type { BridgeNetwork } from './bridge-network.ts';
 import type { NodeRoute } from './route-table.ts';
 
@@ -23,8 +25,8 @@ const resyncMillis = 60_000;
 const retryMillis = 5_000;
 
 /**
- * Maintains a route to each other node's pod CIDR through that node's address. No tunnel is used, so nodes
- * must reach each other without a router between them.
+ * Maintains a route to each other node's pod CIDR through that node's address, either directly or through
+ * VXLAN (see `usesVxlan`).
  */
 export class NodeRoutes {
   readonly #platform: Platform;
@@ -44,6 +46,11 @@ export class NodeRoutes {
     this.#nodes = nodes;
     this.#wakeup = new Wakeup(platform.clock);
     this.#skippedLog = new SkippedValueLog(platform.logger);
+  }
+
+  /** Compares the kernel's routes and VXLAN state with the nodes now, and corrects them. */
+  resync(): void {
+    this.#wakeup.notify();
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -73,7 +80,8 @@ export class NodeRoutes {
       this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
         problem,
-        remedy: 'nodes must reach each other without a router between them',
+        remedy:
+          'nodes in different subnets need VXLAN: upgrade both agents, do not start them with --pod-network-backend host-gw, and run `drydock check`',
         retryMillis,
       });
     }
@@ -92,12 +100,33 @@ export class NodeRoutes {
   #desiredRoutes(): readonly NodeRoute[] {
     const skipped: SkippedValue[] = [];
     const { podCidrs } = this.#network;
+    const own = this.#nodes.lister.get(this.#nodeName);
     const routes = this.#nodes.lister
       .list()
-      .flatMap((node) => routesTo(node, this.#nodeName, podCidrs, skipped));
+      .flatMap((node) =>
+        routesTo(node, this.#nodeName, podCidrs, skipped).map((route) => withTunnel(route, node, own)),
+      );
     this.#skippedLog.update(skipped);
     return routes;
   }
+}
+
+/** Marks a route to `node` as tunneled if the two nodes use VXLAN. Tunnels have the family of the node's first address. */
+function withTunnel(route: NodeRoute, node: Node, own: Node | undefined): NodeRoute {
+  const address = own === undefined ? undefined : internalAddressesOf(own, () => undefined)[0];
+  if (own === undefined || address === undefined || isIpv6(address) !== isIpv6(route.via)) return route;
+  const isTunneled =
+    podCidrProblem(route.podCidr) === undefined &&
+    usesVxlan({ node: own, address }, { node, address: route.via });
+  return isTunneled ? { ...route, tunnelFrom: address } : route;
+}
+
+function internalAddressesOf({ status }: Node, skip: Skip): readonly IpAddress[] {
+  return (status?.addresses ?? [])
+    .filter(({ type }) => type === 'InternalIP')
+    .flatMap(
+      ({ address }) => parseIpAddress(address) ?? skip('InternalIP', address, 'not an IP address') ?? [],
+    );
 }
 
 /**
@@ -114,11 +143,7 @@ export function routesTo(
   const { podCIDR, podCIDRs = podCIDR === undefined ? [] : [podCIDR] } = node.spec;
   if (node.metadata.name === ownName) return [];
   const skip = skipInto(skipped, `Node ${node.metadata.name}`);
-  const addresses = (node.status?.addresses ?? [])
-    .filter(({ type }) => type === 'InternalIP')
-    .flatMap(
-      ({ address }) => parseIpAddress(address) ?? skip('InternalIP', address, 'not an IP address') ?? [],
-    );
+  const addresses = internalAddressesOf(node, skip);
   const routeTo = (text: string): NodeRoute | undefined => {
     const podCidr = parseIpPrefix(text);
     if (podCidr === undefined) return skip('podCIDRs', text, 'not a CIDR');
