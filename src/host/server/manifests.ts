@@ -18,8 +18,8 @@ const fieldManager = 'drydock-manifests';
 const pollMillis = 5_000;
 
 /**
- * Applies the YAML and JSON files of a directory in name order, and reapplies a file after it changes or
- * fails. Objects are never deleted, because a server with an empty directory must not remove what another
+ * Applies `addonFiles`, and then the YAML and JSON files of a directory in name order. Reapplies a file after it
+ * changes or fails. Objects are never deleted, because a server with an empty directory must not remove what another
  * server applied.
  */
 export async function runManifestLoop(
@@ -27,12 +27,15 @@ export async function runManifestLoop(
   client: ApiClient,
   directory: string,
   signal: AbortSignal,
+  addonFiles: readonly string[] = [],
 ): Promise<void> {
   const applied = new Map<string, number>();
   let lastWarning = '';
   while (!signal.aborted) {
-    for (const name of listManifestFiles(directory)) {
-      const path = join(directory, name);
+    for (const path of [
+      ...addonFiles,
+      ...listManifestFiles(directory).map((name) => join(directory, name)),
+    ]) {
       try {
         const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
         if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
