@@ -64,7 +64,7 @@ export function adapt({ object, resource }: Manifest, siblings: readonly NewObje
       return { object, notice: 'is stored, but no ingress controller routes its traffic' };
     case 'Service':
       return spec['type'] === 'LoadBalancer'
-        ? { object, notice: 'gets no load balancer, so it is reached by its cluster IP' }
+        ? { object, notice: "gets the nodes' addresses, but clients reach it by its cluster IP" }
         : { object };
     case 'Node':
       return { object };

@@ -98,8 +98,16 @@ export class ControllerManager {
    */
   async #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
     const platform = this.#platform;
-    const { timing, rootCa, signCertificate, tokenKeys, clusterCidrs, protectsNodeNames, verifyRejoinProof } =
-      this.#options;
+    const {
+      timing,
+      rootCa,
+      signCertificate,
+      tokenKeys,
+      clusterCidrs,
+      protectsNodeNames,
+      verifyRejoinProof,
+      serviceLb,
+    } = this.#options;
     const settings = {
       rootCa,
       signCertificate,
@@ -107,6 +115,7 @@ export class ControllerManager {
       clusterCidrs,
       protectsNodeNames,
       verifyRejoinProof,
+      serviceLb,
     };
     // The fenced client stops reconciles that are in progress when leadership ends (M5).
     const client = createFencedClient(this.#options.client, signal, fencingToken);

@@ -22,6 +22,13 @@ export interface ClusterSettings {
   readonly protectsNodeNames?: boolean | undefined;
   /** With `protectsNodeNames`, lets a node whose certificate has expired prove that the name is its own. */
   readonly verifyRejoinProof?: VerifyRejoinProof | undefined;
+  /** Gives Services of type LoadBalancer the nodes' addresses. */
+  readonly serviceLb?: ServiceLbSettings | undefined;
+}
+
+interface ServiceLbSettings {
+  /** Returns the ports that no Service gets, such as `6443/TCP`, each with its user. Rejects like an API request. */
+  reservedPorts(): Promise<ReadonlyMap<string, string>>;
 }
 
 /** The dependencies of a controller. */

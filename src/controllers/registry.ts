@@ -10,6 +10,7 @@ import { endpoints } from './network/endpoints.ts';
 import { endpointSliceMirroring } from './network/endpointslice-mirroring.ts';
 import { endpointSlice } from './network/endpointslice.ts';
 import { serviceCidr } from './network/service-cidr.ts';
+import { serviceLb } from './network/service-lb.ts';
 import { garbageCollector } from './housekeeping/garbage-collector.ts';
 import { namespace } from './housekeeping/namespace.ts';
 import { nodeIpam } from './nodes/node-ipam.ts';
@@ -60,6 +61,7 @@ export const controllers: readonly Controller[] = [
   endpointSliceMirroring,
   endpoints,
   serviceCidr,
+  serviceLb,
   nodeLifecycle,
   nodeIpam,
   taintEviction,
@@ -82,4 +84,4 @@ export const controllers: readonly Controller[] = [
 ];
 
 /** Controllers that Kubernetes does not have. In a Kubernetes cluster they run only if enabled explicitly. */
-export const drydockControllers: readonly Controller[] = [localPath, servingApproving];
+export const drydockControllers: readonly Controller[] = [localPath, servingApproving, serviceLb];

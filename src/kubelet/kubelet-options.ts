@@ -19,6 +19,8 @@ export interface KubeletOptions {
    * also the pods' hostIP.
    */
   readonly advertise: Address;
+  /** The node's ExternalIP, if it has one. */
+  readonly externalAddress?: string | undefined;
   /** The TLS mode of the kubelet's server. */
   readonly tls: 'mutual' | 'none';
   /** The CIDR from which pods get their addresses. In a single-machine cluster it is part of 127.0.0.0/8. */

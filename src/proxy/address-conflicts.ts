@@ -3,13 +3,20 @@ import { skipInto } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { ProxyRule } from './proxy-rule.ts';
 
+/** Reports whether the cluster itself uses an address and port, so that no Service may capture it. */
+export type IsReserved = (ip: string, port: number, protocol: string) => boolean;
+
 /**
  * Assigns each address and port to one rule. The API lets two Services name the same external IP, and
  * nftables rejects the whole transaction if a map gets two values for one key. A ClusterIP wins over an
  * external address; otherwise the earlier rule wins. Rules without a conflict are returned as the same
  * objects.
  */
-export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedValue[]): readonly ProxyRule[] {
+export function withoutConflicts(
+  rules: readonly ProxyRule[],
+  skipped: SkippedValue[],
+  isReserved?: IsReserved,
+): readonly ProxyRule[] {
   const owners = new Map(rules.map(({ key, service }) => [key, service]));
   return rules.map((rule) => {
     const { externalAccess, service, protocol, port, clusterIP } = rule;
@@ -21,7 +28,12 @@ export function withoutConflicts(rules: readonly ProxyRule[], skipped: SkippedVa
       return owner === undefined;
     };
     const { nodePort, restricted, ...rest } = externalAccess;
-    const ips = externalAccess.ips.filter((ip) => claim('external address', ip, `${ip}:${port}/${protocol}`));
+    const ips = externalAccess.ips.filter((ip) => {
+      if (isReserved?.(ip, port, protocol) !== true)
+        return claim('external address', ip, `${ip}:${port}/${protocol}`);
+      skipInto(skipped, `Service ${service}`)('external address', ip, `the cluster itself uses port ${port}`);
+      return false;
+    });
     const keepsNodePort =
       nodePort === undefined ||
       claim('nodePort', nodePort, `${isIpv6(clusterIP) ? '::' : ''}:${nodePort}/${protocol}`);

@@ -9,6 +9,8 @@ export interface NodeTopology {
   readonly nodeName: string;
   /** The node's label `topology.kubernetes.io/zone`. */
   readonly zone?: string;
+  /** Set if clients reach the node at `external`, which a NAT device may translate to `internal`. */
+  readonly addresses?: { readonly external: string; readonly internal: string };
 }
 
 /** The endpoints of one Service port, by traffic policy. Each list is sorted and has no duplicates. */

@@ -5,7 +5,7 @@ import { isIpv6, parseIpAddress, parseIpPrefix, parsePort, parseProtocol } from 
 import type { IpAddress, IpPrefix } from '../linux/command-values.ts';
 import { skipInto } from '../linux/skipped-values.ts';
 import type { Skip, SkippedValue } from '../linux/skipped-values.ts';
-import { withoutConflicts } from './address-conflicts.ts';
+import { withoutConflicts, type IsReserved } from './address-conflicts.ts';
 import { selectEndpoints } from './endpoint-selection.ts';
 import type { NodeTopology } from './endpoint-selection.ts';
 import type { ExternalAccess, ProxyRule } from './proxy-rule.ts';
@@ -25,6 +25,9 @@ const affinitySecondsDefault = 10_800;
 /** The API's limit for the same field. */
 const affinitySecondsMax = 86_400;
 
+/** The predecessor of `loadBalancerSourceRanges`, which Helm charts still use. */
+const sourceRangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
+
 /** Caches rules by Service key. An entry is reused while the Service and its slices are the same objects. */
 export type BuiltRules = Map<
   string,
@@ -41,6 +44,7 @@ export function buildProxyTable(
   topology: NodeTopology = { nodeName: '' },
   built: BuiltRules = new Map(),
   skipped: SkippedValue[] = [],
+  isReserved?: IsReserved,
 ): ProxyTable {
   const slicesByService = groupByService(slices);
   const rules = new Map<string, ProxyRule>();
@@ -64,7 +68,9 @@ export function buildProxyTable(
     }
   }
   for (const name of built.keys()) if (!names.has(name)) built.delete(name);
-  return withoutConflicts([...rules.values()], skipped).toSorted((a, b) => compareStrings(a.key, b.key));
+  return withoutConflicts([...rules.values()], skipped, isReserved).toSorted((a, b) =>
+    compareStrings(a.key, b.key),
+  );
 }
 
 /**
@@ -120,7 +126,14 @@ function ruleOf(
   const { sessionAffinity, internalTrafficPolicy } = service.spec;
   const { cluster, local } = selectEndpoints(portName, protocol, slices, topology, skip);
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
-  const externalAccess = externalAccessOf(service, clusterIP, servicePort, { cluster, local }, skip);
+  const externalAccess = externalAccessOf(
+    service,
+    clusterIP,
+    servicePort,
+    { cluster, local },
+    topology,
+    skip,
+  );
   return {
     key: `${clusterIP}:${port}/${protocol}`,
     service: portName === '' ? name : `${name}:${portName}`,
@@ -142,19 +155,27 @@ function affinitySecondsOf({ spec }: Service, skip: Skip): number {
 }
 
 function externalAccessOf(
-  { spec, status }: Service,
+  { metadata, spec, status }: Service,
   clusterIP: IpAddress,
-  { nodePort: number = 0 }: ServicePort,
+  { nodePort: number = 0, port, protocol = 'TCP' }: ServicePort,
   { cluster, local }: ReturnType<typeof selectEndpoints>,
+  { addresses }: NodeTopology,
   skip: Skip,
 ): ExternalAccess | undefined {
-  const { externalIPs = [], loadBalancerSourceRanges = [], externalTrafficPolicy } = spec;
+  const { externalIPs = [], externalTrafficPolicy } = spec;
+  const annotated = metadata.annotations?.[sourceRangesAnnotation]?.trim() ?? '';
+  const loadBalancerSourceRanges =
+    spec.loadBalancerSourceRanges ?? (annotated === '' ? [] : annotated.split(','));
   const isOfFamily = (address: IpAddress | IpPrefix): boolean => isIpv6(address) === isIpv6(clusterIP);
   // With ipMode Proxy, traffic must pass through the load balancer, so its address is not intercepted.
   const ingress = (spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : []).flatMap(
-    ({ ip, ipMode }) => (ip === undefined || ipMode === 'Proxy' ? [] : [ip]),
+    ({ ip, ipMode, ports }) => {
+      const isServed = ports?.some((each) => each.port === port && each.protocol === protocol) ?? true;
+      if (ip === undefined || ipMode === 'Proxy' || !isServed) return [];
+      return ip === addresses?.external ? [ip, addresses.internal] : [ip];
+    },
   );
-  const balancers = parseAddresses('loadBalancer.ingress', ingress, skip).filter(isOfFamily);
+  const balancers = parseAddresses('loadBalancer.ingress', [...new Set(ingress)], skip).filter(isOfFamily);
   const ips = [
     ...new Set([...parseAddresses('externalIPs', externalIPs, skip).filter(isOfFamily), ...balancers]),
   ];

@@ -23,6 +23,8 @@ import type { ApiObject } from '../api/types/meta.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
+import type { IsReserved } from './address-conflicts.ts';
+import type { NodeTopology } from './endpoint-selection.ts';
 import { HealthCheckServers, healthChecksOf } from './health-checks.ts';
 import type { ProxyMetrics } from './proxy-metrics.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
@@ -47,6 +49,9 @@ export interface ServiceProxyOptions {
   readonly usesTopology?: boolean;
   /** The address on which healthCheckNodePorts are served. If unset, they are not served. */
   readonly healthCheckHost?: string;
+  /** The node's ExternalIP and InternalIP, if it has both. */
+  readonly addresses?: NodeTopology['addresses'] | undefined;
+  readonly isReserved?: IsReserved;
   readonly metrics?: ProxyMetrics;
 }
 
@@ -77,7 +82,15 @@ export class ServiceProxy {
 
   /** Runs until `signal` aborts, then closes the backend. */
   async run(signal: AbortSignal): Promise<void> {
-    const { client, backend, nodeName, usesTopology = false, healthCheckHost } = this.#options;
+    const {
+      client,
+      backend,
+      nodeName,
+      usesTopology = false,
+      healthCheckHost,
+      addresses,
+      isReserved,
+    } = this.#options;
     const stopController = new AbortController();
     const onAbort = (): void => {
       stopController.abort();
@@ -119,9 +132,10 @@ export class ServiceProxy {
         const table = buildProxyTable(
           known,
           slices,
-          { nodeName, ...(zone !== undefined && { zone }) },
+          { nodeName, ...(zone !== undefined && { zone }), ...(addresses !== undefined && { addresses }) },
           built,
           skipped,
+          isReserved,
         );
         skippedLog.update(skipped);
         return table;

@@ -1,5 +1,7 @@
 import { sortedEntries } from '../base/order.ts';
+import { hostPrefixOf, parseIpAddress, prefixContains, type IpPrefix } from '../linux/command-values.ts';
 import type { Timer } from '../platform/clock.ts';
+import type { Datagrams } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -9,12 +11,18 @@ import type { ProxyBackend } from './proxy-backend.ts';
 import type { ProxyEndpoint, ProxyRule } from './proxy-rule.ts';
 import type { ProxyTableChange } from './proxy-table.ts';
 import { Relay } from './relay.ts';
+import { UdpRelay } from './udp-relay.ts';
 
 export interface UserspaceBackendOptions {
   /** Maps a ClusterIP to the address on which this node listens for it (see `mapServiceAddress`). */
   readonly serviceAddress: (clusterIP: string) => string;
-  /** The address on which node ports are served. If unset, they are not served. */
+  /**
+   * The node's address, on which node ports are served, and the Services that have it as an external address.
+   * If unset, neither is served.
+   */
   readonly nodePortHost?: string;
+  /** If undefined, UDP ports are not served. */
+  readonly datagrams?: Datagrams | undefined;
   /** The delay before retrying a failed bind. Defaults to 10 s. */
   readonly bindRetryMillis?: number;
   /** The timeout for connecting to one endpoint. Defaults to 2 s. */
@@ -29,12 +37,13 @@ export interface UserspaceBackendOptions {
 
 /**
  * A proxy backend that needs no privileges. It listens on a separate address for each rule and relays every
- * connection. It supports only TCP, and endpoints see the node's address instead of the client's.
+ * connection. Endpoints see the node's address instead of the client's.
  */
 export class UserspaceBackend implements ProxyBackend {
   readonly #platform: Platform;
   readonly #options: UserspaceOptions;
-  readonly #ports = new Map<string, ServiceListener>();
+  /** Keyed by rule, and then by address. */
+  readonly #listeners = new Map<string, Map<string, ServiceListener>>();
 
   constructor(platform: Platform, options: UserspaceBackendOptions) {
     this.#platform = platform;
@@ -48,85 +57,101 @@ export class UserspaceBackend implements ProxyBackend {
   }
 
   async apply(change: ProxyTableChange): Promise<void> {
-    for (const key of change.removed) {
-      await this.#close(key);
-      await this.#close(nodePortKey(key));
-    }
-    for (const rule of change.set) {
-      await this.#applyNodePort(rule);
-      const known = this.#ports.get(rule.key);
-      if (known !== undefined) {
-        known.replace(rule);
-      } else if (rule.protocol === 'TCP') {
-        await this.#open(rule.key, rule, {
-          host: this.#options.serviceAddress(rule.clusterIP),
-          port: rule.port,
-        });
-      } else {
-        this.#platform.logger.warn('userspace proxy supports only TCP, skipping service port', {
-          service: rule.service,
-          protocol: rule.protocol,
-        });
+    const desired = new Map(change.set.map((rule) => [rule.key, this.#frontendsOf(rule)]));
+    // Listeners close before any opens, because an address may move from one Service to another.
+    for (const key of [...change.removed, ...desired.keys()]) await this.#closeExcept(key, desired.get(key));
+    for (const [key, frontends] of desired) {
+      const listeners = this.#listeners.get(key) ?? new Map<string, ServiceListener>();
+      this.#listeners.set(key, listeners);
+      for (const [name, frontend] of frontends) {
+        const known = listeners.get(name);
+        if (known !== undefined) {
+          known.replace(frontend);
+          continue;
+        }
+        const listener = new ServiceListener(this.#platform, this.#options, frontend);
+        listeners.set(name, listener);
+        await listener.open();
       }
     }
   }
 
   async close(): Promise<void> {
-    for (const [key] of sortedEntries(this.#ports)) await this.#close(key);
+    for (const [key] of sortedEntries(this.#listeners)) await this.#closeExcept(key, undefined);
   }
 
-  /** A node port has its own endpoint chooser, because external traffic may use different endpoints. */
-  async #applyNodePort(rule: ProxyRule): Promise<void> {
-    const { nodePortHost } = this.#options;
-    const { nodePort, localEndpoints, endpoints = [] } = rule.externalAccess ?? {};
-    const key = nodePortKey(rule.key);
-    const known = this.#ports.get(key);
-    if (known !== undefined && known.address.port !== nodePort) await this.#close(key);
-    if (nodePort === undefined || nodePortHost === undefined || rule.protocol !== 'TCP') return;
-    const externalRule = { ...rule, endpoints: localEndpoints ?? endpoints };
-    if (this.#ports.has(key)) this.#ports.get(key)!.replace(externalRule);
-    else await this.#open(key, externalRule, { host: nodePortHost, port: nodePort });
+  /** Returns the addresses at which this node serves a rule, keyed by host and port. */
+  #frontendsOf(rule: ProxyRule): ReadonlyMap<string, Frontend> {
+    const { serviceAddress, nodePortHost: host, datagrams } = this.#options;
+    const { clusterIP, port, protocol, service, externalAccess } = rule;
+    if (protocol === 'SCTP' || (protocol === 'UDP' && datagrams === undefined)) {
+      this.#platform.logger.warn('userspace proxy does not support the protocol, skipping service port', {
+        service,
+        protocol,
+      });
+      return new Map();
+    }
+    const frontends: Frontend[] = [{ rule, address: { host: serviceAddress(clusterIP), port } }];
+    if (externalAccess !== undefined && host !== undefined) {
+      const { nodePort, ips, restricted, localEndpoints, endpoints } = externalAccess;
+      const external = { ...rule, endpoints: localEndpoints ?? endpoints };
+      if (nodePort !== undefined) frontends.push({ rule: external, address: { host, port: nodePort } });
+      // Nodes on one machine share an address. One without endpoints must leave it to one that has some.
+      if (ips.some((ip) => ip === host) && localEndpoints?.length !== 0) {
+        const sourceRanges = restricted?.ips.some((ip) => ip === host) ? restricted.sourceRanges : undefined;
+        frontends.push({ rule: external, address: { host, port }, sourceRanges });
+      }
+    }
+    return new Map(frontends.map((each) => [`${each.address.host} ${each.address.port}`, each]));
   }
 
-  async #open(key: string, rule: ProxyRule, address: Address): Promise<void> {
-    const listener = new ServiceListener(this.#platform, this.#options, rule, address);
-    this.#ports.set(key, listener);
-    await listener.open();
-  }
-
-  async #close(key: string): Promise<void> {
-    await this.#ports.get(key)?.close();
-    this.#ports.delete(key);
+  /** Closes the listeners of a rule that are not among `kept`, or all of them if it is undefined. */
+  async #closeExcept(key: string, kept: ReadonlyMap<string, Frontend> | undefined): Promise<void> {
+    const listeners = this.#listeners.get(key) ?? new Map<string, ServiceListener>();
+    for (const [name, listener] of listeners) {
+      if (kept?.has(name) === true) continue;
+      await listener.close();
+      listeners.delete(name);
+    }
+    if (kept === undefined) this.#listeners.delete(key);
   }
 }
 
-type UserspaceOptions = Required<Omit<UserspaceBackendOptions, 'nodePortHost'>> &
-  Pick<UserspaceBackendOptions, 'nodePortHost'>;
+type Optional = 'nodePortHost' | 'datagrams';
+type UserspaceOptions = Required<Omit<UserspaceBackendOptions, Optional>> &
+  Pick<UserspaceBackendOptions, Optional>;
 
-function nodePortKey(key: string): string {
-  return `${key} from outside`;
+/** One address of a rule. `rule` has the endpoints for the clients of that address. */
+interface Frontend {
+  readonly rule: ProxyRule;
+  readonly address: Address;
+  /** If set, only clients in these ranges are served. */
+  readonly sourceRanges?: readonly IpPrefix[] | undefined;
 }
 
-/** The listener and open connections of one rule. */
+/** The listener and open connections of one frontend. */
 class ServiceListener {
   readonly address: Address;
   readonly #platform: Platform;
   readonly #options: UserspaceOptions;
   readonly #chooser: EndpointChooser;
   readonly #relays = new Set<Relay>();
-  #listener: Listener | undefined;
+  #sourceRanges: Frontend['sourceRanges'];
+  #listener: Pick<Listener, 'close'> | undefined;
   #retry: Timer | undefined;
   #closed = false;
 
-  constructor(platform: Platform, options: UserspaceOptions, rule: ProxyRule, address: Address) {
+  constructor(platform: Platform, options: UserspaceOptions, { rule, address, sourceRanges }: Frontend) {
     this.address = address;
+    this.#sourceRanges = sourceRanges;
     this.#platform = platform;
     this.#options = options;
     this.#chooser = new EndpointChooser(rule);
   }
 
   /** Applies a changed rule to new connections. As with kube-proxy, open connections are unaffected. */
-  replace(rule: ProxyRule): void {
+  replace({ rule, sourceRanges }: Frontend): void {
+    this.#sourceRanges = sourceRanges;
     this.#chooser.replace(rule);
   }
 
@@ -134,16 +159,16 @@ class ServiceListener {
     const { rule } = this.#chooser;
     const { address } = this;
     try {
-      const listener = await this.#platform.network.streams.listen(address, (stream) => this.#accept(stream));
+      const listener = await this.#listen();
       if (this.#closed) return await listener.close();
       this.#listener = listener;
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       const { bindRetryMillis } = this.#options;
-      // Nodes on one machine share an address, so this is expected. The agent that binds the port serves all
-      // endpoints.
-      const level =
-        address.host === this.#options.nodePortHost && error.code === 'EADDRINUSE' ? 'debug' : 'warn';
+      // Nodes on one machine share a loopback address, so this is expected. The agent that binds the port serves
+      // all endpoints.
+      const isShared = address.host === this.#options.nodePortHost && address.host.startsWith('127.');
+      const level = isShared && error.code === 'EADDRINUSE' ? 'debug' : 'warn';
       this.#platform.logger[level]('failed to bind service address, retrying', {
         service: rule.service,
         address: `${address.host}:${address.port}`,
@@ -163,12 +188,26 @@ class ServiceListener {
     await this.#listener?.close();
   }
 
+  #listen(): Promise<Pick<Listener, 'close'>> {
+    const { datagrams } = this.#options;
+    if (this.#chooser.rule.protocol === 'TCP' || datagrams === undefined)
+      return this.#platform.network.streams.listen(this.address, (stream) => this.#accept(stream));
+    const relay = new UdpRelay(this.#platform, datagrams, this.#chooser);
+    return relay.listen(this.address, (client) => this.#admits(client));
+  }
+
+  #admits(client: string): boolean {
+    if (this.#sourceRanges === undefined) return true;
+    const ip = parseIpAddress(client);
+    return ip !== undefined && this.#sourceRanges.some((range) => prefixContains(range, hostPrefixOf(ip)));
+  }
+
   #accept(client: ByteStream): StreamEvents {
     const nowMillis = this.#platform.clock.monotonicMillis();
     const { connectAttemptsMax, connectionsMax } = this.#options;
     const relay = new Relay(this.#platform, client);
     const endpoints =
-      this.#relays.size < connectionsMax
+      this.#relays.size < connectionsMax && this.#admits(client.remoteHost)
         ? this.#chooser.choose(client.remoteHost, nowMillis, connectAttemptsMax)
         : [];
     this.#relays.add(relay);

@@ -1,4 +1,4 @@
-import type { ApiObject, ObjectReference } from './meta.ts';
+import type { ApiObject, Condition, ObjectReference } from './meta.ts';
 
 export interface ServicePort {
   readonly name?: string;
@@ -24,17 +24,24 @@ export interface Service extends ApiObject {
     readonly publishNotReadyAddresses?: boolean;
     readonly externalName?: string;
     readonly externalIPs?: readonly string[];
+    readonly loadBalancerClass?: string;
     readonly loadBalancerSourceRanges?: readonly string[];
     readonly internalTrafficPolicy?: 'Cluster' | 'Local';
     readonly externalTrafficPolicy?: 'Cluster' | 'Local';
     readonly healthCheckNodePort?: number;
   };
   readonly status?: {
-    readonly loadBalancer?: {
-      readonly ingress?: readonly { readonly ip?: string; readonly ipMode?: 'VIP' | 'Proxy' }[];
-    };
+    readonly loadBalancer?: { readonly ingress?: readonly LoadBalancerIngress[] };
+    readonly conditions?: readonly Condition[];
     readonly [field: string]: unknown;
   };
+}
+
+export interface LoadBalancerIngress {
+  readonly ip?: string;
+  readonly ipMode?: 'VIP' | 'Proxy';
+  /** The ports that the load balancer serves. If absent, it serves all ports of the Service. */
+  readonly ports?: readonly { readonly port: number; readonly protocol: string; readonly error?: string }[];
 }
 
 /** The EndpointSlice kind of discovery.k8s.io/v1. */

@@ -1,7 +1,9 @@
+import { addons } from './groups/addons.ts';
 import { agentIdentity } from './groups/agent-identity.ts';
 import { apiAccess } from './groups/api-access.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
 import { logging } from './groups/logging.ts';
+import { nodeNetwork } from './groups/node-network.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
 import { serviceProxy } from './groups/service-proxy.ts';
@@ -14,6 +16,7 @@ const controlPlaneGroups = [
   apiAccess,
   store,
   scheduling,
+  addons,
 ] as const;
 
 /**
@@ -24,6 +27,7 @@ const nodeGroups = [
   // One group per line.
   containerRuntime,
   serviceProxy,
+  nodeNetwork,
 ] as const;
 
 /** The groups that configure both a control plane and a node. */

@@ -16,6 +16,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
+import { reservedAddressCheck } from '../reserved-ports.ts';
 import type { AgentSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
 import { KnownServers } from './known-servers.ts';
@@ -84,10 +85,15 @@ export async function startAgent(
     'kube-proxy': observeClient(asProxy, 'kube-proxy'),
     network: observeClient(asProxy, 'network'),
   };
+  let currentPodCidr = podCidr;
   const node: NodeLifecycle = {
-    run: (assigned, each) => runNode(platform, clients, { ...settings, podCidr: assigned }, adapters, each),
+    run: (assigned, each) =>
+      runNode(platform, { clients, servers }, { ...settings, podCidr: assigned }, adapters, each),
     stopPods: adapters.stopPods,
-    changePodCidr: adapters.changePodCidr,
+    changePodCidr(previous, next) {
+      adapters.changePodCidr(previous, next);
+      currentPodCidr = next;
+    },
   };
   const runRegistered = (each: AbortSignal): Promise<void> => {
     if (settings.registration === 'planned') return node.run(podCidr, each);
@@ -95,7 +101,15 @@ export async function startAgent(
     return runRegisteredNode(platform, clients.registration, claim, node, each);
   };
   const runTunnels = (each: AbortSignal): Promise<void> =>
-    maintainTunnels(platform, { servers: () => servers.list.apiServers, kubelet: kubeletListen }, each);
+    maintainTunnels(
+      platform,
+      {
+        servers: () => servers.list.apiServers,
+        kubelet: kubeletListen,
+        podCidr: podNetwork === 'cluster' ? () => currentPodCidr : undefined,
+      },
+      each,
+    );
   const runMaintenance = (each: AbortSignal): Promise<void> =>
     runAgentMaintenance(
       platform,
@@ -118,13 +132,13 @@ export async function startAgent(
 /** Runs everything that depends on the pod CIDR, until `signal` aborts: network, runtime, kubelet and proxy. */
 async function runNode(
   platform: Platform,
-  clients: AgentClients,
+  { clients, servers }: { readonly clients: AgentClients; readonly servers: KnownServers },
   settings: AgentSettings,
   adapters: AgentAdapters,
   signal: AbortSignal,
 ): Promise<void> {
   const { nodeName, kubeletListen, podCidr, eviction } = settings;
-  const { dataDirectory } = adapters;
+  const { dataDirectory, externalAddress } = adapters;
   const relayAddress = (clusterIP: string): string =>
     mapServiceAddress(clusterIP, settings.serviceCidr, settings.serviceBlock);
   // Before the network, so that an agent whose containerd is missing leaves the host unchanged.
@@ -135,13 +149,18 @@ async function runNode(
     adapters,
   );
   const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
+  const runtime = containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods));
   const kubelet = new Kubelet(platform, {
-    ...(containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods))),
+    ...runtime,
+    ...(network.annotations !== undefined && {
+      annotations: { ...runtime?.annotations, ...network.annotations },
+    }),
     ...adapters.machine,
     nodeName,
     client: clients.kubelet,
     listen: kubeletListen,
     advertise: kubeletListen,
+    externalAddress,
     tls: 'mutual',
     podCidr,
     registerNode: settings.registration === 'planned',
@@ -162,6 +181,9 @@ async function runNode(
     backend: adapters.observeProxy?.(network.backend) ?? network.backend,
     usesTopology: true,
     healthCheckHost: kubeletListen.host,
+    addresses:
+      externalAddress === undefined ? undefined : { external: externalAddress, internal: kubeletListen.host },
+    isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
   });
   await runTogether([(each) => kubelet.run(each), (each) => proxy.run(each), ...network.tasks], signal);
 }

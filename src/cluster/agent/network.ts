@@ -4,11 +4,14 @@ import { Informers } from '../../client/shared-informer.ts';
 import { ClusterZone } from '../../dns/cluster-zone.ts';
 import { DnsServer } from '../../dns/dns-server.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
+import { backendAnnotations, type PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
 import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
+import { findUnderlay } from '../../kubelet/network/vxlan.ts';
 import type { ClusterDns } from '../../kubelet/pod/sandbox-config.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { cmd, joinScripts } from '../../linux/command-text.ts';
+import { parseIpAddress } from '../../linux/command-values.ts';
 import { NetworkCommandError, NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
@@ -33,7 +36,11 @@ const dnsAddressIndex = 10;
 
 export interface NetworkAdapters {
   readonly proxyMode: ProxyMode;
-  /** If undefined, cluster DNS is served over TCP only. */
+  /** Defaults to `auto`. */
+  readonly podNetworkBackend?: PodNetworkBackend;
+  /** The node's ExternalIP, if it has one. */
+  readonly externalAddress?: string | undefined;
+  /** If undefined, cluster DNS and the userspace proxy serve only TCP. */
   readonly datagrams: Datagrams | undefined;
   /** Returns the host's DNS servers, except for `ownAddress`, on which the cluster DNS listens. */
   readonly upstreamDnsServers: (ownAddress: string) => readonly string[];
@@ -58,6 +65,8 @@ export interface AgentNetwork {
   /** Absent if pods use loopback addresses. */
   readonly pods?: PodNetwork;
   readonly dns?: ClusterDns;
+  /** The Node annotations from which other nodes decide how to reach this node's pods. */
+  readonly annotations?: Readonly<Record<string, string>>;
   readonly tasks: readonly ((signal: AbortSignal) => Promise<void>)[];
 }
 
@@ -76,9 +85,15 @@ export async function openAgentNetwork(
   if (!(await usesNftables(platform, commands, adapters.proxyMode, options))) {
     const listen = serviceAddress(dnsAddressOf(serviceCidr));
     const { tasks, dns } = await openDns(platform, adapters, client, listen, serviceAddress);
-    const backend = new UserspaceBackend(platform, { serviceAddress, nodePortHost: nodeAddress });
+    const backend = new UserspaceBackend(platform, {
+      serviceAddress,
+      nodePortHost: nodeAddress,
+      datagrams: adapters.datagrams,
+    });
     return { backend, tasks, ...(dns !== undefined && { dns }) };
   }
+  const address = parseIpAddress(nodeAddress);
+  const underlay = address === undefined ? undefined : await findUnderlay(commands, address);
   const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands, logger: platform.logger });
   const informers = new Informers(client, platform);
   const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes));
@@ -97,6 +112,7 @@ export async function openAgentNetwork(
       serviceCidrs: [new AddressBlock(serviceCidr).cidr],
     }),
     pods,
+    annotations: backendAnnotations(adapters.podNetworkBackend ?? 'auto', underlay?.subnet),
     ...(dns !== undefined && { dns }),
     tasks: [
       ...tasks,

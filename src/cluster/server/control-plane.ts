@@ -19,6 +19,7 @@ import { Scheduler } from '../../scheduler/scheduler.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
 import { promoteLearner } from '../join/learner-promotion.ts';
+import { findReservedPorts } from '../reserved-ports.ts';
 import type { ServerComponent, ServerSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
 import { clusterBootstrapObjects } from './bootstrap-objects.ts';
@@ -57,6 +58,8 @@ export interface ControlPlaneAdapters extends JoinServiceAdapters {
   readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'>;
   /** The scheduling policy. Defaults to `kube-default`. */
   readonly policy?: PolicySource | undefined;
+  /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
+  readonly disablesServiceLb?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
   readonly observeClient?: (client: ApiClient, component: ServerComponent) => ApiClient;
   /** Returns the function that receives the scheduler's decisions. Called once this process owns the data directory. */
@@ -114,7 +117,7 @@ export async function runControlPlane(
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
-  const running = runComponents(platform, settings, adapters, trust, stop.signal);
+  const running = runComponents(platform, server, adapters, trust, stop.signal);
   const failure = await Promise.race([
     stopped.promise,
     running.then(() => 'the scheduler and controllers exited'),
@@ -160,6 +163,7 @@ async function startApiServer(
       ...(trust?.bootstrapObjects ?? []),
     ],
     extraHandler: joinService({ settings, administration, adapters }),
+    routesToEndpoints: settings.mode === 'multi-host',
     isOnOneMachine: settings.mode === 'single-host',
     storeMembers: () =>
       fetchMemberStatuses(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
@@ -171,8 +175,9 @@ async function startApiServer(
 /** Runs the scheduler, the controller manager and the rollout of the kubelet serving CA until `signal` aborts. */
 async function runComponents(
   platform: Platform,
-  settings: ServerSettings,
+  { settings, store }: Server,
   {
+    disablesServiceLb = false,
     identities,
     observeClient = (client) => client,
     openDecisionLog,
@@ -203,6 +208,9 @@ async function runComponents(
     tokenKeys,
     signCertificate: trust?.signCertificate,
     protectsNodeNames: true,
+    serviceLb: disablesServiceLb
+      ? undefined
+      : { reservedPorts: () => findReservedPorts(settings.apiServers, store.administration) },
     verifyRejoinProof: trust?.verifyRejoinProof,
     clusterCidrs: settings.clusterCidr?.split(','),
   });

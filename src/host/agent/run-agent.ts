@@ -7,6 +7,7 @@ import { startAgent, type AgentAdapters } from '../../cluster/agent/agent.ts';
 import { KnownServers } from '../../cluster/agent/known-servers.ts';
 import type { ProxyMode } from '../../cluster/agent/network.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
+import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -28,6 +29,8 @@ import { upstreamServers } from './upstream-dns.ts';
 
 /** The options that agent.json does not store, so that they can change at each start. */
 export type AgentStartOptions = RuntimeChoice & {
+  readonly podNetworkBackend: PodNetworkBackend;
+  readonly nodeExternalIp?: string;
   readonly proxy: ProxyMode;
   /** If set, the node keeps its address even if the host loses it. */
   readonly advertiseAddress?: string;
@@ -62,6 +65,8 @@ export async function runAgent(
         isMachineStopping,
       },
       proxyMode: options.proxy,
+      podNetworkBackend: options.podNetworkBackend,
+      externalAddress: options.nodeExternalIp,
       datagrams: new OsDatagrams(),
       upstreamDnsServers: upstreamServers,
       opensTunnels: true,

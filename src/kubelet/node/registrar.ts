@@ -95,9 +95,14 @@ export class NodeRegistrar {
     if (sameNodeStatus(status, node.status) && sinceReportMillis < this.#options.timing.statusReportMillis) {
       return node;
     }
+    // A strategic merge patch merges addresses by type, so it would keep one that the node no longer has.
+    const { addresses = [] } = status;
+    const replacesAddresses = (node.status?.addresses?.length ?? addresses.length) !== addresses.length;
     const written = await this.#nodes.patch(
       this.#options.nodeName,
-      { status },
+      {
+        status: replacesAddresses ? { ...status, addresses: [...addresses, { $patch: 'replace' }] } : status,
+      },
       { type: 'strategic', subresource: 'status' },
     );
     this.#reportedAtMillis = clock.monotonicMillis();

@@ -42,7 +42,7 @@ export function nodeStatus(
   nowMillis: number,
   measured: readonly NodeConditionState[] = [],
 ): NodeStatus {
-  const { advertise, capacity } = options;
+  const { advertise, capacity, externalAddress } = options;
   const now = formatTime(nowMillis);
   const conditions = (measured.some(({ type }) => type === ready.type) ? measured : [...measured, ready]).map(
     (condition): Condition => {
@@ -57,6 +57,7 @@ export function nodeStatus(
     conditions,
     addresses: [
       { type: 'InternalIP', address: advertise.host },
+      ...(externalAddress === undefined ? [] : [{ type: 'ExternalIP', address: externalAddress }]),
       { type: 'Hostname', address: options.nodeName },
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: advertise.port } },

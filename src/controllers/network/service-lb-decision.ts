@@ -1,0 +1,206 @@
+/**
+ * Decides which node addresses each Service of type LoadBalancer gets. All Services share those addresses,
+ * so a port can belong to only one of them.
+ */
+
+import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { isPodTerminal } from '../../api/pods/state.ts';
+import { groupByService } from '../../api/services/endpoint-slices.ts';
+import type { Condition } from '../../api/types/meta.ts';
+import type { Node } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { EndpointSlice, LoadBalancerIngress, Service } from '../../api/types/service.ts';
+import { formatIp, parseIp } from '../../base/ip.ts';
+import { compareStrings } from '../../base/order.ts';
+import { keyOf } from '../../client/informer.ts';
+
+/** The Service condition that reports the outcome. It also marks the addresses as this controller's. */
+export const conditionType = 'drydock.dev/LoadBalancerReady';
+const excludeLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
+/** A port and its protocol, such as `443/TCP`. */
+export type PortKey = string;
+
+export interface ServiceLbInputs {
+  readonly services: readonly Service[];
+  readonly nodes: readonly Node[];
+  readonly slices: readonly EndpointSlice[];
+  /** At least those pods that have host ports. */
+  readonly pods: readonly Pod[];
+  /** The ports of the cluster itself, each with the component that uses it. */
+  readonly reservedPorts: ReadonlyMap<PortKey, string>;
+}
+
+export interface Assignment {
+  readonly service: Service;
+  /** Empty while the Service is pending. */
+  readonly ingress: readonly LoadBalancerIngress[];
+  readonly reason: 'Assigned' | 'PortUnavailable' | 'NoNodes' | 'NoLocalEndpoints';
+  readonly message: string;
+}
+
+export function conditionOf({ status }: Service): Condition | undefined {
+  return status?.conditions?.find(({ type }) => type === conditionType);
+}
+
+/** A Service with a class, or with addresses that this controller did not write, belongs to another one. */
+export function isManaged(service: Service): boolean {
+  const { type, loadBalancerClass } = service.spec;
+  if (type !== 'LoadBalancer' || loadBalancerClass !== undefined) return false;
+  const { ingress = [] } = service.status?.loadBalancer ?? {};
+  return ingress.length === 0 || conditionOf(service) !== undefined;
+}
+
+/** Returns one assignment for each managed Service. A Service gets all of its ports or none. */
+export function assignAddresses(inputs: ServiceLbInputs): readonly Assignment[] {
+  const users = portsInUse(inputs);
+  const slices = groupByService(inputs.slices);
+  const nodes = inputs.nodes.filter((node) => addressesOf(node).length > 0);
+  return inputs.services
+    .filter(isManaged)
+    .toSorted(byPrecedence)
+    .map((service) => {
+      const ports = portKeysOf(service);
+      const ownNodePorts = nodePortKeysOf(service);
+      const taken = ports.find((port) => {
+        const user = users.get(port);
+        return user !== undefined && !(user === nodePortUser(service) && ownNodePorts.includes(port));
+      });
+      if (taken !== undefined) {
+        const message = `port ${taken} is used by ${users.get(taken)}: choose another port`;
+        return { service, ingress: [], reason: 'PortUnavailable', message };
+      }
+      for (const port of ports) users.set(port, `the load balancer of Service ${keyOf(service)}`);
+      return assignNodes(service, nodes, slices.get(keyOf(service)) ?? [], inputs.pods);
+    });
+}
+
+/** Returns the addresses under which a node serves load balancers, or none if it must not serve them. */
+export function addressesOf(node: Node): readonly string[] {
+  if (!isNodeReady(node) || node.metadata.labels?.[excludeLabel] !== undefined) return [];
+  const ofType = (wanted: string): readonly string[] =>
+    (node.status?.addresses ?? []).flatMap(({ type, address }) => {
+      // Nodes write their own status, and one invalid address would make every status update fail.
+      const ip = type === wanted ? parseIp(address) : undefined;
+      return ip === undefined ? [] : [formatIp(ip)];
+    });
+  const external = ofType('ExternalIP');
+  return external.length > 0 ? external : ofType('InternalIP');
+}
+
+/** Returns the ports that a pod occupies on its node's addresses. */
+export function hostPortKeysOf(pod: Pod): readonly PortKey[] {
+  if (isPodTerminal(pod)) return [];
+  return pod.spec.containers.flatMap(({ ports = [] }) =>
+    ports.flatMap(({ hostPort = 0, hostIP = '', protocol }) =>
+      hostPort === 0 || hostIP.startsWith('127.') || hostIP === '::1' ? [] : [portKey(hostPort, protocol)],
+    ),
+  );
+}
+
+export function portKey(port: number, protocol = 'TCP'): PortKey {
+  return `${port}/${protocol}`;
+}
+
+function assignNodes(
+  service: Service,
+  eligible: readonly Node[],
+  slices: readonly EndpointSlice[],
+  pods: readonly Pod[],
+): Assignment {
+  const { ports = [], ipFamilies = ['IPv4'], externalTrafficPolicy } = service.spec;
+  const pending = (reason: Assignment['reason'], message: string): Assignment => ({
+    service,
+    ingress: [],
+    reason,
+    message,
+  });
+  const usableAddresses = (node: Node): readonly string[] =>
+    addressesOf(node).filter((ip) => ipFamilies.includes(ip.includes(':') ? 'IPv6' : 'IPv4'));
+  let nodes = eligible.filter((node) => usableAddresses(node).length > 0);
+  if (nodes.length === 0) {
+    const message = `no node is Ready, has an ${ipFamilies.join(' or ')} address and lacks the label ${excludeLabel}`;
+    return pending('NoNodes', message);
+  }
+  const keys = portKeysOf(service);
+  const blockers = pods.filter((pod) => hostPortKeysOf(pod).some((key) => keys.includes(key)));
+  const blocked = new Map(blockers.map((pod) => [pod.spec.nodeName, pod]));
+  const [first] = nodes;
+  nodes = nodes.filter(({ metadata }) => !blocked.has(metadata.name));
+  if (nodes.length === 0) {
+    const example = keyOf(blocked.get(first!.metadata.name)!);
+    return pending('NoNodes', `on every node, a pod such as ${example} has one of the ports as a host port`);
+  }
+  if (externalTrafficPolicy === 'Local') {
+    const serving = nodesWithEndpoints(slices);
+    nodes = nodes.filter(({ metadata }) => serving.has(metadata.name));
+    if (nodes.length === 0)
+      return pending(
+        'NoLocalEndpoints',
+        'externalTrafficPolicy is Local, and no eligible node has a ready endpoint',
+      );
+  }
+  // The proxies serve only the listed ports, so a port that is added later waits for this controller's check.
+  const granted = ports.map(({ port, protocol = 'TCP' }) => ({ port, protocol }));
+  const ips = [...new Set(nodes.flatMap(usableAddresses))].toSorted(compareStrings);
+  const ingress = ips.map((ip) => ({ ip, ipMode: 'VIP' as const, ports: granted }));
+  return { service, ingress, reason: 'Assigned', message: "the Service is served on the nodes' addresses" };
+}
+
+/** Terminating endpoints count while they serve, because the proxy uses them if a node has no ready one. */
+function nodesWithEndpoints(slices: readonly EndpointSlice[]): ReadonlySet<string | undefined> {
+  return new Set(
+    slices
+      .flatMap(({ endpoints }) => endpoints ?? [])
+      .filter(({ conditions }) => conditions?.ready !== false || conditions.serving === true)
+      .map(({ nodeName }) => nodeName),
+  );
+}
+
+/** Returns the ports that no load balancer may take, each with its user. */
+function portsInUse({ services, nodes, slices, reservedPorts }: ServiceLbInputs): Map<PortKey, string> {
+  const users = new Map<PortKey, string>();
+  for (const service of services) {
+    for (const key of nodePortKeysOf(service)) users.set(key, nodePortUser(service));
+    const { healthCheckNodePort = 0 } = service.spec;
+    if (healthCheckNodePort > 0)
+      users.set(portKey(healthCheckNodePort), `the health check of Service ${keyOf(service)}`);
+  }
+  for (const { status } of nodes) {
+    const port = status?.daemonEndpoints?.kubeletEndpoint?.Port;
+    if (port !== undefined) users.set(portKey(port), 'the kubelet');
+  }
+  for (const { ports } of groupByService(slices).get('default/kubernetes') ?? []) {
+    for (const { port } of ports ?? []) if (port !== undefined) users.set(portKey(port), 'the API server');
+  }
+  return new Map([...users, ...reservedPorts]);
+}
+
+function nodePortUser(service: Service): string {
+  return `a node port of Service ${keyOf(service)}`;
+}
+
+function portKeysOf({ spec: { ports = [] } }: Service): readonly PortKey[] {
+  return ports.map(({ port, protocol }) => portKey(port, protocol));
+}
+
+function nodePortKeysOf({ spec: { ports = [] } }: Service): readonly PortKey[] {
+  return ports.flatMap(({ nodePort = 0, protocol }) => (nodePort === 0 ? [] : [portKey(nodePort, protocol)]));
+}
+
+/** A Service that has its ports keeps them, even against an older one that asks for them later. */
+function byPrecedence(a: Service, b: Service): number {
+  return (
+    rankOf(a) - rankOf(b) ||
+    compareStrings(a.metadata.creationTimestamp, b.metadata.creationTimestamp) ||
+    compareStrings(keyOf(a), keyOf(b))
+  );
+}
+
+/** 0: all its ports are served. 1: it was granted its ports, but has no node or has changed since. 2: it waits. */
+function rankOf(service: Service): number {
+  const { ports = [] } = service.status?.loadBalancer?.ingress?.[0] ?? {};
+  const served = new Set(ports.map(({ port, protocol }) => portKey(port, protocol)));
+  if (portKeysOf(service).every((key) => served.has(key))) return 0;
+  return (conditionOf(service)?.reason ?? 'PortUnavailable') === 'PortUnavailable' ? 2 : 1;
+}
