@@ -36,6 +36,8 @@ export interface Output {
 export interface TestHostOptions {
   readonly name: string;
   readonly address: string;
+  /** The default gateway, if the network has a router. */
+  readonly gateway?: string;
   /** The directory for what survives a crash: /var/lib, /var/log and the host's identity. */
   readonly disk: string;
   /** The size of the disk. If unset, it shares this machine's. */
@@ -121,8 +123,10 @@ export class TestHost {
     ]);
     this.#init = lastChildOf(must(power.pid));
     await plugIn(must(power.pid));
+    const { gateway } = this.#options;
+    const route = gateway === undefined ? '' : `route add default via ${gateway}\n`;
     const { code, stderr } = await this.run('ip', ['-batch', '-'], {
-      input: `link set lo up\naddress add ${this.address}/24 dev eth0\nlink set eth0 up\n`,
+      input: `link set lo up\naddress add ${this.address}/24 dev eth0\nlink set eth0 up\n${route}`,
     });
     assert(code === 0, () => `${this.name} has no network: ${stderr}`);
     if (init === 'systemd') {

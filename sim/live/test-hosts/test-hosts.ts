@@ -15,7 +15,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import { must } from '../../../src/base/assert.ts';
+import { assert, must } from '../../../src/base/assert.ts';
 import { removeCgroups } from './cgroups.ts';
 import { TestHost } from './test-host.ts';
 
@@ -66,9 +66,29 @@ export interface TestHostsOptions {
   readonly diskMegabytes?: number;
   /** With `systemd`, each host runs it as PID 1, and has its own /etc and /usr/local. Defaults to `bash`. */
   readonly init?: 'bash' | 'systemd';
+  /**
+   * The names of the hosts to put on a second subnet, 10.78.0.0/24. A router joins the two. It knows no other
+   * addresses, so it drops packets from and to pods.
+   */
+  readonly behindRouter?: readonly string[];
 }
 
-/** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch. */
+const subnets = [
+  { prefix: '10.77.0', bridge: 'br0' },
+  { prefix: '10.78.0', bridge: 'br1' },
+] as const;
+
+const subnetOf = ({ address }: TestHost): string => address.slice(0, address.lastIndexOf('.'));
+
+const routerScript = `
+ip link add br1 type bridge
+${subnets.map(({ prefix, bridge }) => `ip address add ${prefix}.1/24 dev ${bridge}`).join('\n')}
+ip link set br1 up
+echo 1 >/proc/sys/net/ipv4/ip_forward
+echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter
+`;
+
+/** Hosts at 10.77.0.11, 10.77.0.12, …, all on one switch unless some are behind a router. */
 export class TestHosts implements AsyncDisposable {
   readonly all: readonly TestHost[];
   /** The process that holds the switch's network namespace and the disk mounts. */
@@ -84,7 +104,7 @@ export class TestHosts implements AsyncDisposable {
     names: readonly string[],
     directory: string,
     rack: ChildProcess,
-    { diskMegabytes, init = 'bash' }: TestHostsOptions,
+    { diskMegabytes, init = 'bash', behindRouter }: TestHostsOptions,
   ) {
     this.#rack = rack;
     this.#directory = directory;
@@ -92,9 +112,11 @@ export class TestHosts implements AsyncDisposable {
     this.all = names.map((name, i) => {
       const disk = join(directory, name);
       mkdirSync(disk);
+      const { prefix, bridge } = subnets[behindRouter?.includes(name) === true ? 1 : 0];
       return new TestHost({
         name,
-        address: `10.77.0.${11 + i}`,
+        address: `${prefix}.${11 + i}`,
+        ...(behindRouter !== undefined && { gateway: `${prefix}.1` }),
         disk,
         init,
         ...(diskMegabytes !== undefined && { diskMegabytes }),
@@ -104,7 +126,7 @@ export class TestHosts implements AsyncDisposable {
           this.#atRack(
             'ip',
             ['-batch', '-'],
-            `link add ${name} type veth peer name eth0 address 02:00:0a:4d:00:${11 + i} netns ${pid}\nlink set ${name} master br0 up\n`,
+            `link add ${name} type veth peer name eth0 address 02:00:0a:4d:00:${11 + i} netns ${pid}\nlink set ${name} master ${bridge} up\n`,
           ),
         unplug: () => this.#atRack('sh', ['-c', `ip link delete ${name} 2>&- || :`], ''),
       });
@@ -125,6 +147,7 @@ export class TestHosts implements AsyncDisposable {
     const created = new TestHosts(names, directory, rack, options);
     try {
       await created.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
+      if (options.behindRouter !== undefined) await created.#atRack('sh', ['-e'], routerScript);
       if (options.diskMegabytes !== undefined) {
         for (const name of names) {
           const size = `size=${options.diskMegabytes}m`;
@@ -152,6 +175,7 @@ export class TestHosts implements AsyncDisposable {
   /** Sets the packet loss, in percent, on each FROM and TO pair. */
   async lose(links: readonly (readonly [TestHost, TestHost])[], percent: number): Promise<void> {
     for (const [from, to] of links) {
+      assert(subnetOf(from) === subnetOf(to), 'packet loss across the router is not implemented');
       const link = `${from.name} ${to.name}`;
       if (percent > 0) this.#lost.set(link, percent);
       else this.#lost.delete(link);
