@@ -4,6 +4,7 @@ import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../address.ts';
+import { readsEncryptedHeader } from '../encryption/encryption-status.ts';
 import { bearerHeader, tokenRejectedError, type DiscoveredCluster } from './discovery.ts';
 import { joinPath, type JoinResponse, type JoinRequest } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
@@ -25,7 +26,11 @@ export async function requestJoin(
   const request = {
     method: 'POST',
     path: joinPath,
-    headers: { authorization: bearerHeader(token), 'content-type': 'application/json' },
+    headers: {
+      authorization: bearerHeader(token),
+      'content-type': 'application/json',
+      [readsEncryptedHeader]: 'true',
+    },
     body: encodeUtf8(JSON.stringify(joinRequest)),
   };
   const deadlineMillis = platform.clock.monotonicMillis() + joinTimeoutMillis;

@@ -25,6 +25,7 @@ interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'to
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
   readonly saveSnapshot: (path: string) => Promise<void>;
+  readonly purgeStore: () => Promise<void>;
   readonly onListening: () => void;
 }
 

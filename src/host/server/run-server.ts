@@ -17,6 +17,7 @@ import { createComponentPlatform } from '../component.ts';
 import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
+import { requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { isDue } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
@@ -120,6 +121,7 @@ async function prepareServer(
     clusterCa: readClusterCa(pkiDirectory),
   };
   rejectLostLog(directory, name);
+  requireKeyOfStore(directory, pkiDirectory, credentials.clusterCa?.key);
   const policy = config.policy === undefined ? undefined : await loadStoredPolicy(config.policy, platform);
   let store: StoreWorker | undefined;
   const saveSnapshot = (path: string): Promise<void> =>
@@ -141,6 +143,7 @@ async function prepareServer(
         directory,
         config,
         saveSnapshot,
+        purgeStore: () => must(store).administration.purge(),
         onListening,
         policy,
         ...credentials,
