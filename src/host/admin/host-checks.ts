@@ -25,6 +25,7 @@ import { tryBind } from '../ports.ts';
 import { hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
+import { checkFirewalls } from './firewall-check.ts';
 
 /**
  * The result of a check. `lacking` means that drydock runs with a fallback or without the feature, and
@@ -53,6 +54,7 @@ export async function checkHost(serverUrl: string | undefined): Promise<readonly
     ...checkKernel(),
     ...(await checkIsolation()),
     ...checkImageTools(),
+    ...(await checkFirewalls()),
     ...(await checkPorts()),
     ...(serverUrl === undefined ? [] : [await checkClock(serverUrl)]),
   ];

@@ -12,6 +12,7 @@ import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform, withDirectoryLocked } from '../component.ts';
+import { findBlockingFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
@@ -83,6 +84,10 @@ export async function runAgent(
     detectAddress: async (current) => options.advertiseAddress ?? (await detectAddress(current, servers)),
     saveAddress: (host) => updateAgentConfig(directory, first, { kubeletListen: { host, port } }),
   };
+  if (first.podNetwork === 'cluster') {
+    for (const { problem, remedy } of (await findBlockingFirewalls({ podCidr: first.podCidr })) ?? [])
+      platform.logger.warn('a firewall drops the traffic of pods', { problem, remedy });
+  }
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, () =>
     followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal),
