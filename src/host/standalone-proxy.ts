@@ -4,6 +4,8 @@ import type { ApiClient } from '../client/api-client.ts';
 import { serviceCidrs } from '../client/resources.ts';
 import { parseIpPrefix } from '../linux/command-values.ts';
 import type { IpPrefix } from '../linux/command-values.ts';
+import { runTogether } from '../client/run-together.ts';
+import { NftMonitor } from '../linux/nft-monitor.ts';
 import { NetworkCommands } from '../linux/network-commands.ts';
 import { deleteTableScript } from '../linux/nft-family.ts';
 import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
@@ -49,7 +51,7 @@ export async function runStandaloneProxy(
   signal: AbortSignal,
 ): Promise<void> {
   const { nodeName } = options;
-  const { mode, backend } = await openBackend(platform, client, options, signal);
+  const { mode, backend, monitor } = await openBackend(platform, client, options, signal);
   const metrics = new ProxyMetrics(readProcessMetrics, platform.containment);
   const proxy = new ServiceProxy(platform, {
     client,
@@ -76,7 +78,7 @@ export async function runStandaloneProxy(
     listeners.push(await serve(platform, 'healthz-bind-address', options.healthAddress, healthPages));
     listeners.push(await serve(platform, 'metrics-bind-address', options.metricsAddress, metricsPages));
     platform.logger.info('routing Services', { node: nodeName, mode });
-    await proxy.run(signal);
+    await runTogether([(each) => proxy.run(each), async (each) => monitor?.run(each)], signal);
   } finally {
     for (const listener of listeners) await listener?.close();
   }
@@ -87,7 +89,7 @@ async function openBackend(
   client: ApiClient,
   { mode: requested, podCidrs, bindAddress }: StandaloneProxyOptions,
   signal: AbortSignal,
-): Promise<{ readonly mode: string; readonly backend: ProxyBackend }> {
+): Promise<{ readonly mode: string; readonly backend: ProxyBackend; readonly monitor?: NftMonitor }> {
   const commands = new NetworkCommands(platform);
   const problem = requested === 'userspace' ? undefined : await checkNftables(commands);
   if (requested === 'nftables' && problem !== undefined)
@@ -108,7 +110,12 @@ async function openBackend(
     podCidrs,
     serviceCidrs: await readServiceCidrs(platform, client, signal),
   };
-  return { mode: 'nftables', backend: new NftablesBackend(platform, { commands, ...ranges }) };
+  const monitor = new NftMonitor(platform, commands);
+  return {
+    mode: 'nftables',
+    monitor,
+    backend: new NftablesBackend(platform, { commands, monitor, ...ranges }),
+  };
 }
 
 /** Lists the cluster's Service CIDRs, retrying until the API server responds or `signal` aborts. */

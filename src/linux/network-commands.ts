@@ -13,7 +13,7 @@
 import { concatBytes, decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
-import { cmd, joinLines, singleLine } from './command-text.ts';
+import { cmd, joinLines, joinScripts, singleLine } from './command-text.ts';
 import type { CommandText, CommandValue } from './command-text.ts';
 import type { AbsolutePath } from './command-values.ts';
 
@@ -23,6 +23,16 @@ export const searchPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
 const stderrLengthMax = 600;
 /** The limit on one command's output, large enough to list a table with tens of thousands of rules. */
 const outputBytesMax = 256 * 1024 * 1024;
+
+/**
+ * A table that each of drydock's transactions first creates and deletes, so that NftMonitor can distinguish them from those of
+ * other programs.
+ */
+export const ownTransactionTable = cmd`drydock-transaction`;
+const ownTransactionMark = joinLines([
+  cmd`add table ip ${ownTransactionTable}`,
+  cmd`delete table ip ${ownTransactionTable}`,
+]);
 
 /** The Debian package that provides each program. */
 const packages: Readonly<Record<string, string>> = {
@@ -81,7 +91,7 @@ export class NetworkCommands {
 
   /** Applies an nftables script as one transaction. */
   async nft(script: CommandText): Promise<void> {
-    await this.run(['nft', cmd`-f`, cmd`-`], script);
+    await this.run(['nft', cmd`-f`, cmd`-`], joinScripts([ownTransactionMark, script]));
   }
 
   /**

@@ -5,35 +5,71 @@ import { cmd } from './command-text.ts';
 import type { CommandText } from './command-text.ts';
 import { NetworkCommandError } from './network-commands.ts';
 import type { NetworkCommands } from './network-commands.ts';
+import type { NftMonitor } from './nft-monitor.ts';
+import { SavedState } from './saved-state.ts';
 
-export interface NftWriterOptions {
+/** The minimum interval between two repairs, so that a program that keeps changing a table cannot cause a busy loop. */
+export const repairMillisMin = 1000;
+/** How long after startup the saved script replaces a missing table, if the caller has still written nothing. */
+const firstWriteMillisMax = 2000;
+
+export interface NftRepairOptions {
+  /** Reports other programs' changes, which are then undone at once. The caller runs it. */
+  readonly monitor?: NftMonitor;
+  /** Where to save the tables. The copy is used for repairs between a restart and the first `write`. */
+  readonly stateDirectory?: string;
+}
+
+export interface NftWriterOptions extends NftRepairOptions {
   readonly commands: NetworkCommands;
+  /** The name of the IPv4 and IPv6 tables. */
+  readonly table: CommandText;
   /** The name of the tables' purpose in logs, such as `Services`. */
   readonly subject: string;
   /** Returns the script that replaces the tables completely. */
   readonly fullScript: () => CommandText;
-  /** How often the tables are rewritten, in case another program has changed them. Defaults to one hour. */
+  /** Returns the script to save. Defaults to `fullScript`. */
+  readonly savedScript?: () => CommandText;
+  /** Called before the tables are rewritten because another program has changed them. */
+  readonly beforeRepair?: () => void;
+  readonly afterRepair?: () => Promise<void>;
+  /** How often the tables are rewritten regardless of the monitor. Defaults to one hour. */
   readonly resyncMillis?: number;
-  /** The delay after a failed full sync. Defaults to 30 s, as in kube-proxy. */
+  /** The delay after a failed full sync. Defaults to 5 s. */
   readonly retryMillis?: number;
 }
 
 /**
  * Keeps nftables tables in the desired state. It applies incremental changes in order, and performs a full
- * sync at startup, after a failure and periodically. Every change is atomic.
+ * sync at startup, after a failure, after another program's change and periodically. Every change is atomic.
  */
 export class NftWriter {
   readonly #platform: Platform;
-  readonly #options: Required<NftWriterOptions>;
+  readonly #options: NftWriterOptions;
+  readonly #saved: SavedState | undefined;
   /** Serializes transactions. */
-  #working: Promise<void> = Promise.resolve();
+  #working: Promise<void>;
+  /** False until the first `write`. Until then `fullScript` does not know the desired state. */
+  #hasState = false;
   #isSynced = false;
   #next: Timer | undefined;
+  #repair: Timer | undefined;
+  #repairedAtMillis = -Infinity;
   #isClosed = false;
 
   constructor(platform: Platform, options: NftWriterOptions) {
+    const { monitor, stateDirectory, table } = options;
     this.#platform = platform;
-    this.#options = { resyncMillis: 3_600_000, retryMillis: 30_000, ...options };
+    this.#options = options;
+    this.#working = monitor?.ready ?? Promise.resolve();
+    monitor?.watch(table, () => this.#scheduleRepair());
+    if (stateDirectory === undefined) return;
+    this.#saved = new SavedState(platform, stateDirectory, `${table}.nft`);
+    this.#next = platform.clock.setTimer(firstWriteMillisMax, () => {
+      void this.#enqueue(async () => {
+        if (!this.#hasState && (await this.#isMissing())) this.#scheduleRepair();
+      });
+    });
   }
 
   /**
@@ -41,31 +77,49 @@ export class NftWriter {
    * so this does not reject.
    */
   write(script: CommandText): Promise<void> {
-    this.#working = this.#working.then(() => this.#apply(script));
-    return this.#working;
+    const { fullScript, savedScript = fullScript } = this.#options;
+    const isChange = script !== '' || !this.#hasState;
+    this.#hasState = true;
+    return this.#enqueue(async () => {
+      await this.#apply(script);
+      if (isChange) this.#saved?.save(savedScript);
+    });
   }
 
   /** Stops syncing and leaves the tables in place. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#next?.cancel();
+    this.#repair?.cancel();
     await this.#working;
+    await this.#saved?.close();
+  }
+
+  #enqueue(work: () => Promise<void>): Promise<void> {
+    const fields = { task: 'nftables', subject: this.#options.subject };
+    this.#working = this.#working
+      .then(work)
+      .catch((error: unknown) => this.#platform.containment.contain('background-task', error, fields));
+    return this.#working;
   }
 
   async #apply(script: CommandText): Promise<void> {
-    const { commands, fullScript, subject, resyncMillis, retryMillis } = this.#options;
+    const { commands, fullScript, subject, resyncMillis = 3_600_000, retryMillis = 5000 } = this.#options;
     const wasSynced = this.#isSynced;
     try {
-      if (!wasSynced) await commands.nft(fullScript());
-      else if (script !== '') await commands.nft(script);
-      this.#isSynced = true;
+      const hasState = this.#hasState;
+      // The saved text is the output of `savedScript` in a file that only this user can write.
+      const full = async (): Promise<CommandText> =>
+        hasState ? fullScript() : (((await this.#saved?.load()) ?? '') as CommandText);
+      const text = wasSynced ? script : await full();
+      if (text !== '') await commands.nft(text);
+      this.#isSynced = hasState;
       if (!wasSynced) this.#rewriteIn(resyncMillis);
     } catch (error) {
       this.#isSynced = false;
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) {
-        this.#platform.containment.contain('background-task', error, { task: 'nftables', subject });
         this.#rewriteIn(retryMillis);
-        return;
+        throw error;
       }
       this.#platform.logger.warn('nftables rejected a change, rewriting the tables', {
         subject,
@@ -79,12 +133,41 @@ export class NftWriter {
     }
   }
 
+  #scheduleRepair(): void {
+    const { clock, logger } = this.#platform;
+    const { subject, table, beforeRepair, afterRepair } = this.#options;
+    if (this.#isClosed || this.#repair !== undefined) return;
+    const delayMillis = Math.max(0, this.#repairedAtMillis + repairMillisMin - clock.monotonicMillis());
+    this.#repair = clock.setTimer(delayMillis, () => {
+      void this.#enqueue(async () => {
+        this.#repair = undefined;
+        logger.warn('nftables table was changed by another program, restoring it', { subject, table });
+        beforeRepair?.();
+        await this.#rewrite();
+        this.#repairedAtMillis = clock.monotonicMillis();
+        await afterRepair?.();
+      });
+    });
+  }
+
+  #rewrite(): Promise<void> {
+    this.#isSynced = false;
+    return this.#apply(cmd``);
+  }
+
   #rewriteIn(delayMillis: number): void {
     this.#next?.cancel();
     if (this.#isClosed) return;
-    this.#next = this.#platform.clock.setTimer(delayMillis, () => {
-      this.#isSynced = false;
-      if (!this.#isClosed) void this.write(cmd``);
-    });
+    this.#next = this.#platform.clock.setTimer(delayMillis, () => void this.#enqueue(() => this.#rewrite()));
+  }
+
+  async #isMissing(): Promise<boolean> {
+    const { commands, table } = this.#options;
+    try {
+      return !(await commands.run(['nft', cmd`list`, cmd`tables`])).includes(`table ip ${table}\n`);
+    } catch (error) {
+      if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) throw error;
+      return true;
+    }
   }
 }

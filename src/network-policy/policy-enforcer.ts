@@ -12,6 +12,7 @@
  *   allowed traffic are allowed.
  * - E4: A pod's policies apply from the time that its address appears in the API.
  * - E5: An invalid peer or port allows nothing, and its policy still isolates the selected pods.
+ * - E6: A connection that was opened while another program had removed the rules ends when they are restored.
  */
 
 import type { ApiObject } from '../api/types/meta.ts';
@@ -19,27 +20,25 @@ import type { ApiClient } from '../client/api-client.ts';
 import { namespaces, networkPolicies, pods } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
-import { cmd, joinLines, joinScripts } from '../linux/command-text.ts';
-import type { CommandText } from '../linux/command-text.ts';
 import type { NetworkCommands } from '../linux/network-commands.ts';
-import { nftFamilies } from '../linux/nft-family.ts';
-import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
-import type { NftObjects } from '../linux/nft-objects.ts';
-import { NftWriter } from '../linux/nft-writer.ts';
+import type { NftRepairOptions } from '../linux/nft-writer.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
-import { policyObjects, tableName } from './policy-rules.ts';
+import { policyObjects, replyObjects } from './policy-rules.ts';
+import { PolicyTable } from './policy-table.ts';
 
 /** Changes within this interval are batched into one sync. */
 const minSyncMillis = 100;
 /** The delay before a sync that threw is retried. The previous rules stay in force. */
 const retryMillis = 5_000;
 
-export interface PolicyEnforcerOptions {
+export interface PolicyEnforcerOptions extends NftRepairOptions {
   readonly client: ApiClient;
   readonly nodeName: string;
   readonly commands: NetworkCommands;
+  /** Whether pods have outlived the previous agent process. */
+  readonly hasRunningPods?: boolean;
 }
 
 export class PolicyEnforcer {
@@ -72,10 +71,12 @@ export class PolicyEnforcer {
     policyInformer.addHandler({ ...handler, updated: changed });
     namespaceInformer.addHandler({ ...handler, updated: ifDifferent(labelsOf, changed) });
     podInformer.addHandler({ ...handler, updated: ifDifferent(policyFieldsOf, changed) });
+    const { commands, nodeName, hasRunningPods = false } = this.#options;
+    const table = new PolicyTable(this.#platform, commands, this.#options);
     const sync = async (taskSignal: AbortSignal): Promise<void> => {
       taskSignal.addEventListener('abort', () => wake(), { once: true });
       if (!(await informers.waitForSync(taskSignal))) return;
-      const table = new PolicyTable(this.#platform, this.#options.commands);
+      if (hasRunningPods) await table.resume();
       const skippedLog = new SkippedValueLog(this.#platform.logger);
       while (!taskSignal.aborted) {
         if (isDirty) {
@@ -87,7 +88,7 @@ export class PolicyEnforcer {
           };
           try {
             const skipped: SkippedValue[] = [];
-            await table.apply(policyObjects(inputs, this.#options.nodeName, skipped));
+            await table.apply(policyObjects(inputs, nodeName, skipped), () => replyObjects(inputs, nodeName));
             skippedLog.update(skipped);
           } catch (error) {
             this.#platform.containment.contain('background-task', error, {
@@ -104,75 +105,13 @@ export class PolicyEnforcer {
         }
         await this.#platform.clock.sleep(minSyncMillis, taskSignal);
       }
+    };
+    try {
+      await runTogether([(taskSignal) => informers.run(taskSignal), sync], signal);
+    } finally {
       await table.close();
-    };
-    await runTogether([(taskSignal) => informers.run(taskSignal), sync], signal);
+    }
   }
-}
-
-/** Tracks the last written table and applies changes to it incrementally. */
-export class PolicyTable {
-  readonly #writer: NftWriter;
-  #objects: NftObjects = noObjects;
-
-  constructor(platform: Platform, commands: NetworkCommands) {
-    const fullScript = (): CommandText => {
-      const lines = new ScriptLines();
-      lines.change(noObjects, this.#objects);
-      return joinScripts([
-        ...nftFamilies.map(({ table, address }) => baseTableScript(table, address)),
-        lines.text(),
-      ]);
-    };
-    this.#writer = new NftWriter(platform, { commands, subject: 'NetworkPolicies', fullScript });
-  }
-
-  async apply(objects: NftObjects): Promise<void> {
-    const lines = new ScriptLines();
-    const abandoned = lines.change(this.#objects, objects);
-    const script = lines.text();
-    this.#objects = objects;
-    await this.#writer.write(script);
-    // Use a separate transaction, because older kernels cannot delete a chain until its references are gone.
-    await this.#writer.write(joinLines(abandoned.map((chain) => cmd`delete chain ${chain}`)));
-  }
-
-  async close(): Promise<void> {
-    await this.#writer.close();
-  }
-}
-
-/**
- * Returns the table without policies. Pod-to-pod traffic must pass both egress and ingress, so each has its
- * own base chain: an accept ends only the current one.
- */
-function baseTableScript(table: CommandText, address: CommandText): CommandText {
-  return cmd`add table ${table} ${tableName}
-delete table ${table} ${tableName}
-table ${table} ${tableName} {
-  comment "NetworkPolicies, written by drydock";
-  map ingress-pods { type ${address} : verdict; }
-  map egress-pods { type ${address} : verdict; }
-  chain forward-egress {
-    type filter hook forward priority 10;
-    ct state established,related accept
-    ${table} saddr vmap @egress-pods
-  }
-  chain forward-ingress {
-    type filter hook forward priority 20;
-    ct state established,related accept
-    ${table} daddr vmap @ingress-pods
-  }
-  chain input-egress {
-    type filter hook input priority 10;
-    ct state established,related accept
-    meta l4proto { icmp, ipv6-icmp } accept
-    # Always allow the node's DNS server. Otherwise a policy that allows DNS would have to list every node.
-    th dport 53 accept
-    ${table} saddr vmap @egress-pods
-  }
-}
-`;
 }
 
 function ifDifferent<T extends ApiObject>(

@@ -42,7 +42,28 @@ interface NetworkedPod {
 
 type Direction = 'ingress' | 'egress';
 
-const directionKeywords = { ingress: cmd`ingress`, egress: cmd`egress` };
+/** The packets that rules are for: the prefixes of their chains and maps, and the fields of the connection's two ends. */
+interface PacketFields extends Readonly<Record<Direction, CommandText>> {
+  readonly client: CommandText;
+  readonly server: CommandText;
+  readonly serverPort: CommandText;
+}
+
+const requestFields: PacketFields = {
+  ingress: cmd`ingress`,
+  egress: cmd`egress`,
+  client: cmd`saddr`,
+  server: cmd`daddr`,
+  serverPort: cmd`dport`,
+};
+
+const replyFields: PacketFields = {
+  ingress: cmd`reply-ingress`,
+  egress: cmd`reply-egress`,
+  client: cmd`daddr`,
+  server: cmd`saddr`,
+  serverPort: cmd`sport`,
+};
 
 /** One policy rule as nftables matches. Every combination of a peer match and a port match is allowed. */
 interface Allowance {
@@ -66,6 +87,7 @@ export function policyObjects(
   inputs: PolicyInputs,
   nodeName: string,
   skipped: SkippedValue[] = [],
+  fields = requestFields,
 ): NftObjects {
   const chains = new Map<CommandText, readonly CommandText[]>();
   const elements = new Map<CommandText, CommandText>();
@@ -79,7 +101,7 @@ export function policyObjects(
     })
     .toSorted((a, b) => compareStrings(a.id, b.id));
   for (const direction of ['ingress', 'egress'] as const) {
-    const keyword = directionKeywords[direction];
+    const keyword = fields[direction];
     const chainsByIp = new Map<IpAddress, CommandText[]>();
     for (const { policy, id, skip } of policies) {
       if (!restricts(policy, direction)) continue;
@@ -92,7 +114,7 @@ export function policyObjects(
       for (const family of nftFamilies) {
         const own = ips.filter((ip) => isOfFamily(family, ip));
         if (own.length === 0) continue;
-        const rules = allowances(policy, direction, family, selected, index, skip).flatMap(
+        const rules = allowances(policy, direction, { ...family, ...fields }, selected, index, skip).flatMap(
           ({ peerMatches, portMatches }, i) => {
             const accepts = portMatches.map((port) => cmd`${port}accept`);
             if (peerMatches.length * portMatches.length <= pairsMax)
@@ -115,10 +137,15 @@ export function policyObjects(
   return { sets: new Map(), chains, elements, shared: [] };
 }
 
+/** Like `policyObjects`, for the replies of connections: they pass if the connection is allowed. */
+export function replyObjects(inputs: PolicyInputs, nodeName: string): NftObjects {
+  return policyObjects(inputs, nodeName, [], replyFields);
+}
+
 function allowances(
   { spec, metadata }: NetworkPolicy,
   direction: Direction,
-  family: NftFamily,
+  family: NftFamily & PacketFields,
   selected: readonly NetworkedPod[],
   index: PeerIndex,
   skip: Skip,
@@ -127,7 +154,7 @@ function allowances(
     direction === 'ingress'
       ? (spec?.ingress ?? []).map(({ from, ports }) => ({ peers: from, ports }))
       : (spec?.egress ?? []).map(({ to, ports }) => ({ peers: to, ports }));
-  const side = cmd`${family.table} ${direction === 'ingress' ? cmd`saddr` : cmd`daddr`}`;
+  const side = cmd`${family.table} ${direction === 'ingress' ? family.client : family.server}`;
   return rules.map(({ peers = [], ports = [] }) => {
     const pods = index.peersOf(metadata.namespace ?? '', peers);
     const peerMatches =
@@ -179,13 +206,14 @@ function blockMatch(
 
 function portMatch(
   { port, endPort, protocol: given = 'TCP' }: PolicyPort,
-  family: NftFamily,
+  family: NftFamily & PacketFields,
   listeners: readonly NetworkedPod[],
   skip: Skip,
 ): readonly CommandText[] {
   const protocol = parseProtocol(given) ?? skip('protocol', given, 'not TCP, UDP or SCTP');
   if (protocol === undefined) return [];
   const keyword = protocolKeywords[protocol];
+  const field = cmd`${keyword} ${family.serverPort}`;
   if (port === undefined) return [cmd`meta l4proto ${keyword} `];
   if (typeof port === 'number') {
     const [first, last] = [parsePort(port), parsePort(endPort ?? port)];
@@ -193,7 +221,7 @@ function portMatch(
       skip('port', endPort === undefined ? port : `${port}-${endPort}`, 'not a port or port range');
       return [];
     }
-    return [first === last ? cmd`${keyword} dport ${first} ` : cmd`${keyword} dport ${first}-${last} `];
+    return [first === last ? cmd`${field} ${first} ` : cmd`${field} ${first}-${last} `];
   }
   const destinations = listeners.flatMap(({ pod, ips }) =>
     pod.spec.containers
@@ -207,7 +235,7 @@ function portMatch(
       )
       .flatMap((number) => ips.filter((ip) => isOfFamily(family, ip)).map((ip) => cmd`${ip} . ${number}`)),
   );
-  return matchOf(cmd`${family.table} daddr . ${keyword} dport`, destinations);
+  return matchOf(cmd`${family.table} ${family.server} . ${field}`, destinations);
 }
 
 /** Looks up pods by namespace and labels. */
@@ -273,7 +301,7 @@ function chainIdOf({ metadata }: NetworkPolicy): CommandText | undefined {
 }
 
 function isOfFamily(family: NftFamily, address: IpAddress | IpPrefix): boolean {
-  return familyOf(address) === family;
+  return familyOf(address).table === family.table;
 }
 
 function qualifiedName({ table }: NftFamily, name: CommandText): CommandText {

@@ -1,16 +1,19 @@
 import { cmd } from '../linux/command-text.ts';
 import { NetworkCommandError } from '../linux/network-commands.ts';
 import { NftWriter } from '../linux/nft-writer.ts';
-import type { NftWriterOptions } from '../linux/nft-writer.ts';
+import type { NftRepairOptions, NftWriterOptions } from '../linux/nft-writer.ts';
 import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
+import { tableName } from './nftables-rules.ts';
 import type { NftablesCidrs } from './nftables-skeleton.ts';
 import { NftablesTable } from './nftables-table.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
 import type { ProxyTableChange } from './proxy-table.ts';
 import { staleUdpFlows } from './udp-flows.ts';
 
-export type NftablesBackendOptions = NftablesCidrs & Omit<NftWriterOptions, 'subject' | 'fullScript'>;
+export type NftablesBackendOptions = NftablesCidrs &
+  NftRepairOptions &
+  Pick<NftWriterOptions, 'commands' | 'resyncMillis' | 'retryMillis'>;
 
 /**
  * Implements Services in the kernel, with the nftables table `kube-proxy` for IPv4 and IPv6. Each change is
@@ -32,7 +35,10 @@ export class NftablesBackend implements ProxyBackend {
     this.#table = new NftablesTable(options);
     this.#writer = new NftWriter(platform, {
       ...options,
+      table: tableName,
       subject: 'Services',
+      // A UDP flow that began without the rules would never be translated.
+      afterRepair: () => this.#deleteFlows(options.serviceCidrs.map((cidr) => [cmd`--orig-dst`, cidr])),
       fullScript: () => this.#table.script(),
     });
   }
@@ -41,15 +47,17 @@ export class NftablesBackend implements ProxyBackend {
     const keys = [...change.removed, ...change.set.map(({ key }) => key)];
     const before = keys.map((key) => this.#table.rule(key));
     await this.#writer.write(this.#table.change(change));
-    await this.#deleteStaleFlows(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) })));
+    await this.#deleteFlows(
+      staleUdpFlows(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) }))),
+    );
   }
 
   async close(): Promise<void> {
     await this.#writer.close();
   }
 
-  async #deleteStaleFlows(changes: Parameters<typeof staleUdpFlows>[0]): Promise<void> {
-    for (const search of this.#hasConntrack ? staleUdpFlows(changes) : []) {
+  async #deleteFlows(searches: ReturnType<typeof staleUdpFlows>): Promise<void> {
+    for (const search of this.#hasConntrack ? searches : []) {
       try {
         await this.#options.commands.run(['conntrack', cmd`--delete`, cmd`--proto`, cmd`udp`, ...search]);
       } catch (error) {

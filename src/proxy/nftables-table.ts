@@ -33,8 +33,9 @@ export class NftablesTable {
 
   /** Returns the script that replaces the whole table. */
   script(): CommandText {
-    this.#unreferencedChains.clear();
     const lines = new ScriptLines();
+    // The next change deletes these chains, so they must exist.
+    for (const chain of this.#unreferencedChains) lines.added.push(cmd`add chain ${chain}`);
     for (const { objects } of this.#rules.values()) lines.change(noObjects, objects);
     for (const element of this.#shared.keys()) lines.added.push(cmd`add element ${element} }`);
     return joinScripts([skeletonScript(this.#cidrs), lines.text()]);

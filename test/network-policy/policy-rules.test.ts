@@ -6,7 +6,7 @@ import type { NetworkPolicy } from '../../src/api/types/networking.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
 import type { PodAddress } from '../../src/kubelet/runtime/pod-network.ts';
 import { noObjects, ScriptLines } from '../../src/linux/nft-objects.ts';
-import { PolicyTable } from '../../src/network-policy/policy-enforcer.ts';
+import { PolicyTable } from '../../src/network-policy/policy-table.ts';
 import { policyObjects } from '../../src/network-policy/policy-rules.ts';
 import { TestHosts } from '../linux/test-hosts.ts';
 import { fetchFrom } from '../linux/traffic.ts';

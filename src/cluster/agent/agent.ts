@@ -33,7 +33,6 @@ type AgentClients = Readonly<Record<'kubelet' | 'registration' | 'kube-proxy' | 
 
 /** What an agent needs from its environment in addition to the Platform. */
 export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
-  readonly dataDirectory: string;
   /** A Platform that presents the client certificate of kube-proxy. */
   readonly proxyIdentity: Platform;
   readonly machine: Pick<
@@ -185,5 +184,10 @@ async function runNode(
       externalAddress === undefined ? undefined : { external: externalAddress, internal: kubeletListen.host },
     isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
   });
-  await runTogether([(each) => kubelet.run(each), (each) => proxy.run(each), ...network.tasks], signal);
+  const repair = async (each: AbortSignal): Promise<void> =>
+    runtime?.runtime && network.repair?.(runtime.runtime, each);
+  await runTogether(
+    [(each) => kubelet.run(each), (each) => proxy.run(each), repair, ...network.tasks],
+    signal,
+  );
 }

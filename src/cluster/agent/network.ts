@@ -6,14 +6,18 @@ import { DnsServer } from '../../dns/dns-server.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
 import { backendAnnotations, type PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
+import { repairPodNetwork } from '../../kubelet/network/network-repair.ts';
 import { NodeRoutes } from '../../kubelet/network/node-routes.ts';
 import { findUnderlay } from '../../kubelet/network/vxlan.ts';
 import type { ClusterDns } from '../../kubelet/pod/sandbox-config.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
+import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { cmd, joinScripts } from '../../linux/command-text.ts';
 import { parseIpAddress } from '../../linux/command-values.ts';
 import { NetworkCommandError, NetworkCommands } from '../../linux/network-commands.ts';
 import { deleteTableScript } from '../../linux/nft-family.ts';
+import { NftMonitor } from '../../linux/nft-monitor.ts';
+import { SavedState } from '../../linux/saved-state.ts';
 import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
 import { NetworkError, ProcessError } from '../../platform/errors.ts';
@@ -35,6 +39,7 @@ const dnsPort = 53;
 const dnsAddressIndex = 10;
 
 export interface NetworkAdapters {
+  readonly dataDirectory: string;
   readonly proxyMode: ProxyMode;
   /** Defaults to `auto`. */
   readonly podNetworkBackend?: PodNetworkBackend;
@@ -68,6 +73,8 @@ export interface AgentNetwork {
   /** The Node annotations from which other nodes decide how to reach this node's pods. */
   readonly annotations?: Readonly<Record<string, string>>;
   readonly tasks: readonly ((signal: AbortSignal) => Promise<void>)[];
+  /** Restores the pod network whenever another program changes it, until `signal` aborts. */
+  readonly repair?: (runtime: Runtime, signal: AbortSignal) => Promise<void>;
 }
 
 /**
@@ -96,8 +103,19 @@ export async function openAgentNetwork(
   const underlay = address === undefined ? undefined : await findUnderlay(commands, address);
   const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands, logger: platform.logger });
   const informers = new Informers(client, platform);
-  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes));
-  const policies = new PolicyEnforcer(platform, { client, nodeName, commands });
+  const monitor = new NftMonitor(platform, commands);
+  const stateDirectory = `${adapters.dataDirectory}/network`;
+  const savedRoutes = new SavedState(platform, stateDirectory, 'routes.json');
+  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes), savedRoutes);
+  const hasRunningPods = (await pods.list()).size > 0;
+  const policies = new PolicyEnforcer(platform, {
+    client,
+    nodeName,
+    commands,
+    monitor,
+    stateDirectory,
+    hasRunningPods,
+  });
   const { tasks, dns } = await openDns(
     platform,
     adapters,
@@ -108,14 +126,19 @@ export async function openAgentNetwork(
   return {
     backend: new NftablesBackend(platform, {
       commands,
+      monitor,
+      stateDirectory,
       podCidrs: pods.podCidrs,
       serviceCidrs: [new AddressBlock(serviceCidr).cidr],
     }),
     pods,
     annotations: backendAnnotations(adapters.podNetworkBackend ?? 'auto', underlay?.subnet),
     ...(dns !== undefined && { dns }),
+    repair: (runtime, signal) =>
+      repairPodNetwork(platform, { commands, monitor, network: pods, routes, runtime }, signal),
     tasks: [
       ...tasks,
+      (signal) => monitor.run(signal),
       (signal) => informers.run(signal),
       (signal) => routes.run(signal),
       (signal) => policies.run(signal),

@@ -76,7 +76,7 @@ export class BridgeNetwork implements PodNetwork {
    */
   static async open(options: BridgeNetworkOptions): Promise<BridgeNetwork> {
     const network = new BridgeNetwork(options);
-    await network.#createBridge();
+    await network.createBridge();
     return network;
   }
 
@@ -125,7 +125,7 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   async ensureBridge(): Promise<void> {
-    if ((await this.#findBridge()) === undefined) await this.#createBridge();
+    if ((await this.#findBridge()) === undefined) await this.createBridge();
   }
 
   /** Undoes `plug`, leaving the namespace to its creator. Idempotent. */
@@ -164,6 +164,20 @@ export class BridgeNetwork implements PodNetwork {
     );
   }
 
+  /** The name of the bridge and of its nftables table. */
+  get name(): Name {
+    return this.#bridge;
+  }
+
+  get blocks(): readonly AddressBlock[] {
+    return this.#blocks;
+  }
+
+  /** Returns the host numbers of the attached pods that have host ports. */
+  async hostsWithPorts(): Promise<readonly number[]> {
+    return (await this.#interfaces()).flatMap(({ host, hasPorts }) => (hasPorts ? [host] : []));
+  }
+
   /** The pods' default gateways, that of the primary CIDR first. */
   get gateways(): readonly IpAddress[] {
     return this.#blocks.map((block) => block.gateway);
@@ -198,7 +212,8 @@ export class BridgeNetwork implements PodNetwork {
     );
   }
 
-  async #createBridge(): Promise<void> {
+  /** Creates the bridge if it is missing, and configures it. */
+  async createBridge(): Promise<void> {
     const bridge = this.#bridge;
     // Without an explicit MAC address, a bridge takes the lowest one of its ports, and pods lose their
     // gateway when that pod leaves. An existing bridge keeps its address, because running pods have it
@@ -217,19 +232,25 @@ export class BridgeNetwork implements PodNetwork {
       ),
       cmd`link set ${bridge} up`,
     ]);
-    const hasIpv6 = this.#blocks.some(({ family }) => family === 'IPv6');
-    await this.#commands.sysctl([
-      [cmd`net/ipv4/ip_forward`, cmd`1`],
-      // Redirects would give pods a direct route to their neighbors, which bypasses the node's rules.
-      [cmd`net/ipv4/conf/all/send_redirects`, cmd`0`],
-      [cmd`net/ipv4/conf/${bridge}/send_redirects`, cmd`0`],
-      ...(hasIpv6 ? [[cmd`net/ipv6/conf/all/forwarding`, cmd`1`] as const] : []),
-    ]);
+    await this.enableForwarding();
     const scripts = this.#blocks.flatMap((block) => [
       bridgeTable(bridge, block),
       joinLines([cmd`add element ${familyOf(block.cidr).table} ${bridge} cluster { ${block.cidr} }`]),
     ]);
     await this.#commands.nft(joinScripts(scripts));
+  }
+
+  async enableForwarding(): Promise<void> {
+    const bridge = this.#bridge;
+    const hasIpv6 = this.#blocks.some(({ family }) => family === 'IPv6');
+    await this.#commands.sysctl([
+      [cmd`net/ipv4/ip_forward`, cmd`1`],
+      [cmd`net/ipv4/conf/${bridge}/forwarding`, cmd`1`],
+      // Redirects would give pods a direct route to their neighbors, which bypasses the node's rules.
+      [cmd`net/ipv4/conf/all/send_redirects`, cmd`0`],
+      [cmd`net/ipv4/conf/${bridge}/send_redirects`, cmd`0`],
+      ...(hasIpv6 ? [[cmd`net/ipv6/conf/all/forwarding`, cmd`1`] as const] : []),
+    ]);
   }
 
   /** `ownNamespace` names the namespace to create; it is undefined if the namespace is the caller's. */

@@ -51,14 +51,21 @@ export async function openHostPorts(
 ): Promise<void> {
   if (ports.length === 0) return;
   // The table is written again so that its protect-loopback chain exists before route_localnet is set.
-  const scripts = blocks.flatMap((block) => [
-    bridgeTable(bridge, block),
-    joinLines(ports.flatMap((port) => elementOf(bridge, block.at(host), port) ?? [])),
-  ]);
-  await commands.nft(joinScripts(scripts));
+  const tables = blocks.map((block) => bridgeTable(bridge, block));
+  await commands.nft(joinScripts([...tables, hostPortsScript({ bridge, blocks, host }, ports)]));
   if (ports.some(({ hostIP }) => hostIP?.startsWith('127.'))) {
     await commands.sysctl([[cmd`net/ipv4/conf/${bridge}/route_localnet`, cmd`1`]]);
   }
+}
+
+/** Returns the script that adds a pod's ports to the maps. */
+export function hostPortsScript(
+  { bridge, blocks, host }: PodOnBridge,
+  ports: readonly ParsedHostPort[],
+): CommandText {
+  return joinLines(
+    blocks.flatMap((block) => ports.flatMap((port) => elementOf(bridge, block.at(host), port) ?? [])),
+  );
 }
 
 /** Removes every map element that leads to the pod. */

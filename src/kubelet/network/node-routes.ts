@@ -1,3 +1,4 @@
+import { listOf, mapOf } from '../../api/formats/json.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Informer } from '../../client/informer.ts';
 import {
@@ -9,6 +10,7 @@ import {
 } from '../../linux/command-values.ts';
 import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
+import type { SavedState } from '../../linux/saved-state.ts';
 import { SkippedValueLog, skipInto } from '../../linux/skipped-values.ts';
 import type { Skip, SkippedValue } from '../../linux/skipped-values.ts';
 import { ProcessError } from '../../platform/errors.ts';
@@ -23,6 +25,7 @@ import type { NodeRoute } from './route-table.ts';
 const resyncMillis = 60_000;
 /** The delay after the kernel rejects a route. The other node may not be reachable yet. */
 const retryMillis = 5_000;
+const savedRoutesDelayMillis = 2000;
 
 /**
  * Maintains a route to each other node's pod CIDR through that node's address, either directly or through
@@ -33,13 +36,21 @@ export class NodeRoutes {
   readonly #nodeName: string;
   readonly #network: BridgeNetwork;
   readonly #nodes: Informer<Node>;
+  readonly #saved: SavedState | undefined;
   readonly #wakeup: Wakeup;
   readonly #skippedLog: SkippedValueLog;
   /** The routes of the last sync, as JSON. */
   #applied = '';
 
-  /** `nodes` must watch all nodes. The caller runs it. */
-  constructor(platform: Platform, nodeName: string, network: BridgeNetwork, nodes: Informer<Node>) {
+  /** `nodes` must watch all nodes. The caller runs it. `saved` provides the routes until it has synced. */
+  constructor(
+    platform: Platform,
+    nodeName: string,
+    network: BridgeNetwork,
+    nodes: Informer<Node>,
+    saved?: SavedState,
+  ) {
+    this.#saved = saved;
     this.#platform = platform;
     this.#nodeName = nodeName;
     this.#network = network;
@@ -54,8 +65,12 @@ export class NodeRoutes {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    if (!(await this.#nodes.waitForSync(signal))) return;
+    const synced = this.#nodes.waitForSync(signal);
+    // The saved routes may be stale, so the API gets a moment to respond first.
+    await Promise.race([synced, this.#platform.clock.sleep(savedRoutesDelayMillis, signal)]);
+    if (!this.#nodes.synced) void synced.then(() => this.#wakeup.notify());
     const changed = (): void => {
+      if (!this.#nodes.synced) return;
       // Node objects change every few seconds, but their addresses and CIDRs rarely do.
       if (JSON.stringify(this.#desiredRoutes()) !== this.#applied) this.#wakeup.notify();
     };
@@ -69,13 +84,18 @@ export class NodeRoutes {
       }
       await this.#wakeup.wait(isDone ? resyncMillis : retryMillis, signal);
     }
+    await this.#saved?.close();
   }
 
   /** Returns whether every route was applied. */
   async #sync(): Promise<boolean> {
-    const desired = this.#desiredRoutes();
+    const isSynced = this.#nodes.synced;
+    const desired = isSynced ? this.#desiredRoutes() : parseRoutes(await this.#saved?.load());
+    if (desired === undefined) return true;
     const problems = await this.#apply(desired);
-    this.#applied = JSON.stringify(desired);
+    const applied = JSON.stringify(desired);
+    if (isSynced && applied !== this.#applied) this.#saved?.save(() => applied);
+    this.#applied = applied;
     for (const [podCidr, problem] of problems) {
       this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
@@ -109,6 +129,25 @@ export class NodeRoutes {
     this.#skippedLog.update(skipped);
     return routes;
   }
+}
+
+/** Parses saved routes. Returns undefined if there are none, or the text is corrupt. */
+function parseRoutes(text: string | undefined): readonly NodeRoute[] | undefined {
+  let saved: unknown;
+  try {
+    saved = JSON.parse(text ?? '');
+  } catch {
+    return undefined;
+  }
+  return listOf(saved)
+    .map(mapOf)
+    .flatMap((route) => {
+      const podCidr = parseIpPrefix(route['podCidr']);
+      const [via, tunnelFrom] = [route['via'], route['tunnelFrom']].map(parseIpAddress);
+      return podCidr === undefined || via === undefined
+        ? []
+        : [{ podCidr, via, ...(tunnelFrom !== undefined && { tunnelFrom }) }];
+    });
 }
 
 /** Marks a route to `node` as tunneled if the two nodes use VXLAN. Tunnels have the family of the node's first address. */

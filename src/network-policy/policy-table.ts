@@ -1,0 +1,139 @@
+import { cmd, joinLines, joinScripts } from '../linux/command-text.ts';
+import type { CommandText } from '../linux/command-text.ts';
+import { NetworkCommandError, type NetworkCommands } from '../linux/network-commands.ts';
+import { nftFamilies, type NftFamily } from '../linux/nft-family.ts';
+import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
+import type { NftObjects } from '../linux/nft-objects.ts';
+import { NftWriter, type NftRepairOptions } from '../linux/nft-writer.ts';
+import type { Platform } from '../platform/platform.ts';
+import { tableName } from './policy-rules.ts';
+
+/**
+ * Tracks the last written table and applies changes to it incrementally.
+ *
+ * Normally only the first packet of a connection is checked. Once another program has changed the table, any
+ * established connection may have been opened while policies were not enforced. From then on, every packet is checked,
+ * and replies against mirrored rules. This ends the forbidden connections and leaves the others alone.
+ */
+export class PolicyTable {
+  readonly #commands: NetworkCommands;
+  readonly #writer: NftWriter;
+  #objects: NftObjects = noObjects;
+  #renderReplies = (): NftObjects => noObjects;
+  /** Set if every packet is checked. */
+  #replies: NftObjects | undefined;
+
+  constructor(platform: Platform, commands: NetworkCommands, repair: NftRepairOptions = {}) {
+    this.#commands = commands;
+    this.#writer = new NftWriter(platform, {
+      ...repair,
+      commands,
+      table: tableName,
+      subject: 'NetworkPolicies',
+      fullScript: () => tableScript(this.#objects, this.#replies),
+      savedScript: () => tableScript(this.#objects, this.#replies ?? this.#renderReplies()),
+      beforeRepair: () => void (this.#replies ??= this.#renderReplies()),
+    });
+  }
+
+  /**
+   * Call this before `apply` if pods have outlived the previous process. Checks every packet if that process did, or
+   * if the table was deleted in between.
+   */
+  async resume(): Promise<void> {
+    try {
+      const listed = await this.#commands.run(['nft', cmd`list`, cmd`table`, cmd`ip`, tableName]);
+      if (!listed.includes('chain forward-reply-ingress')) return;
+    } catch (error) {
+      if (!(error instanceof NetworkCommandError)) throw error;
+    }
+    this.#replies ??= noObjects;
+  }
+
+  /** `renderReplies` returns the mirrored objects. It is called only when they are needed. */
+  async apply(objects: NftObjects, renderReplies = (): NftObjects => noObjects): Promise<void> {
+    const replies = this.#replies && renderReplies();
+    const lines = new ScriptLines();
+    const abandoned = [
+      ...lines.change(this.#objects, objects),
+      ...lines.change(this.#replies ?? noObjects, replies ?? noObjects),
+    ];
+    const script = lines.text();
+    this.#objects = objects;
+    this.#replies = replies;
+    this.#renderReplies = renderReplies;
+    await this.#writer.write(script);
+    // Use a separate transaction, because older kernels cannot delete a chain until its references are gone.
+    await this.#writer.write(joinLines(abandoned.map((chain) => cmd`delete chain ${chain}`)));
+  }
+
+  async close(): Promise<void> {
+    await this.#writer.close();
+  }
+}
+
+function tableScript(objects: NftObjects, replies: NftObjects | undefined): CommandText {
+  const lines = new ScriptLines();
+  lines.change(noObjects, objects);
+  lines.change(noObjects, replies ?? noObjects);
+  return joinScripts([
+    ...nftFamilies.map((family) => baseTableScript(family, replies !== undefined)),
+    ...(replies === undefined ? [] : nftFamilies.map(replyChainsScript)),
+    lines.text(),
+  ]);
+}
+
+/**
+ * Returns the table without policies. Pod-to-pod traffic must pass both egress and ingress, so each has its
+ * own base chain: an accept ends only the current one.
+ */
+function baseTableScript({ table, address }: NftFamily, checksEveryPacket: boolean): CommandText {
+  const exempt = checksEveryPacket
+    ? cmd`ct state related accept; ct direction reply accept`
+    : cmd`ct state established,related accept`;
+  return cmd`add table ${table} ${tableName}
+delete table ${table} ${tableName}
+table ${table} ${tableName} {
+  comment "NetworkPolicies, written by drydock";
+  map ingress-pods { type ${address} : verdict; }
+  map egress-pods { type ${address} : verdict; }
+  chain forward-egress {
+    type filter hook forward priority 10;
+    ${exempt}
+    ${table} saddr vmap @egress-pods
+  }
+  chain forward-ingress {
+    type filter hook forward priority 20;
+    ${exempt}
+    ${table} daddr vmap @ingress-pods
+  }
+  chain input-egress {
+    type filter hook input priority 10;
+    ${exempt}
+    meta l4proto { icmp, ipv6-icmp } accept
+    # Always allow the node's DNS server. Otherwise a policy that allows DNS would have to list every node.
+    th dport 53 accept
+    ${table} saddr vmap @egress-pods
+  }
+}
+`;
+}
+
+/**
+ * Returns the base chains for replies. With an empty ruleset the kernel tracks no connections, and afterwards takes
+ * whichever side sends first for the client. A packet that is new but no SYN must therefore also pass as a reply.
+ */
+function replyChainsScript({ table, address }: NftFamily): CommandText {
+  const chain = (direction: CommandText, priority: number, pod: CommandText): CommandText =>
+    cmd`table ${table} ${tableName} {
+  map reply-${direction}-pods { type ${address} : verdict; }
+  chain forward-reply-${direction} {
+    type filter hook forward priority ${priority};
+    ct state related accept
+    ct direction reply ${table} ${pod} vmap @reply-${direction}-pods
+    ct state new tcp flags & syn == 0 ${table} ${pod} vmap @reply-${direction}-pods
+  }
+}
+`;
+  return joinScripts([chain(cmd`egress`, 11, cmd`daddr`), chain(cmd`ingress`, 21, cmd`saddr`)]);
+}
