@@ -2,7 +2,7 @@ import { mapOf } from '../api/formats/json.ts';
 import type { JsonMap } from '../api/formats/json.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
-import type { ExternalTls } from '../platform/http.ts';
+import type { HttpRequest, HttpRequestOptions } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readResponseText, httpsTarget } from './outbound-http.ts';
 
@@ -10,13 +10,13 @@ import { readResponseText, httpsTarget } from './outbound-http.ts';
 export interface Webhook {
   /** `https://HOST:PORT/PATH`. */
   readonly url: string;
-  /** The PEM CA bundle for its serving certificate. If empty, the system's roots are used. */
-  readonly ca: string;
-  /** The bearer token that this server presents, or '' for none. */
-  readonly token: string;
-  /** The client certificate that this server presents. */
-  readonly client?: NonNullable<ExternalTls['client']>;
+  /** Returns the settings of the next request. Rejects with NetworkError if the credentials are unavailable. */
+  readonly connection: () => Promise<WebhookConnection>;
 }
+
+/** How this server reaches a webhook, and the credentials that it presents. */
+type WebhookConnection = Pick<HttpRequestOptions, 'tls' | 'proxy'> &
+  Pick<HttpRequest, 'headers' | 'repeated'>;
 
 const timeoutMillis = 10_000;
 
@@ -40,21 +40,17 @@ export async function postReview(
 /** Posts `json` and returns the response body. Rejects with NetworkError unless the status is 2xx. */
 export async function postToWebhook(
   { network }: Platform,
-  { url, ca, token, client }: Webhook,
+  { url, connection }: Webhook,
   json: string,
 ): Promise<string> {
   const target = httpsTarget(url);
   if (target === undefined) throw new NetworkError('EOTHER', `${url} is not an https URL`);
-  const headers = {
-    'content-type': 'application/json',
-    accept: 'application/json',
-    ...(token !== '' && { authorization: `Bearer ${token}` }),
-  };
-  const tls = { ca, serverName: target.address.host, ...(client !== undefined && { client }) };
+  const { headers: credentials, repeated = {}, ...options } = await connection();
+  const headers = { 'content-type': 'application/json', accept: 'application/json', ...credentials };
   const response = await network.http.request(
     target.address,
-    { method: 'POST', path: target.path, headers, body: encodeUtf8(json) },
-    { tls, timeoutMillis },
+    { method: 'POST', path: target.path, headers, repeated, body: encodeUtf8(json) },
+    { ...options, timeoutMillis },
   );
   const text = await readResponseText(response.body);
   if (response.status < 200 || response.status >= 300) {

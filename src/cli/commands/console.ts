@@ -2,22 +2,23 @@ import type { Command } from 'commander';
 
 import { ApiError } from '../../api/meta/status.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { ConsoleLogger } from '../../platform/os/console-logger.ts';
-import { connect } from '../../host/api-connection.ts';
+import { connectCommand } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { consolePath } from '../../host/console-files.ts';
-import { readKubeconfig, defaultKubeconfigPath } from '../../host/files/kubeconfig-file.ts';
+import { selectKubeconfig, type ClusterFlags } from '../../host/kubeconfig/selection.ts';
+import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { integerOption } from '../../host/options.ts';
 import { consoleAccount, createConsoleToken } from '../../host/admin/console-token.ts';
 
 /** Adds `drydock console`, which prints the URL of the web console and a token for it. */
 export function addConsoleCommand(program: Command): void {
   const { name, namespace } = consoleAccount;
-  program
-    .command('console')
+  addAdministratorOption(
+    program.command('console'),
+    `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
+  )
     .description('print the URL of the web console and a read-only token for it')
-    .option('--data-dir <dir>', 'data directory of `drydock up`', '.drydock')
-    .option('--kubeconfig <file>', 'administrator kubeconfig to use instead of the one in --data-dir')
+    .option('--data-dir <dir>', 'data directory of `drydock up` (default: .drydock)')
     .option('--hours <n>', 'token lifetime in hours', '12')
     .addHelpText(
       'after',
@@ -29,14 +30,12 @@ Examples:
   drydock console
   kubectl delete serviceaccount ${name} -n ${namespace}     revoke all console tokens`,
     )
-    .action(async (options: { dataDir: string; kubeconfig?: string; hours: string }) => {
-      const kubeconfig = options.kubeconfig ?? defaultKubeconfigPath(options.dataDir);
+    .action(async (options: ClusterFlags & { dataDir?: string; hours: string }) => {
       const seconds = integerOption('--hours', options.hours, 1, 8760) * 3600;
-      const logger = new ConsoleLogger({ level: 'warn' });
-      const { client } = connect({ flag: 'kubeconfig', kubeconfig, userAgent: 'drydock-console', logger });
+      const { client, serverUrl } = connectCommand(selectKubeconfig(options, options), 'drydock-console');
       try {
         const token = await createConsoleToken(client, seconds);
-        process.stdout.write(`${readKubeconfig('kubeconfig', kubeconfig).server}${consolePath}\n${token}\n`);
+        process.stdout.write(`${serverUrl()}${consolePath}\n${token}\n`);
       } catch (error) {
         if (!(error instanceof ApiError) && !(error instanceof NetworkError)) throw error;
         throw new UserError(error.message, { cause: error });

@@ -7,23 +7,27 @@ import { isReplayLog, readJobHistory } from '../../../bench/scheduling/replay/jo
 import { ApiError } from '../../api/meta/status.ts';
 import { pods } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { dryRunSchedule } from '../../scheduler/driver/dry-run.ts';
-import { connect } from '../../host/api-connection.ts';
+import { connectCommand } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import { decisionLogName, findDecision, type LoggedDecision } from '../../host/files/decision-log.ts';
 import { formatExplanation } from '../output/explanation.ts';
 import { formatJobHistory } from '../output/job-history.ts';
-import { defaultKubeconfigPath } from '../../host/files/kubeconfig-file.ts';
+import { loadKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import {
+  selectKubeconfig,
+  type ClusterFlags,
+  type KubeconfigSelection,
+} from '../../host/kubeconfig/selection.ts';
+import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { readConfigurationOrPolicy } from '../flags/scheduler-configuration-file.ts';
 
-interface ExplainOptions {
-  readonly namespace: string;
-  readonly dataDir: string;
+interface ExplainOptions extends ClusterFlags {
+  readonly namespace?: string;
+  readonly dataDir?: string;
   readonly log?: string;
   readonly now?: boolean;
-  readonly kubeconfig?: string;
   readonly config?: string;
   readonly policy?: string;
   readonly json?: boolean;
@@ -31,25 +35,25 @@ interface ExplainOptions {
 
 /** Adds `drydock explain pod NAME`, which explains the scheduling decision for a pod. */
 export function addExplainCommand(program: Command): void {
-  program
-    .command('explain')
+  addAdministratorOption(
+    program.command('explain'),
+    `evaluate the pod in this Kubernetes cluster, without changing anything; implies --now ${localKubeconfigHelp}`,
+  )
     .description('explain why a pod was scheduled to its node and not to others, or why it is unschedulable')
     .argument('<kind>', '`pod`, or `pod/NAME`')
     .argument('[name]', 'name of the pod')
-    .option('-n, --namespace <name>', 'namespace of the pod', 'default')
+    .option(
+      '-n, --namespace <name>',
+      "namespace of the pod (default: the context's namespace, otherwise default)",
+    )
     .option(
       '--data-dir <dir>',
-      "data directory of `drydock up`, which contains its schedulers' decision logs",
-      '.drydock',
+      "data directory of `drydock up`, which contains its schedulers' decision logs (default: .drydock)",
     )
     .option('--log <file>', 'decision log to read instead, from `drydock scheduler` or a replay')
     .option(
       '--now',
       'evaluate the pod against the current cluster state instead of reading the logged decision',
-    )
-    .option(
-      '--kubeconfig <file>',
-      'evaluate the pod in this Kubernetes cluster, without changing anything; implies --now',
     )
     .option('--config <file>', 'evaluate with the profiles of this KubeSchedulerConfiguration; implies --now')
     .option('--policy <name>', 'evaluate with this scheduling policy; implies --now')
@@ -68,7 +72,7 @@ Examples:
         throw new UserError('only pods can be explained: use drydock explain pod NAME', { exitCode: 2 });
       }
       if (options.log !== undefined && (await isReplayLog(options.log))) {
-        const history = await readJobHistory(options.log, `${options.namespace}/${podName}`);
+        const history = await readJobHistory(options.log, `${options.namespace ?? 'default'}/${podName}`);
         const text = options.json === true ? JSON.stringify(history, null, 2) : formatJobHistory(history);
         return void process.stdout.write(`${text}\n`);
       }
@@ -82,17 +86,24 @@ async function findOrComputeDecision(
   name: string,
   options: ExplainOptions,
 ): Promise<DecisionRecord | LoggedDecision> {
-  const { namespace, log, now, kubeconfig, config, policy } = options;
-  const wantsDryRun =
-    now === true || kubeconfig !== undefined || config !== undefined || policy !== undefined;
-  if (wantsDryRun && log === undefined) return computeDecision(name, options);
-  const found = findDecision(
-    log === undefined ? decisionLogsIn(options.dataDir) : [log],
-    `${namespace}/${name}`,
+  const { log, now, config, policy } = options;
+  if (log !== undefined) {
+    const pod = `${options.namespace ?? 'default'}/${name}`;
+    const logged = findDecision([log], pod);
+    if (logged !== undefined) return logged;
+    throw new UserError(`${log} has no decision for ${pod}: try --now`);
+  }
+  const selection = selectKubeconfig(options, options);
+  const hasKubeconfig = selection?.files.every((file) => existsSync(file)) === true;
+  const namespace =
+    options.namespace ?? ((hasKubeconfig && loadKubeconfig(selection).namespace) || 'default');
+  // The logs describe only the cluster of `drydock up`.
+  const dataDirectory = selection === undefined ? '.drydock' : selection.localCluster;
+  const wantsDryRun = now === true || config !== undefined || policy !== undefined;
+  const logs = wantsDryRun || dataDirectory === undefined ? [] : decisionLogsIn(dataDirectory);
+  return (
+    findDecision(logs, `${namespace}/${name}`) ?? computeDecision(name, selection, { ...options, namespace })
   );
-  if (found !== undefined) return found;
-  if (log === undefined) return computeDecision(name, options);
-  throw new UserError(`${log} has no decision for ${namespace}/${name}: try --now`);
 }
 
 function decisionLogsIn(dataDirectory: string): readonly string[] {
@@ -102,14 +113,12 @@ function decisionLogsIn(dataDirectory: string): readonly string[] {
     .map((name) => join(dataDirectory, name, decisionLogName));
 }
 
-async function computeDecision(name: string, options: ExplainOptions): Promise<DecisionRecord> {
-  const { namespace, config, policy } = options;
-  const { platform, client } = connect({
-    flag: 'kubeconfig',
-    kubeconfig: options.kubeconfig ?? defaultKubeconfigPath(options.dataDir),
-    userAgent: 'drydock-explain',
-    logger: new ConsoleLogger({ level: 'warn' }),
-  });
+async function computeDecision(
+  name: string,
+  selection: KubeconfigSelection | undefined,
+  { namespace, config, policy }: ExplainOptions,
+): Promise<DecisionRecord> {
+  const { platform, client } = connectCommand(selection, 'drydock-explain');
   const { profiles } = await readConfigurationOrPolicy(config, policy);
   try {
     const pod = await client.resource(pods).get(name, namespace);

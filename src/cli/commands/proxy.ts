@@ -47,7 +47,7 @@ async function runProxy(explicit: ExplicitFlags<FlagName>, signal: AbortSignal):
   for (const warning of warnings) logger.warn(warning);
   if (flags.cleanup === true) return removeProxyRules(createOsPlatform({ hostname: hostname(), logger }));
   const { platform, client } = connect({
-    flag: 'kubeconfig',
+    context: String(flags.context ?? ''),
     kubeconfig: String(flags.kubeconfig ?? ''),
     master: String(flags.master ?? ''),
     userAgent: 'drydock-proxy',

@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
+import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
 import {
   queryServers,
+  queryThroughKubeconfig,
   queryWorkloads,
   findServers,
   type ClusterLocation,
@@ -15,20 +17,21 @@ import {
 
 /** Adds `drydock status`, which summarizes a cluster's store members, nodes, rollouts and blocked pods. */
 export function addStatusCommand(program: Command): void {
-  program
-    .command('status')
+  addAdministratorOption(
+    program.command('status'),
+    `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
+  )
     .description('show the status of a cluster: servers, store leader, nodes, rollouts and blocked pods')
-    .option(
-      '--data-dir <dir>',
-      "data directory of `drydock up` (default: .drydock if it exists, otherwise this host's server)",
-    )
-    .option('--kubeconfig <file>', 'administrator kubeconfig of a multi-host cluster to show instead')
+    .option('--data-dir <dir>', 'data directory of `drydock up` (default: .drydock)')
     .option('--leader-pid', 'print only the PID of the server that is the store leader')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
-      const { platform, locations } = await findServers(options);
-      const servers = await queryServers(platform, locations);
+      const { platform, locations, admin } = await findServers(options);
+      const direct = await queryServers(platform, locations);
+      const isUnreachable = direct.every(({ role }) => role === 'silent');
+      const indirect = admin !== undefined && isUnreachable ? await queryThroughKubeconfig(admin) : undefined;
+      const servers = indirect?.servers ?? direct;
       if (servers.every(({ role }) => role === 'silent'))
         throw new UserError(noResponseMessage(dataDir, servers));
       if (options.leaderPid === true) {
@@ -40,7 +43,7 @@ export function addStatusCommand(program: Command): void {
         process.stdout.write(`${leader.pid}\n`);
         return;
       }
-      const work = await queryWorkloads(platform, locations);
+      const work = indirect === undefined ? await queryWorkloads(platform, locations) : indirect.work;
       const status: ClusterStatus = { servers, ...(work !== undefined && { work }) };
       process.stdout.write(
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,

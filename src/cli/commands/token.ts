@@ -1,7 +1,6 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
 import { connectAsAdministrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
@@ -37,12 +36,11 @@ Examples:
     )
     .action(async (options: AdministratorOptions & { server?: boolean; hours: string; quiet?: boolean }) => {
       const hours = integerOption('--hours', options.hours, 0, 87_600);
-      const { client, ca, server } = connectAsAdministrator(options);
+      const { client, ca, serverUrl } = connectAsAdministrator(options);
       const joiner = options.server === true ? 'server' : 'agent';
       const text = formatJoinToken(await createJoinToken(client, { ca, joiner, hours }));
       const flag = joiner === 'server' ? '--join' : '--server';
-      const line =
-        options.quiet === true ? text : `drydock ${joiner} ${flag} ${httpsUrl(server)} --token ${text}`;
+      const line = options.quiet === true ? text : `drydock ${joiner} ${flag} ${serverUrl()} --token ${text}`;
       process.stdout.write(`${line}\n`);
     });
 

@@ -10,8 +10,9 @@ const configuration = [
   text(
     'kubeconfig',
     undefined,
-    "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
+    "kubeconfig file with the API server's address and credentials; if unset, $KUBECONFIG or the in-cluster configuration is used",
   ),
+  text('context', undefined, 'kubeconfig context to use instead of its current-context (drydock only)'),
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   text('hostname-override', undefined, 'name of this node (default: the host name)'),
   text('write-config-to', undefined, 'write the configuration to this file and exit', {

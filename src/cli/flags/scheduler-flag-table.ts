@@ -13,8 +13,9 @@ const configuration = [
   text(
     'kubeconfig',
     undefined,
-    "kubeconfig file with the API server's address and credentials; if unset, the in-cluster configuration is used",
+    "kubeconfig file with the API server's address and credentials; if unset, $KUBECONFIG or the in-cluster configuration is used",
   ),
+  text('context', undefined, 'kubeconfig context to use instead of its current-context (drydock only)'),
   text('master', undefined, 'address of the API server; overrides the kubeconfig'),
   text('policy', undefined, `scheduling policy: ${policySyntaxHelp} (drydock only)`),
   text(

@@ -1,5 +1,11 @@
 import type { Webhook } from '../../apiserver/webhook.ts';
 import { readKubeconfig } from '../../host/files/kubeconfig-file.ts';
+import {
+  addressOfUrl,
+  connectionOptions,
+  credentialHeaders,
+} from '../../host/kubeconfig/cluster-transport.ts';
+import { CredentialCache } from '../../host/kubeconfig/credential-cache.ts';
 import { usageError } from '../../host/options.ts';
 
 /**
@@ -8,8 +14,18 @@ import { usageError } from '../../host/options.ts';
  * @throws UserError
  */
 export function readWebhook(flag: string, path: string): Webhook {
-  const { server: url, ca, token, client } = readKubeconfig(flag, path);
-  if (!url.startsWith('https://'))
+  const context = readKubeconfig(flag, path, { allowsSoleEntry: true });
+  if (context.server.protocol !== 'https:')
     throw usageError(`invalid --${flag}: the server in ${path} must be an https URL`);
-  return { url, ca, token, ...(client.cert !== '' && { client }) };
+  const cache = new CredentialCache(context);
+  return {
+    url: context.server.href,
+    async connection() {
+      const credentials = await cache.current();
+      return {
+        ...connectionOptions(context, addressOfUrl(context.server), credentials),
+        ...credentialHeaders(context, credentials),
+      };
+    },
+  };
 }

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 
 import { isNodeReady } from '../../api/nodes/node-state.ts';
@@ -32,7 +31,9 @@ import { readSavedPlan } from '../supervisor/cluster-files.ts';
 import { readConfig, readTextIfExists } from '../files/config-file.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
-import { connectAsAdministrator, requestJson } from './administrator.ts';
+import { connectCommand } from '../api-connection.ts';
+import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/selection.ts';
+import { requestJson, type Administrator } from './administrator.ts';
 import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
@@ -66,9 +67,8 @@ interface WorkloadSummary {
 }
 
 /** Selects the cluster to query. */
-export interface ClusterLocation {
+export interface ClusterLocation extends ClusterFlags {
   readonly dataDir?: string;
-  readonly kubeconfig?: string;
 }
 
 /**
@@ -85,6 +85,8 @@ interface ServerLocation {
 interface Servers {
   readonly platform: Platform;
   readonly locations: readonly ServerLocation[];
+  /** The connection of the kubeconfig, unless the cluster is that of `drydock up`. */
+  readonly admin?: Administrator;
 }
 
 /**
@@ -92,20 +94,33 @@ interface Servers {
  * cluster that the kubeconfig or this host's server belongs to.
  */
 export async function findServers(options: ClusterLocation): Promise<Servers> {
-  const { dataDir, kubeconfig } = options;
-  const hasLocalCluster = dataDir !== undefined || existsSync(join('.drydock', 'cluster.json'));
-  if (kubeconfig === undefined && hasLocalCluster) return findLocalServers(resolve(dataDir ?? '.drydock'));
+  const selection = selectKubeconfig(options, options);
+  if (selection === undefined || selection.localCluster !== undefined)
+    return findLocalServers(resolve(selection?.localCluster ?? '.drydock'));
   const serverDirectory = defaultDataDirectory('server');
   const localServer = readServerConfig(serverDirectory);
-  if (kubeconfig === undefined && localServer === undefined) return findLocalServers(resolve('.drydock'));
-  const admin = connectAsAdministrator(kubeconfig === undefined ? {} : { kubeconfig });
+  const admin = connectCommand(selection, 'drydock');
   const members = (await requestJson(admin, 'GET', membersPath)) as readonly ListedMember[];
   const locations = members.map(({ name, peerUrl }) => {
     const { host } = addressOf(peerUrl) ?? admin.server;
     const directory = name === localServer?.name ? serverDirectory : undefined;
     return { name, apiListen: { host, port: admin.server.port }, directory };
   });
-  return { platform: admin.platform, locations };
+  return { platform: admin.serverPlatform, locations, admin };
+}
+
+/**
+ * Returns the status as the kubeconfig's server sees it, for a client that cannot reach the servers' own
+ * addresses, as behind a load balancer or a forwarded port.
+ */
+export async function queryThroughKubeconfig(admin: Administrator): Promise<ClusterStatus> {
+  const members = (await requestJson(admin, 'GET', '/debug/store/members')) as readonly StoreMember[];
+  const entry = { name: '', apiListen: admin.server, directory: undefined };
+  const work = await queryWorkloads(admin.serverPlatform, [entry]);
+  return {
+    servers: members.map((member) => ({ ...member, pid: undefined })),
+    ...(work !== undefined && { work }),
+  };
 }
 
 async function findLocalServers(dataDirectory: string): Promise<Servers> {

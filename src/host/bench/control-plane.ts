@@ -103,7 +103,6 @@ export function withControlPlane<T>(
 /** Connects to the cluster of a kubeconfig, and logs only errors. @throws UserError */
 export function connectQuietly(kubeconfig: string, userAgent: string): ApiConnection {
   return connect({
-    flag: 'kubeconfig',
     kubeconfig,
     userAgent,
     logger: new ConsoleLogger({ level: 'error' }),

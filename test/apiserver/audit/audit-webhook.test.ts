@@ -42,8 +42,7 @@ async function start(more: Partial<AuditWebhookOptions> = {}): Promise<{ h: Harn
   const sink = new Sink();
   const webhook: AuditWebhookOptions = {
     url: 'https://sink.test/events',
-    ca: '',
-    token: '',
+    connection: async () => ({ tls: { ca: '', serverName: '' }, headers: {} }),
     mode: 'batch',
     initialBackoffMillis: 10_000,
     bufferSize: 10,

@@ -18,8 +18,7 @@ it('authenticates tokens through a webhook and caches the responses', async () =
   });
   const tokenWebhook: TokenWebhook = {
     url: 'https://webhook/tokens',
-    ca: '',
-    token: '',
+    connection: async () => ({ tls: { ca: '', serverName: '' }, headers: {} }),
     version: 'v1beta1',
     ttlMillis: 60_000,
   };

@@ -18,8 +18,7 @@ it('calls the webhook, caches its decisions and has no opinion when it is down',
   });
   const authorizationWebhook: AuthorizationWebhook = {
     url: 'https://webhook:8443/authorize',
-    ca: '',
-    token: '',
+    connection: async () => ({ tls: { ca: '', serverName: '' }, headers: {} }),
     version: 'v1',
     authorizedTtlMillis: 60_000,
     unauthorizedTtlMillis: 1_000,

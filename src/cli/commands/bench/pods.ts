@@ -3,14 +3,15 @@ import type { Command } from 'commander';
 import { measurePodStart } from '../../../../bench/scheduling/experiments/pods/pod-start.ts';
 import { quantile } from '../../../../bench/scheduling/statistics/summary.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
-import { connect } from '../../../host/api-connection.ts';
+import { connectCommand } from '../../../host/api-connection.ts';
+import { selectKubeconfig, type ClusterFlags } from '../../../host/kubeconfig/selection.ts';
+import { addAdministratorOption, localKubeconfigHelp } from '../../flags/administrator-option.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { Scheduler } from '../../../scheduler/scheduler.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { textTable } from '../../output/tables.ts';
 
-interface PodsOptions {
-  readonly kubeconfig: string;
+interface PodsOptions extends ClusterFlags {
   readonly image: string;
   readonly rounds: string;
   readonly policy?: string;
@@ -20,27 +21,24 @@ const counts = [1, 10, 100];
 
 /** Adds `drydock bench pods`. */
 export function addPodsCommand(bench: Command): void {
-  bench
-    .command('pods')
+  addAdministratorOption(bench.command('pods'), `kubeconfig of the cluster ${localKubeconfigHelp}`)
     .description(
       'measure the time from pod creation to Running on a real cluster, for 1, 10 and 100 pods at once',
     )
-    .option('--kubeconfig <file>', 'kubeconfig of the cluster', '.drydock/kubeconfig')
     .option('--image <name>', 'image of the pods, which must contain `sleep`', 'host')
     .option('--rounds <n>', 'number of measurements of a single pod', '20')
     .option(
       '--policy <policy>',
       `schedule the pods from this process, in place of the cluster's scheduler: ${policySyntaxHelp}`,
     )
-    .action(async ({ kubeconfig, image, rounds, policy: text }: PodsOptions) => {
+    .action(async ({ image, rounds, policy: text, ...flags }: PodsOptions) => {
       const policy = text === undefined ? undefined : await loadPolicy(text);
       policy?.create().dispose?.();
-      const { platform, client } = connect({
-        flag: 'kubeconfig',
-        kubeconfig,
-        userAgent: 'drydock-bench',
-        logger: new ConsoleLogger(),
-      });
+      const { platform, client } = connectCommand(
+        selectKubeconfig(flags, {}),
+        'drydock-bench',
+        new ConsoleLogger(),
+      );
       const schedulerName = policy === undefined ? 'default-scheduler' : 'drydock-bench';
       const stop = new AbortController();
       const scheduling =

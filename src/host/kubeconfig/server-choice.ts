@@ -1,0 +1,61 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { emptyBytes } from '../../base/bytes.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Http } from '../../platform/http.ts';
+import type { Address } from '../../platform/network.ts';
+
+/** How long each server has to respond before the next one is tried as well. */
+const headStartMillis = 300;
+const probeMillisMax = 5000;
+
+/**
+ * Sends all requests to one server that responds. A write cannot be repeated on another server after a timeout,
+ * so the server is chosen before the first request.
+ */
+export class ServerChoice implements Http {
+  readonly #http: Http;
+  readonly #servers: readonly Address[];
+  #chosen: Promise<Address> | undefined;
+  /** The chosen server, or the first until one is chosen. */
+  current: Address;
+
+  constructor(http: Http, servers: readonly Address[]) {
+    this.#http = http;
+    this.#servers = servers;
+    this.current = servers[0]!;
+  }
+
+  serve: Http['serve'] = (...parameters) => this.#http.serve(...parameters);
+
+  request: Http['request'] = async (_, ...parameters) => {
+    this.#chosen ??= this.#choose();
+    this.current = await this.#chosen;
+    try {
+      return await this.#http.request(this.current, ...parameters);
+    } catch (error) {
+      this.#chosen = undefined;
+      throw error;
+    }
+  };
+
+  async #choose(): Promise<Address> {
+    const first = this.#servers[0]!;
+    if (this.#servers.length === 1) return first;
+    const done = new AbortController();
+    const { signal } = done;
+    const probe = { method: 'GET', path: '/livez?exclude=etcd', headers: {}, body: emptyBytes };
+    const probes = this.#servers.map(async (server, i) => {
+      await sleep(i * headStartMillis, undefined, { signal });
+      const options = { tls: 'mutual', signal, timeoutMillis: probeMillisMax } as const;
+      const { status } = await this.#http.request(server, probe, options);
+      // A load balancer responds like this if it has no server.
+      if (status >= 502) throw new NetworkError('EOTHER', `status ${status}`);
+      return server;
+    });
+    // If no server responds, the request to the first one reports why.
+    return await Promise.any(probes)
+      .catch(() => first)
+      .finally(() => done.abort());
+  }
+}
