@@ -61,7 +61,7 @@ async function runControllerManager(explicit: ExplicitFlags<FlagName>, signal: A
   const leaderElection = electionTiming(millisOf);
   const selected = selectControllers(listValue(flags.controllers));
   const connection = connect({
-    flag: 'kubeconfig',
+    context: String(flags.context ?? ''),
     kubeconfig: String(flags.kubeconfig ?? ''),
     master: String(flags.master ?? ''),
     userAgent: 'drydock-controller-manager',

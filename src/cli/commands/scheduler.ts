@@ -53,7 +53,7 @@ async function runScheduler(explicit: ExplicitFlags<FlagName>, signal: AbortSign
   const timeScale = parseTimeScale(flags['time-scale'], configuration);
   const { isEnabled, timing, namespace, name } = leaderElection;
   const { platform, client } = connect({
-    flag: 'kubeconfig',
+    context: String(flags.context ?? ''),
     kubeconfig,
     master: String(flags.master ?? ''),
     userAgent: 'drydock-scheduler',
