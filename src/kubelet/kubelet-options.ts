@@ -1,4 +1,5 @@
 import type { ApiClient } from '../client/api-client.ts';
+import type { Collector } from '../platform/metrics-page.ts';
 import type { Address } from '../platform/network.ts';
 import type { Reserved } from './node/allocatable.ts';
 import type { EvictionPolicy } from './eviction/eviction.ts';
@@ -10,6 +11,8 @@ import type { Runtime } from './runtime/runtime.ts';
 import type { StaticPodSource } from './pod/static-pods.ts';
 
 export interface KubeletOptions {
+  /** The metrics of the other components in this process, which `/metrics` serves too. */
+  readonly componentMetrics?: ReadonlyMap<string, Collector> | undefined;
   readonly nodeName: string;
   readonly client: ApiClient;
   /** The address that the kubelet's server listens on. */

@@ -117,6 +117,7 @@ export class Kubelet {
       capacity: this.#options.capacity,
       directory: this.#options.dataDirectory,
       configuration: configurationOf(this.#options),
+      componentMetrics: this.#options.componentMetrics,
     });
     const listener: Listener = await server.listen();
     logger.info('kubelet started', {

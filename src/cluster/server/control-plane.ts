@@ -23,6 +23,7 @@ import { findReservedPorts } from '../reserved-ports.ts';
 import type { ServerComponent, ServerSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
 import { clusterBootstrapObjects } from './bootstrap-objects.ts';
+import { ComponentMetrics } from './component-metrics.ts';
 import { fetchMemberStatuses } from './member-status.ts';
 import { serverNameOf, type ServerStore } from './store.ts';
 
@@ -108,7 +109,8 @@ export async function runControlPlane(
   }
   if (stop.signal.aborted) return await closeStore(server, await stopped.promise);
 
-  const { apiServer, trust } = await startApiServer(platform, server, adapters).catch(
+  const metrics = new ComponentMetrics(platform, store);
+  const { apiServer, trust } = await startApiServer(platform, server, adapters, metrics).catch(
     async (error: unknown) => {
       await store.stop();
       throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
@@ -117,7 +119,7 @@ export async function runControlPlane(
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
-  const running = runComponents(platform, server, adapters, trust, stop.signal);
+  const running = runComponents(platform, server, adapters, { trust, metrics }, stop.signal);
   const failure = await Promise.race([
     stopped.promise,
     running.then(() => 'the scheduler and controllers exited'),
@@ -141,6 +143,7 @@ async function startApiServer(
   platform: Platform,
   { settings, listen, store }: Server,
   adapters: ControlPlaneAdapters,
+  metrics: ComponentMetrics,
 ): Promise<{ readonly apiServer: ApiServer; readonly trust: ServerTrust | undefined }> {
   const { administration } = store;
   const trust = await adapters.openTrust?.(clientOf(platform, settings), async () =>
@@ -164,6 +167,7 @@ async function startApiServer(
     ],
     extraHandler: joinService({ settings, administration, adapters }),
     routesToEndpoints: settings.mode === 'multi-host',
+    componentMetrics: metrics.collectors,
     isOnOneMachine: settings.mode === 'single-host',
     storeMembers: () =>
       fetchMemberStatuses(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
@@ -185,22 +189,25 @@ async function runComponents(
     rootCa,
     tokenKeys,
   }: ControlPlaneAdapters,
-  trust: ServerTrust | undefined,
+  { trust, metrics }: { readonly trust: ServerTrust | undefined; readonly metrics: ComponentMetrics },
   signal: AbortSignal,
 ): Promise<void> {
   const { leaderElection, controllers } = timingOf[settings.failover];
   const candidateOf = (component: ServerComponent) => ({
-    client: observeClient(clientOf(identities[component], settings), component),
+    client: observeClient(
+      clientOf(metrics.platformOf(component, identities[component]), settings),
+      component,
+    ),
     identity: settings.name,
     leaderElection,
   });
   const onDecision = openDecisionLog();
-  const scheduler = new Scheduler(platform, {
+  const scheduler = new Scheduler(metrics.platformOf('kube-scheduler', platform), {
     ...candidateOf('kube-scheduler'),
     policy,
     ...(onDecision !== undefined && { onDecision }),
   });
-  const controllerManager = new ControllerManager(platform, {
+  const controllerManager = new ControllerManager(metrics.platformOf('kube-controller-manager', platform), {
     ...candidateOf('kube-controller-manager'),
     timing: controllers,
     usesServiceAccounts: true,

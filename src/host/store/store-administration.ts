@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 
 import type { MetricFamily } from '../../base/metrics-text.ts';
-import { Metrics } from '../../base/metrics.ts';
+import type { Metrics } from '../../base/metrics.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import { readSnapshotFile } from '../../etcd/storage/snapshot-file.ts';
 import { membershipOf, type StoreMembership } from '../../cluster/server/store.ts';
@@ -30,7 +30,7 @@ export const administrationMethods = [
 const blobBytes = 1024 * 1024;
 
 /** Implements StoreAdministration for a member that runs in this thread. */
-export function administrationOf(member: Member, metrics = new Metrics()): StoreAdministration {
+export function administrationOf(member: Member, metrics: Metrics): StoreAdministration {
   return {
     ...membershipOf(member),
     collectMetrics: () => Promise.resolve(metrics.collect()),

@@ -1,6 +1,6 @@
 import { chmodSync, rmSync } from 'node:fs';
 
-import { Metrics } from '../../base/metrics.ts';
+import type { Metrics } from '../../base/metrics.ts';
 import { EtcdService } from '../../etcd/server/etcd-service.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import { createBcrypt } from '../../platform/os/crypto/bcrypt.ts';
@@ -16,7 +16,7 @@ export async function serveOnSocket(
   platform: Platform,
   member: Member,
   path: string,
-  metrics = new Metrics(),
+  metrics: Metrics,
 ): Promise<EtcdService> {
   // Remove the stale socket of a killed process.
   rmSync(path, { force: true });

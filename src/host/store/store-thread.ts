@@ -2,10 +2,11 @@ import { once } from 'node:events';
 import { parentPort } from 'node:worker_threads';
 
 import { must } from '../../base/assert.ts';
+import { Metrics } from '../../base/metrics.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import { LocalEtcdClient } from '../../etcd/client/local-client.ts';
 import { serveEtcdLink } from '../../etcd/server/link-server.ts';
-import { Member } from '../../etcd/member/member.ts';
+import { startMeasuredMember } from '../../etcd/member/measured-member.ts';
 import { serverCommitMillis, type MemberOptions } from '../../etcd/member/options.ts';
 import type { LinkEvents } from '../../platform/links.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
@@ -38,16 +39,18 @@ async function main(): Promise<void> {
     ...data.member,
     backends: new LmdbBackends({ commitMillis: serverCommitMillis }),
   };
-  const member = await Member.start(platform, options);
+  // Not the platform's registry, because the main thread already reports the metrics of the process.
+  const metrics = new Metrics();
+  const member = await startMeasuredMember(platform, options, metrics);
   const client = new LocalEtcdClient(member);
   let events: LinkEvents | undefined;
   const link = linkOverPort(data.port, {
     message: (message) => events?.message(message),
     closed: (reason) => events?.closed(reason),
   });
-  events = serveEtcdLink(client, link, platform.containment);
+  events = serveEtcdLink(client, link, platform.containment, metrics);
   void member.failed.then((error) => report({ type: 'failed', message: error.message }));
-  const administration = administrationOf(member);
+  const administration = administrationOf(member, metrics);
   const stop = async (): Promise<never> => {
     await member.resign();
     await member.stop();
@@ -63,7 +66,7 @@ async function main(): Promise<void> {
   // Import lazily, because this module is large and rarely used.
   const { serveOnSocket } = await import('./store-socket.ts');
   try {
-    await serveOnSocket(platform, member, data.clientSocket);
+    await serveOnSocket(platform, member, data.clientSocket, metrics);
   } catch (error) {
     if (!isEnvironmentError(error)) throw error;
     report({ type: 'failed', message: error.message });

@@ -97,10 +97,12 @@ export async function startStoreWorker(
       worker.postMessage({ type: 'request', id, method, args } satisfies StoreThreadCommand);
       return response.promise;
     };
+  const administration = Object.fromEntries(
+    administrationMethods.map((method) => [method, proxyMethod(method)]),
+  ) as unknown as StoreAdministration;
   return {
-    administration: Object.fromEntries(
-      administrationMethods.map((method) => [method, proxyMethod(method)]),
-    ) as unknown as StoreAdministration,
+    administration,
+    collectMetrics: () => administration.collectMetrics(),
     client: new LinkEtcdClient((events) => linkOverPort(port1, events)),
     failed,
     async abandon() {
