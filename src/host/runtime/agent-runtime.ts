@@ -15,6 +15,9 @@ export interface RuntimeChoice {
   readonly containerRuntimeEndpoint?: string;
 }
 
+/** The directory, in an agent's data directory, that has an entry for each pod under containerd. */
+export const containerdLogDirectory = 'container-logs';
+
 /** The sockets of a standalone containerd and of the one in k3s. */
 const standardSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd/containerd.sock'];
 
@@ -24,7 +27,12 @@ const standardSockets = ['/run/containerd/containerd.sock', '/run/k3s/containerd
 export async function openContainerd(
   platform: Platform,
   choice: RuntimeChoice,
-  node: { readonly nodeName: string; readonly dataDirectory: string; readonly hostIP: string },
+  node: {
+    readonly nodeName: string;
+    readonly dataDirectory: string;
+    readonly hostIP: string;
+    readonly logRoot?: string | undefined;
+  },
 ): Promise<Runtime | undefined> {
   if (choice.runtime !== 'auto' && choice.runtime !== 'containerd') return undefined;
   const isOptional = choice.runtime === 'auto';
@@ -36,12 +44,13 @@ export async function openContainerd(
     );
   }
   try {
-    const { nodeName, hostIP, dataDirectory } = node;
+    const { nodeName, hostIP, dataDirectory, logRoot } = node;
     return await CriRuntime.open(platform, {
       socket,
       nodeName,
       hostIP,
-      logDirectory: join(dataDirectory, 'container-logs'),
+      logDirectory: join(dataDirectory, containerdLogDirectory),
+      logRoot,
     });
   } catch (error) {
     if (!(error instanceof RuntimeError)) throw error;

@@ -1,7 +1,11 @@
+import { join } from 'node:path';
+
+import { HostLogs } from '../../kubelet/runtime/host-logs.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { openLeftoverNetwork } from '../../cluster/agent/network.ts';
-import { openContainerd } from './agent-runtime.ts';
+import { containerdLogDirectory, openContainerd } from './agent-runtime.ts';
+import { findLogRoot } from './log-root.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { openNodeRuntime } from './node-runtime.ts';
 
@@ -12,23 +16,28 @@ import { openNodeRuntime } from './node-runtime.ts';
  */
 export async function cleanUpNode(
   directory: string,
-  { nodeName, podCidr, podNetwork, kubeletListen }: AgentConfig,
+  { mode, nodeName, podCidr, podNetwork, kubeletListen }: AgentConfig,
   endpoint: string | undefined,
   cleanUp: (runtime: Runtime) => Promise<void> = removePods,
 ): Promise<void> {
   const platform = createOsPlatform({ hostname: nodeName });
+  const logRoot = findLogRoot({ mode }, platform.logger);
   // The agent may have used containerd in an earlier run, so clean it up whenever it is available.
   const containerd = await openContainerd(
     platform,
     { runtime: 'auto', ...(endpoint !== undefined && { containerRuntimeEndpoint: endpoint }) },
-    { nodeName, dataDirectory: directory, hostIP: kubeletListen.host },
+    { nodeName, dataDirectory: directory, hostIP: kubeletListen.host, logRoot },
   );
   if (containerd !== undefined) await cleanUp(containerd);
+  // If containerd is already gone, only the agent's records identify the logs that it wrote.
+  else if (cleanUp === removePods && logRoot !== undefined)
+    await new HostLogs(platform, logRoot).removeRecorded(join(directory, containerdLogDirectory));
   const network = await openLeftoverNetwork(platform, { podCidr, podNetwork });
   const { runtime } = await openNodeRuntime(platform, {
     directory,
     podCidr,
     choice: 'auto',
+    logRoot,
     network: network?.pods,
   });
   await cleanUp(runtime);

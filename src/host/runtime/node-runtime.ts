@@ -50,9 +50,11 @@ export async function openNodeRuntime(
     readonly choice: RuntimeName;
     /** The pod network. Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
+    /** The host's /var/log, if container logs belong there. */
+    readonly logRoot?: string | undefined;
   },
 ): Promise<NodeRuntime> {
-  const { directory, podCidr, choice } = options;
+  const { directory, podCidr, choice, logRoot } = options;
   const level = isolationLevels.find((each) => each === choice);
   // Make the Node.js binary that runs drydock available to pods, wherever it is installed.
   const programPath = [dirname(process.execPath), hostToolPath()].join(delimiter);
@@ -75,7 +77,14 @@ export async function openNodeRuntime(
     }
     const images = await openImages(platform, directory, programPath);
     return {
-      runtime: await EmbeddedRuntime.open(platform, { directory, network, isolation, images, programPath }),
+      runtime: await EmbeddedRuntime.open(platform, {
+        directory,
+        network,
+        isolation,
+        images,
+        programPath,
+        logRoot,
+      }),
       labels: {
         'drydock.dev/isolation': isolation.level,
         'drydock.dev/seccomp': String(isolation.supportsSeccomp),

@@ -14,7 +14,7 @@ import {
   removeIfExists,
   writeFileAtomically,
 } from './files.ts';
-import { rotatedPath, rotationsOf } from './log-files.ts';
+import { logFileMode, rotatedPath, rotationsOf } from './log-files.ts';
 import { formatLogEntry, LineSplitter } from './log-format.ts';
 import type { LogPiece } from './log-format.ts';
 import { recountLog } from './log-recount.ts';
@@ -251,14 +251,26 @@ export class ContainerLog {
 
   async #write(stream: OutputStream, pieces: readonly LogPiece[]): Promise<void> {
     if (pieces.length === 0) return;
-    const { clock, disk, directory, name } = this.#options;
-    const timeMillis = clock.wallMillis();
+    const timeMillis = this.#options.clock.wallMillis();
     const bytes = concatBytes(pieces.map((piece) => formatLogEntry({ timeMillis, stream, ...piece })));
     await this.#retryOnDiskError(async () => {
-      this.#file ??= await openEmpty(disk, `${directory}/${name}`);
+      this.#file ??= await this.#create();
       await this.#file.write(this.#sizeBytes, bytes);
       this.#sizeBytes += bytes.length;
     });
+  }
+
+  /** Creates the current file, and its directory if an operator has deleted that to free space. */
+  async #create(): Promise<DiskFile> {
+    const { disk, directory, name } = this.#options;
+    const open = (): Promise<DiskFile> => openEmpty(disk, `${directory}/${name}`, logFileMode);
+    try {
+      return await open();
+    } catch (error) {
+      ignoreMissing(error);
+      await disk.makeDirectory(directory);
+      return await open();
+    }
   }
 
   /** Retries `work` after disk errors until it succeeds, the process exits or the log is released. */
@@ -294,14 +306,14 @@ export class ContainerLog {
     try {
       if (this.#isFull) {
         await this.#storePosition(this.#rotations + 1);
-        await disk.rename(path, rotatedPath(path, this.#rotations + 1));
+        await disk.rename(path, rotatedPath(path, this.#rotations + 1)).catch(ignoreMissing);
         const old = this.#file;
         this.#file = undefined;
         this.#sizeBytes = 0;
         this.#rotations++;
         await old?.close();
       }
-      this.#file ??= await openEmpty(disk, path);
+      this.#file ??= await this.#create();
     } finally {
       this.#isRotating = false;
     }
@@ -322,6 +334,10 @@ export class ContainerLog {
     const { disk, positionDirectory } = this.#options;
     await writeFileAtomically(disk, positionDirectory, 'position.json', encodeUtf8(JSON.stringify(position)));
   }
+}
+
+function ignoreMissing(error: unknown): void {
+  if (!(error instanceof DiskError) || error.code !== 'ENOENT') throw error;
 }
 
 function advance({ segment, offset }: OutputPosition, bytes: number): OutputPosition {

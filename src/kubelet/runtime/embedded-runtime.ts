@@ -9,6 +9,7 @@ import { attachTo } from './attachment.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
 import { commandOf, planContainer } from './container-plan.ts';
+import { HostLogs, podLogName } from './host-logs.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
 import { LayerTools } from './images/layer-tools.ts';
 import { resolveImageSubPath } from './images/sub-path.ts';
@@ -58,7 +59,7 @@ const concurrentStartsMax = 8;
  *
  * On disk, `directory/pods/NS_NAME_UID/` holds `state.json`, the working directory `work/`, the logs
  * `CONTAINER/ATTEMPT.log` in the CRI format, and the shim's directory `CONTAINER/ATTEMPT.run/` until the
- * container's exit is persisted.
+ * container's exit is persisted. With the option `logRoot`, the logs of new containers are there instead.
  *
  * Invariants:
  * - R1: No two Ready sandboxes have the same address.
@@ -105,7 +106,7 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   async runPodSandbox(config: PodSandboxConfig): Promise<string> {
-    const id = `${config.namespace}_${config.name}_${config.uid}`;
+    const id = podLogName(config);
     if (this.#sandboxes.has(id)) return id;
     const { network } = this.#options;
     const { ips } = await network.attach(config.uid, config.hostPorts ?? []);
@@ -150,6 +151,9 @@ export class EmbeddedRuntime implements Runtime {
     await this.#options.isolation.removePod(sandbox.config);
     for (const container of sandbox.containers)
       await this.#writableLayers?.remove(this.#runDirectory(container));
+    for (const root of new Set([this.#options.logRoot, ...sandbox.containers.map(({ logRoot }) => logRoot)]))
+      if (root !== undefined)
+        await new HostLogs(this.#platform, root).removePod(sandbox.config, sandbox.containers);
     await this.#platform.disk.removeTree(this.#sandboxDirectory(sandboxId));
     this.#sandboxes.delete(sandboxId);
     for (const container of sandbox.containers) this.#containers.delete(container.id);
@@ -203,8 +207,10 @@ export class EmbeddedRuntime implements Runtime {
     const { mounts = [] } = config;
     const imageMounts = await this.#resolveImageMounts(mounts);
     const volumeImageRefs = mounts.flatMap(({ image }) => image?.imageRef ?? []);
+    const { logRoot } = this.#options;
     const container: ContainerRecord = {
-      id: toHex(this.#platform.random.bytes(16)),
+      // Log shippers parse a link's name only if the ID in it has 64 digits.
+      id: toHex(this.#platform.random.bytes(logRoot === undefined ? 16 : 32)),
       sandboxId,
       name: config.name,
       attempt: config.attempt,
@@ -215,6 +221,7 @@ export class EmbeddedRuntime implements Runtime {
       config: { ...config, mounts: mounts.filter(({ image }) => image === undefined) },
       imageMounts,
       ...(volumeImageRefs.length > 0 && { volumeImageRefs }),
+      ...(logRoot !== undefined && { logRoot }),
     };
     sandbox.containers.push(container);
     this.#containers.set(container.id, container);
@@ -246,6 +253,7 @@ export class EmbeddedRuntime implements Runtime {
       const { input, terminal = false } = config;
       container.place = { ...handle, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
       await this.#save(sandbox);
+      if (container.logRoot !== undefined) await this.#publishLog(container);
       program = await processes.launch({
         directory: runDirectory,
         ...launch,
@@ -280,6 +288,8 @@ export class EmbeddedRuntime implements Runtime {
     sandbox.containers.splice(sandbox.containers.indexOf(container), 1);
     // Space is freed first, because saving fails on a full disk.
     await this.#writableLayers?.remove(this.#runDirectory(container));
+    if (container.logRoot !== undefined)
+      await new HostLogs(this.#platform, container.logRoot).unlink(sandbox.config, container);
     await removeLog(disk, this.#logFile(container));
     await this.#save(sandbox);
   }
@@ -617,8 +627,17 @@ export class EmbeddedRuntime implements Runtime {
     return `${this.#sandboxDirectory(sandboxId)}/${name}/${attempt}.run`;
   }
 
-  #logFile({ sandboxId, name, attempt }: ContainerRecord): LogFile {
-    return { directory: `${this.#sandboxDirectory(sandboxId)}/${name}`, name: `${attempt}.log` };
+  /** Call it only for a persisted container, so that a later agent process knows the files as its own. */
+  async #publishLog(container: ContainerRecord): Promise<void> {
+    const logs = new HostLogs(this.#platform, must(container.logRoot));
+    const { config } = this.#sandbox(container.sandboxId);
+    await logs.makeDirectory(config, container.name);
+    await logs.link(config, container);
+  }
+
+  #logFile({ sandboxId, name, attempt, logRoot }: ContainerRecord): LogFile {
+    const root = logRoot ?? this.#options.directory;
+    return { directory: `${root}/pods/${sandboxId}/${name}`, name: `${attempt}.log` };
   }
 
   #logOptions(container: ContainerRecord) {
@@ -647,6 +666,8 @@ export interface EmbeddedRuntimeOptions {
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
   readonly logBounds?: LogBounds;
+  /** The host's /var/log, if container logs belong there. */
+  readonly logRoot?: string | undefined;
 }
 
 interface ContainerExit {

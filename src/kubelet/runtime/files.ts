@@ -37,10 +37,10 @@ export async function writeFileAtomically(
   await disk.syncDirectory(directory);
 }
 
-/** Creates or truncates the file at `path` and opens it for writing. */
-export async function openEmpty(disk: Disk, path: string): Promise<DiskFile> {
+/** Creates or truncates the file at `path` and opens it for writing. `mode` applies to a new file. */
+export async function openEmpty(disk: Disk, path: string, mode?: number): Promise<DiskFile> {
   try {
-    return await disk.open(path, 'create');
+    return await disk.open(path, 'create', mode);
   } catch (error) {
     if (!(error instanceof DiskError) || error.code !== 'EEXIST') throw error;
   }

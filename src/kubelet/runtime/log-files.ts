@@ -11,6 +11,9 @@ export interface LogFile {
   readonly name: string;
 }
 
+/** Upstream's mode, with which a log shipper in the group root can read the files. */
+export const logFileMode = 0o640;
+
 export function rotatedPath(path: string, rotation: number): string {
   return `${path}.${rotation}`;
 }

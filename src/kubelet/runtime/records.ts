@@ -14,6 +14,8 @@ export interface ContainerRecord {
   readonly imageRef: string;
   /** The IDs of the images that the container mounts as volumes. */
   readonly volumeImageRefs?: readonly string[];
+  /** The root of the HostLogs that have the container's log. If absent, the log is in the sandbox's directory. */
+  readonly logRoot?: string;
   readonly createdAtMillis: number;
   state: RuntimeContainer['state'];
   startedAtMillis?: number;
@@ -46,6 +48,7 @@ export function publicContainer(container: ContainerRecord): RuntimeContainer {
     config: _config,
     imageMounts: _mounts,
     volumeImageRefs: _refs,
+    logRoot: _logRoot,
     ...visible
   } = container;
   return visible;

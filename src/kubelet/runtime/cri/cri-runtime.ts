@@ -12,7 +12,9 @@
  */
 
 import { compareStrings } from '../../../base/order.ts';
+import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { HostLogs, podLogName } from '../host-logs.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
 import { readContainerLog } from '../log-reader.ts';
 import { measureLog } from '../log-usage.ts';
@@ -59,6 +61,11 @@ export interface CriRuntimeOptions {
    * The absolute path of the container logs. Image volumes are mounted next to it, in `PATH-image-volumes`.
    */
   readonly logDirectory: string;
+  /**
+   * The host's /var/log, if container logs belong there. A pod's directory in `logDirectory` then only records that
+   * its logs are this node's, and holds the logs of containers that an earlier release started.
+   */
+  readonly logRoot?: string | undefined;
   /** The node's address, which host-network pods share. */
   readonly hostIP: string;
   /** The size at which a container log is rotated. Defaults to that of the embedded runtime. */
@@ -78,6 +85,7 @@ export class CriRuntime implements Runtime {
   readonly #client: CriClient;
   readonly #table: ContainerTable;
   readonly #logs: LogRotation;
+  readonly #hostLogs: HostLogs | undefined;
   readonly #watch: ContainerWatch;
   readonly #imageVolumes: ImageVolumes;
   readonly #listeners = new Set<(podUid: string) => void>();
@@ -95,6 +103,7 @@ export class CriRuntime implements Runtime {
       await runtime.#checkConditions();
       runtime.#cgroupDriver = await runtime.#findCgroupDriver();
       await runtime.#table.refresh();
+      await runtime.#removeOrphanedLogs();
     } catch (error) {
       runtime.#client.close();
       throw error;
@@ -110,6 +119,7 @@ export class CriRuntime implements Runtime {
       for (const listener of this.#listeners) listener(podUid);
     });
     this.#logs = new LogRotation(platform, this.#client, this.#table, options.logBytesMax);
+    this.#hostLogs = options.logRoot === undefined ? undefined : new HostLogs(platform, options.logRoot);
     this.#watch = new ContainerWatch(platform, this.#client, this.#table, this.#logs);
     this.#imageVolumes = new ImageVolumes(platform, this.#client, `${options.logDirectory}-image-volumes`);
   }
@@ -134,7 +144,7 @@ export class CriRuntime implements Runtime {
     const [known] = await this.#sandboxes({ [labels.podUid]: config.uid });
     if (known !== undefined) return known.id;
     const logDirectory = this.#logDirectoryOf(config);
-    await this.#platform.disk.makeDirectory(logDirectory);
+    await this.#platform.disk.makeDirectory(this.#ownDirectoryOf(config));
     const own = { node: this.#options.nodeName, logDirectory, cgroupDriver: this.#cgroupDriver };
     return (await this.#client.call('RunPodSandbox', { config: sandboxMessage(config, own) })).podSandboxId;
   }
@@ -150,9 +160,11 @@ export class CriRuntime implements Runtime {
     await this.stopPodSandbox(sandboxId);
     // Release the volumes before removing the sandbox, so that a failure is retried.
     await this.#imageVolumes.release(sandboxId);
+    const containers = (await this.#table.list()).filter((each) => each.sandboxId === sandboxId);
+    await this.#hostLogs?.removePod(sandbox.config, containers);
     await ignoreNotFound(this.#client.call('RemovePodSandbox', { podSandboxId: sandboxId }));
     this.#addresses.delete(sandboxId);
-    await this.#platform.disk.removeTree(this.#logDirectoryOf(sandbox.config));
+    await this.#platform.disk.removeTree(this.#ownDirectoryOf(sandbox.config));
     this.#watch.notify();
   }
 
@@ -236,7 +248,8 @@ export class CriRuntime implements Runtime {
       throw new RuntimeError('ImagePull', `image "${config.image}" was removed after it was pulled`);
     const { nodeName } = this.#options;
     const logDirectory = this.#logDirectoryOf(sandbox.config);
-    await this.#platform.disk.makeDirectory(`${logDirectory}/${config.name}`);
+    await (this.#hostLogs?.makeDirectory(sandbox.config, config.name) ??
+      this.#platform.disk.makeDirectory(`${logDirectory}/${config.name}`));
     const mounts = await this.#imageVolumes.prepare(sandboxId, config.mounts ?? []);
     const { containerId } = await this.#client.call('CreateContainer', {
       podSandboxId: sandboxId,
@@ -251,6 +264,11 @@ export class CriRuntime implements Runtime {
         logDirectory,
         cgroupDriver: this.#cgroupDriver,
       }),
+    });
+    await this.#hostLogs?.link(sandbox.config, {
+      id: containerId,
+      name: config.name,
+      attempt: config.attempt,
     });
     return containerId;
   }
@@ -295,6 +313,9 @@ export class CriRuntime implements Runtime {
       throw new RuntimeError('InvalidArgument', `container ${containerId} is running`);
     }
     await ignoreNotFound(this.#client.call('RemoveContainer', { containerId }));
+    const sandbox =
+      this.#hostLogs && (await this.listPodSandbox()).find(({ id }) => id === row.view.sandboxId);
+    if (sandbox !== undefined) await this.#hostLogs?.unlink(sandbox.config, row.view);
     await removeLog(this.#platform.disk, logFileAt(row.logPath));
     this.#watch.notify();
   }
@@ -449,8 +470,24 @@ export class CriRuntime implements Runtime {
     return (await this.#client.call('ImageStatus', { image: { image } })).image;
   }
 
-  #logDirectoryOf({ namespace, name, uid }: PodSandboxConfig): string {
-    return `${this.#options.logDirectory}/${namespace}_${name}_${uid}`;
+  #logDirectoryOf(config: PodSandboxConfig): string {
+    return this.#hostLogs?.directoryOf(config) ?? this.#ownDirectoryOf(config);
+  }
+
+  #ownDirectoryOf(config: PodSandboxConfig): string {
+    return `${this.#options.logDirectory}/${podLogName(config)}`;
+  }
+
+  /** Removes the logs of this node's sandboxes that were removed from the runtime while no agent ran. */
+  async #removeOrphanedLogs(): Promise<void> {
+    if (this.#hostLogs === undefined) return;
+    const kept = new Set((await this.listPodSandbox()).map(({ config }) => podLogName(config)));
+    try {
+      await this.#hostLogs.removeRecorded(this.#options.logDirectory, kept);
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#platform.logger.warn('failed to remove the logs of deleted pods', { problem: error.message });
+    }
   }
 
   async #checkConditions(): Promise<void> {
