@@ -164,6 +164,11 @@ export const requirements = {
     description: 'nginx, PostgreSQL and Traefik',
     remedy: 'run .ci/fetch-workloads',
   },
+  prometheus: {
+    probe: () => areCached('prometheus', 'promtool'),
+    description: 'prometheus and promtool',
+    remedy: 'run .ci/fetch-prometheus',
+  },
   gymnasium: {
     probe: () => areCached('gymnasium/bin/python'),
     description: 'Python with Gymnasium',

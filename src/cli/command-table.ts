@@ -57,6 +57,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     summary: 'show and renew the certificates of this host',
     load: async () => (await import('./commands/certs.ts')).addCertsCommand,
   },
+  monitoring: {
+    summary: 'write a Prometheus configuration and its credentials',
+    load: async () => (await import('./commands/monitoring.ts')).addMonitoringCommand,
+  },
   uninstall: {
     summary: 'remove the server and agent state from this host',
     load: async () => (await import('./commands/uninstall.ts')).addUninstallCommand,

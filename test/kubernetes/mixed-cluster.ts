@@ -31,6 +31,7 @@ export interface Mixture {
 export const shellImage = 'drydock.test/shell:1';
 const podCidr = '10.244.0.0/24';
 const startMillisMax = 90_000;
+const openMetrics = { 'authorization-always-allow-paths': '/metrics' };
 
 /**
  * A kubelet sets these sysctls for the whole kernel, which test hosts share with the machine. Files with the
@@ -166,8 +167,9 @@ export class MixedCluster {
       'root-ca-file': this.#path('ca.crt'),
       'flex-volume-plugin-dir': '/var/lib/kubelet/volume-plugins',
       'kube-api-qps': 200,
+      ...openMetrics,
     });
-    this.#launchClient('kube-scheduler', {});
+    this.#launchClient('kube-scheduler', openMetrics);
   }
 
   async #startNode(): Promise<void> {

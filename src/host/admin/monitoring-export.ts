@@ -1,0 +1,96 @@
+/** Writes what a Prometheus needs in order to monitor the cluster: configuration, rules and credentials. */
+
+import { mkdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { isSeq, parseDocument, visit, type Document, type YAMLSeq } from 'yaml';
+
+import { UserError } from '../../base/user-error.ts';
+import { formatAddress, httpsUrl } from '../../cluster/address.ts';
+import type { Address } from '../../platform/network.ts';
+import { issueCertificate, loadAuthority } from '../../platform/os/crypto/pki.ts';
+import { diskError } from '../../platform/os/system-errors.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
+import { derivedCas } from '../pki/derived-cas.ts';
+import { packageDirectory } from '../program.ts';
+import { readApiAccess, serversOf } from '../server/api-access/api-access.ts';
+import { manifestsDirectory } from '../server/manifests.ts';
+import { readServerConfig } from '../server/open-server.ts';
+
+/** The user that monitoring/rbac.yaml binds, and the group that may read metrics. */
+const scraper = { commonName: 'drydock:prometheus', organizations: ['system:monitoring'], hosts: [] };
+
+const readShipped = (name: string): string =>
+  readFileSync(join(packageDirectory, 'monitoring', name), 'utf8');
+
+/**
+ * Writes the files to `target`, and adds the scraper's RBAC objects to the server's manifests. It sends no request,
+ * so it also works without a quorum. Returns the servers that the configuration lists.
+ *
+ * @throws UserError or DiskError
+ */
+export async function exportMonitoring(serverDirectory: string, target: string): Promise<readonly Address[]> {
+  const config = readServerConfig(serverDirectory);
+  if (config === undefined) {
+    throw new UserError(
+      `${serverDirectory} is not the data directory of a server: run this on a server's host, as the user who runs the server`,
+    );
+  }
+  // Only the servers of `drydock up` have no `bindHost`, and their list of servers is complete.
+  const servers =
+    config.bindHost === undefined
+      ? config.apiServers
+      : serversOf(readApiAccess(serverDirectory, config), config).map(({ apiListen }) => apiListen);
+  const configuration = renderConfiguration(join(target, 'prometheus.yml'), servers);
+  const { ca, cert, key } = await issueCertificate(await loadAuthority(config.pkiDirectory), scraper);
+  const kubeletCa = readTextIfExists(join(config.pkiDirectory, derivedCas.kubeletServing.file)) ?? '';
+  const files = {
+    'ca.crt': ca,
+    // The cluster CA has signed the serving certificates of agents that are not upgraded yet.
+    'kubelet-ca.crt': kubeletCa + ca,
+    'client.key': key,
+    'client.crt': cert,
+    'alerts.yml': readShipped('alerts.yml'),
+    'prometheus.yml': configuration,
+  };
+  try {
+    mkdirSync(target, { mode: 0o700 });
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'EEXIST')
+      throw diskError(error, 'create directory', target);
+  }
+  for (const [name, text] of Object.entries(files)) writeFileAtomically(join(target, name), text);
+  writeFileAtomically(
+    join(serverDirectory, manifestsDirectory, 'prometheus-rbac.yaml'),
+    readShipped('rbac.yaml'),
+  );
+  return servers;
+}
+
+/** Returns the configuration at `path`, or else the shipped one, with the addresses of `servers`. */
+function renderConfiguration(path: string, servers: readonly Address[]): string {
+  const document = parseDocument(readTextIfExists(path) ?? readShipped('prometheus.yml'));
+  const [problem] = document.errors;
+  if (problem !== undefined) throw new UserError(`failed to update ${path}: ${problem.message}`);
+  const [targets, discovery] = [findAnchored(document, 'servers'), findAnchored(document, 'nodes')];
+  if (targets === undefined || discovery === undefined) {
+    throw new UserError(
+      `${path} was not written by this command, because it lacks the anchors &servers and &nodes: choose another directory`,
+    );
+  }
+  targets.items = [document.createNode({ targets: servers.map(formatAddress) })];
+  const tls = { ca_file: 'ca.crt', cert_file: 'client.crt', key_file: 'client.key' };
+  discovery.items = servers.map((server) =>
+    document.createNode({ role: 'node', api_server: httpsUrl(server), tls_config: tls }),
+  );
+  return document.toString({ flowCollectionPadding: false });
+}
+
+function findAnchored(document: Document, anchor: string): YAMLSeq | undefined {
+  let found: YAMLSeq | undefined;
+  visit(document, (_, node) => {
+    if (isSeq(node) && node.anchor === anchor) found = node;
+  });
+  return found;
+}
