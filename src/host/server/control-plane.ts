@@ -18,7 +18,10 @@ import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 /** Maximum size of the decision log and of its one backup, which `drydock explain` reads. */
 const decisionLogMegabytesMax = 16;
 
-interface ControlPlaneHost extends Pick<ControlPlaneAdapters, 'identities' | 'tokenKeys' | 'policy'> {
+interface ControlPlaneHost extends Pick<
+  ControlPlaneAdapters,
+  'identities' | 'tokenKeys' | 'policy' | 'disablesServiceLb'
+> {
   readonly platform: Platform;
   readonly directory: string;
   readonly config: ServerConfig;
@@ -39,6 +42,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     identities: host.identities,
     tokenKeys: host.tokenKeys,
     policy: host.policy,
+    disablesServiceLb: host.disablesServiceLb ?? false,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
     apiServer: { files: consoleFiles(), compress: gzipIfLarge },

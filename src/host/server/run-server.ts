@@ -24,6 +24,7 @@ import { checkPortsFree } from '../ports.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
+import { addonManifestPath, type AddonName } from './addons.ts';
 import { printJoinInstructions } from './join-instructions.ts';
 import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
@@ -31,6 +32,9 @@ import { issueServerCertificates } from './server-files.ts';
 export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
+  /** The add-ons whose manifests the server applies. */
+  readonly addons: readonly AddonName[];
+  readonly disablesServiceLb: boolean;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
   readonly printInstructions: ((text: string) => void) | undefined;
 }
@@ -65,7 +69,13 @@ export async function runServer(
   const tasks = [
     (each: AbortSignal) => startServer(platform, config, adapters, each),
     contained('manifests', (each) =>
-      runManifestLoop(platform, client, join(directory, manifestsDirectory), each),
+      runManifestLoop(
+        platform,
+        client,
+        join(directory, manifestsDirectory),
+        each,
+        options.addons.map(addonManifestPath),
+      ),
     ),
   ];
   if (access !== undefined) {
@@ -146,6 +156,7 @@ async function prepareServer(
         purgeStore: () => must(store).administration.purge(),
         onListening,
         policy,
+        disablesServiceLb: options.disablesServiceLb,
         ...credentials,
       });
     },
