@@ -53,6 +53,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     summary: 'save and restore cluster snapshots',
     load: async () => (await import('./commands/snapshot.ts')).addSnapshotCommand,
   },
+  'secrets-encrypt': {
+    summary: 'manage the encryption of Secrets at rest',
+    load: async () => (await import('./commands/secrets-encrypt.ts')).addSecretsEncryptCommand,
+  },
   certs: {
     summary: 'show and renew the certificates of this host',
     load: async () => (await import('./commands/certs.ts')).addCertsCommand,

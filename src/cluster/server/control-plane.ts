@@ -16,6 +16,8 @@ import type { Platform } from '../../platform/platform.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { Scheduler } from '../../scheduler/scheduler.ts';
+import type { EncryptionAdapters } from '../encryption/cluster-keys.ts';
+import { openSecretsEncryption, type SecretsEncryption } from '../encryption/secrets-encryption.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
 import { promoteLearner } from '../join/learner-promotion.ts';
@@ -55,6 +57,8 @@ export interface ControlPlaneAdapters extends JoinServiceAdapters {
   readonly openTrust:
     | ((client: ApiClient, listServers: () => Promise<readonly string[]>) => Promise<ServerTrust>)
     | undefined;
+  /** Undefined if Secrets are stored unencrypted, as in simulation. */
+  readonly secretsEncryption?: EncryptionAdapters | undefined;
   /** The console's files, response compression, and the version to report. */
   readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'>;
   /** The scheduling policy. Defaults to `kube-default`. */
@@ -110,12 +114,16 @@ export async function runControlPlane(
   if (stop.signal.aborted) return await closeStore(server, await stopped.promise);
 
   const metrics = new ComponentMetrics(platform, store);
-  const { apiServer, trust } = await startApiServer(platform, server, adapters, metrics).catch(
+  const { apiServer, encryption, trust } = await startApiServer(platform, server, adapters, metrics).catch(
     async (error: unknown) => {
       await store.stop();
       throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
     },
   );
+  if (encryption !== undefined) {
+    void encryption.failed.then(requestStop);
+    void runContained(platform, 'key-rotation', encryption.run, stop.signal);
+  }
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
@@ -144,15 +152,22 @@ async function startApiServer(
   { settings, listen, store }: Server,
   adapters: ControlPlaneAdapters,
   metrics: ComponentMetrics,
-): Promise<{ readonly apiServer: ApiServer; readonly trust: ServerTrust | undefined }> {
+): Promise<{
+  readonly apiServer: ApiServer;
+  readonly encryption: SecretsEncryption | undefined;
+  readonly trust: ServerTrust | undefined;
+}> {
   const { administration } = store;
+  const encryption =
+    adapters.secretsEncryption && (await openSecretsEncryption(platform, store, adapters.secretsEncryption));
   const trust = await adapters.openTrust?.(clientOf(platform, settings), async () =>
     (await administration.members()).map(serverNameOf),
   );
+  const handleJoin = joinService({ settings, administration, adapters });
   const apiServer = new ApiServer(withHttp2(platform), {
     ...adapters.apiServer,
     ...trust?.apiServer,
-    etcd: store.client,
+    etcd: encryption?.client ?? store.client,
     listen,
     advertise: settings.apiListen,
     tls: 'mutual',
@@ -165,7 +180,7 @@ async function startApiServer(
       ...clusterBootstrapObjects(settings, adapters.rootCa),
       ...(trust?.bootstrapObjects ?? []),
     ],
-    extraHandler: joinService({ settings, administration, adapters }),
+    extraHandler: async (request) => (await encryption?.handle(request)) ?? handleJoin(request),
     routesToEndpoints: settings.mode === 'multi-host',
     componentMetrics: metrics.collectors,
     isOnOneMachine: settings.mode === 'single-host',
@@ -173,7 +188,7 @@ async function startApiServer(
       fetchMemberStatuses(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
   });
   await apiServer.start();
-  return { apiServer, trust };
+  return { apiServer, encryption, trust };
 }
 
 /** Runs the scheduler, the controller manager and the rollout of the kubelet serving CA until `signal` aborts. */

@@ -27,7 +27,7 @@ export function connectAsAdministrator(options: AdministratorOptions): Administr
  */
 export async function requestJson(
   administrator: Administrator,
-  method: 'GET' | 'DELETE',
+  method: 'GET' | 'POST' | 'DELETE',
   path: string,
 ): Promise<unknown> {
   return JSON.parse(decodeUtf8(await readAll(await requestStream(administrator, method, path))));
@@ -36,7 +36,7 @@ export async function requestJson(
 /** Like `requestJson`, but returns the response unread. The caller must consume the body. */
 export async function requestStream(
   administrator: Administrator,
-  method: 'GET' | 'DELETE',
+  method: 'GET' | 'POST' | 'DELETE',
   path: string,
 ): Promise<HttpResponse> {
   const request = { method, path, headers: {}, body: emptyBytes };
