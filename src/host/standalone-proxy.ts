@@ -11,7 +11,8 @@ import { deleteTableScript } from '../linux/nft-family.ts';
 import { SkippedValueLog, skipInto, type SkippedValue } from '../linux/skipped-values.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Listener } from '../platform/network.ts';
-import { readProcessMetrics } from '../platform/os/process/own-metrics.ts';
+import { addContainmentMetrics } from '../platform/containment.ts';
+import { must } from '../base/assert.ts';
 import type { Platform } from '../platform/platform.ts';
 import { NftablesBackend } from '../proxy/nftables-backend.ts';
 import { tableName } from '../proxy/nftables-rules.ts';
@@ -52,19 +53,20 @@ export async function runStandaloneProxy(
 ): Promise<void> {
   const { nodeName } = options;
   const { mode, backend, monitor } = await openBackend(platform, client, options, signal);
-  const metrics = new ProxyMetrics(readProcessMetrics, platform.containment);
+  const metrics = must(platform.metrics);
+  addContainmentMetrics(metrics, platform.containment);
   const proxy = new ServiceProxy(platform, {
     client,
     nodeName,
     backend,
-    metrics,
     usesTopology: true,
     healthCheckHost: options.bindAddress,
   });
   const health = (): Page => {
     const { behindMillis } = proxy;
     // Report unhealthy until the first rules are applied, so that load balancers send no traffic here.
-    const isHealthy = behindMillis === 0 || (metrics.hasApplied && behindMillis < syncLagMillisMax);
+    const isHealthy =
+      behindMillis === 0 || (metrics.group(ProxyMetrics).hasSynced && behindMillis < syncLagMillisMax);
     return isHealthy ? [200, 'ok'] : [503, `Service updates are ${Math.round(behindMillis / 1000)} s behind`];
   };
   const healthPages = { '/healthz': health, '/livez': health };

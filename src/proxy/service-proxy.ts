@@ -22,11 +22,12 @@ import { createInformer } from '../client/shared-informer.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
+import type { Counter } from '../base/metrics.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { IsReserved } from './address-conflicts.ts';
 import type { NodeTopology } from './endpoint-selection.ts';
 import { HealthCheckServers, healthChecksOf } from './health-checks.ts';
-import type { ProxyMetrics } from './proxy-metrics.ts';
+import { ProxyMetrics } from './proxy-metrics.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
 import { buildProxyTable, diffProxyTables } from './proxy-table.ts';
 import type { BuiltRules, ProxyTable, ProxyTableChange } from './proxy-table.ts';
@@ -52,12 +53,12 @@ export interface ServiceProxyOptions {
   /** The node's ExternalIP and InternalIP, if it has both. */
   readonly addresses?: NodeTopology['addresses'] | undefined;
   readonly isReserved?: IsReserved;
-  readonly metrics?: ProxyMetrics;
 }
 
 export class ServiceProxy {
   readonly #platform: Platform;
   readonly #options: ServiceProxyOptions;
+  readonly #metrics: ProxyMetrics | undefined;
   #table: ProxyTable = [];
   /** Keys of a change that threw. The backend may have applied any part of it, so they are sent again. */
   #uncertainKeys: ReadonlySet<string> = new Set();
@@ -68,6 +69,7 @@ export class ServiceProxy {
   constructor(platform: Platform, options: ServiceProxyOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#metrics = platform.metrics?.group(ProxyMetrics);
     this.#behindSinceMillis = platform.clock.monotonicMillis();
   }
 
@@ -102,12 +104,19 @@ export class ServiceProxy {
     const sliceInformer = createInformer(client, this.#platform, endpointSlices);
     const changed = (): void => {
       this.#dirty = true;
+      this.#metrics?.queued(this.#platform.clock.wallMillis());
       this.#behindSinceMillis ??= this.#platform.clock.monotonicMillis();
       this.#wake();
     };
-    const handler: ResourceEventHandler<ApiObject> = { added: changed, updated: changed, deleted: changed };
-    serviceInformer.addHandler(handler);
-    sliceInformer.addHandler(handler);
+    const handlerOf = (changes: Counter | undefined): ResourceEventHandler<ApiObject> => {
+      const handle = (): void => {
+        changes?.add();
+        changed();
+      };
+      return { added: handle, updated: handle, deleted: handle };
+    };
+    serviceInformer.addHandler(handlerOf(this.#metrics?.serviceChanges));
+    sliceInformer.addHandler(handlerOf(this.#metrics?.endpointChanges));
     const nodeInformer = usesTopology
       ? createInformer(client, this.#platform, nodes, { fieldSelector: `metadata.name=${nodeName}` })
       : undefined;
@@ -174,7 +183,8 @@ export class ServiceProxy {
         const startMillis = clock.monotonicMillis();
         const table = await desired();
         const change = diffProxyTables(this.#table, table, this.#uncertainKeys);
-        if (change.set.length > 0 || change.removed.length > 0) await this.#apply(table, change, startMillis);
+        if (change.set.length > 0 || change.removed.length > 0) await this.#apply(table, change);
+        this.#metrics?.synced(table.length, clock.monotonicMillis() - startMillis, clock.wallMillis());
         if (!this.#dirty) this.#behindSinceMillis = undefined;
       } catch (error) {
         containment.contain('background-task', error, { task: 'service-proxy', retryMillis });
@@ -184,14 +194,13 @@ export class ServiceProxy {
     }
   }
 
-  async #apply(table: ProxyTable, change: ProxyTableChange, startMillis: number): Promise<void> {
-    const { backend, nodeName, metrics } = this.#options;
-    const { clock, logger } = this.#platform;
+  async #apply(table: ProxyTable, change: ProxyTableChange): Promise<void> {
+    const { backend, nodeName } = this.#options;
+    const { logger } = this.#platform;
     this.#uncertainKeys = new Set([...change.removed, ...change.set.map(({ key }) => key)]);
     await backend.apply(change);
     this.#uncertainKeys = new Set();
     this.#table = table;
-    metrics?.applied(table.length, clock.monotonicMillis() - startMillis, clock.wallMillis());
     logger.debug('proxy table applied', {
       node: nodeName,
       rules: table.length,
