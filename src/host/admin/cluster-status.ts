@@ -156,14 +156,12 @@ export async function queryServers(
       status: await fetchMemberStatus(platform, apiListen),
     })),
   );
-  return Promise.all(
-    storeMembers(responses).map(async (member, i) => {
-      const { directory } = locations[i]!;
-      const pid = directory === undefined ? 0 : Number(readTextIfExists(join(directory, 'pid')));
-      // A killed server leaves a stale PID file.
-      return { ...member, pid: pid > 0 && (await isProcessAlive(pid, '')) ? pid : undefined };
-    }),
-  );
+  return storeMembers(responses).map((member, i) => {
+    const { directory } = locations[i]!;
+    const pid = directory === undefined ? 0 : Number(readTextIfExists(join(directory, 'pid')));
+    // A killed server leaves a stale PID file.
+    return { ...member, pid: pid > 0 && isProcessAlive(pid, '') ? pid : undefined };
+  });
 }
 
 /**

@@ -16,6 +16,7 @@
  */
 
 import { assert, must } from '../../base/assert.ts';
+import { Batcher } from '../../base/batcher.ts';
 import { fnv1a32 } from '../../base/hash.ts';
 import { cmd, joinLines, joinScripts } from '../../linux/command-text.ts';
 import type { CommandText } from '../../linux/command-text.ts';
@@ -34,6 +35,8 @@ import type { HostPort } from '../runtime/runtime.ts';
 import { AddressBlock } from './address-block.ts';
 import { bridgeTable } from './bridge-table.ts';
 import { closeHostPorts, openHostPorts, parseHostPorts } from './host-ports.ts';
+import { configureLinks, createLinks, listPorts, portName } from './pod-links.ts';
+import type { BridgePort, PodLink } from './pod-links.ts';
 import { applyNodeRoutes } from './route-table.ts';
 import type { NodeRoute } from './route-table.ts';
 
@@ -43,8 +46,8 @@ const attemptsMax = 16;
 export const bridgeNameLengthMax = 10;
 /** The directory in which `ip netns` mounts named namespaces. */
 const namespaceDirectory = '/run/netns';
-/** A suffix of the interface alias that marks a pod with host ports. */
-const portsSuffix = cmd` ports`;
+/** Larger batches save few processes, and delay the first pod of each. */
+const batchPodsMax = 16;
 const defaultBridge = must(parseName('drydock0'));
 const podInterface = must(parseName('eth0'));
 
@@ -69,6 +72,7 @@ export class BridgeNetwork implements PodNetwork {
   readonly #blocks: readonly [AddressBlock, ...AddressBlock[]];
   /** Host numbers whose allocation is in progress. */
   readonly #pending = new Set<number>();
+  readonly #attachments = new Batcher(batchPodsMax, (pods: readonly PlugRequest[]) => this.#plugBatch(pods));
 
   /**
    * Creates the bridge if necessary and configures it. Rejects with the command's error if that is not
@@ -106,12 +110,13 @@ export class BridgeNetwork implements PodNetwork {
         `pod UID ${JSON.stringify(uid)} is not a valid network namespace name`,
       );
     }
-    const name = this.#namespaceOf(id);
-    const path = must(parseAbsolutePath(`${namespaceDirectory}/${name}`));
-    return await asRuntimeError(
-      `failed to set up the network of pod ${uid}`,
-      this.#plug(id, path, podInterface, hostPorts, name),
-    );
+    const ownNamespace = this.#namespaceOf(id);
+    const namespacePath = must(parseAbsolutePath(`${namespaceDirectory}/${ownNamespace}`));
+    const ports = this.#parsePorts(id, hostPorts);
+    const plugged = this.#attachments
+      .run({ uid: id, namespacePath, interfaceName: podInterface, ownNamespace, ports })
+      .then((result) => (result.status === 'fulfilled' ? result.value : Promise.reject(result.reason)));
+    return await asRuntimeError(`failed to set up the network of pod ${uid}`, plugged);
   }
 
   /** Like `attach`, for a namespace that the container runtime created, as in CNI. */
@@ -121,7 +126,8 @@ export class BridgeNetwork implements PodNetwork {
     interfaceName: Name,
     hostPorts: readonly HostPort[],
   ): Promise<PodAddress> {
-    return await this.#plug(uid, namespacePath, interfaceName, hostPorts, undefined);
+    const ports = this.#parsePorts(uid, hostPorts);
+    return await this.#plug({ uid, namespacePath, interfaceName, ownNamespace: undefined, ports });
   }
 
   async ensureBridge(): Promise<void> {
@@ -253,116 +259,94 @@ export class BridgeNetwork implements PodNetwork {
     ]);
   }
 
-  /** `ownNamespace` names the namespace to create; it is undefined if the namespace is the caller's. */
-  async #plug(
-    uid: Name,
-    namespacePath: AbsolutePath,
-    interfaceName: Name,
-    hostPorts: readonly HostPort[],
-    ownNamespace: CommandText | undefined,
-  ): Promise<PodAddress> {
-    const skipped: SkippedValue[] = [];
-    const ports = parseHostPorts(hostPorts, skipInto(skipped, `Pod sandbox ${uid}`));
-    new SkippedValueLog(this.#logger).update(skipped);
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const interfaces = await this.#interfaces();
-      const known = interfaces.find((each) => each.uid === uid);
-      const host = known?.host ?? this.#freeHost(uid, interfaces);
-      this.#pending.add(host);
+  /** Connects pods together. If that fails, connects each alone, so that one pod cannot fail the others. */
+  async #plugBatch(pods: readonly PlugRequest[]): Promise<readonly PromiseSettledResult<PodAddress>[]> {
+    if (pods.length > 1) {
+      let links: readonly PodLink[] = [];
       try {
-        if (known === undefined) {
-          if (ownNamespace !== undefined) await this.#commands.ip([cmd`netns add ${ownNamespace}`]);
-          await this.#setDefaultSysctls(uid, namespacePath);
-          const link = this.#interfaceOf(host);
-          await this.#commands.ip([
-            cmd`link add name ${link} type veth peer name ${interfaceName} netns ${namespacePath}`,
-            cmd`link set ${link} alias "${uid}${ports.length > 0 ? portsSuffix : cmd``}" master ${this.#bridge} up`,
-            // Without hairpin mode, br_netfilter drops a packet that is translated back to its sender.
-            cmd`link set ${link} type bridge_slave hairpin on`,
-          ]);
-        }
-        await this.#configurePodInterface(namespacePath, interfaceName, host);
-        await openHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host }, ports);
-        return { ips: this.#ipsOf(host), namespacePath };
+        links = this.#allocate(pods, await this.#interfaces());
+        return (await this.#connect(pods, links)).map((value) => ({ status: 'fulfilled', value }));
+      } catch (error) {
+        if (!(error instanceof NetworkCommandError) && !(error instanceof RuntimeError)) throw error;
+        for (const { uid, isNew } of links) if (isNew) await this.#detach(uid);
+      }
+    }
+    return await Promise.allSettled(pods.map((pod) => this.#plug(pod)));
+  }
+
+  async #plug(pod: PlugRequest): Promise<PodAddress> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const links = this.#allocate([pod], await this.#interfaces());
+      try {
+        return must((await this.#connect([pod], links))[0]);
       } catch (error) {
         if (!(error instanceof NetworkCommandError)) throw error;
         // Either another process took the address, or an interrupted earlier run left a partly configured
         // pod.
         const isTaken = error.stderr.includes('File exists');
-        if (ownNamespace !== undefined) await this.#detach(uid);
-        if (!isTaken || known !== undefined) throw error;
-      } finally {
-        this.#pending.delete(host);
+        if (pod.ownNamespace !== undefined) await this.#detach(pod.uid);
+        if (!isTaken || !must(links[0]).isNew) throw error;
       }
     }
     throw new RuntimeError(
       'NoAddress',
-      `failed to allocate an address for pod ${uid}: ${attemptsMax} attempts conflicted`,
+      `failed to allocate an address for pod ${pod.uid}: ${attemptsMax} attempts conflicted`,
     );
   }
 
-  /**
-   * Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. This runs only
-   * before the pod has an interface, so it never overwrites the pod's own sysctls, which the runtime applies
-   * later.
-   */
-  async #setDefaultSysctls(uid: Name, namespacePath: AbsolutePath): Promise<void> {
+  /** Chooses a host number for each pod that has none. Call `#connect` next, which reserves the numbers. */
+  #allocate(pods: readonly PlugRequest[], interfaces: readonly BridgePort[]): readonly PodLink[] {
+    const taken = new Set([...interfaces.map(({ host }) => host), ...this.#pending]);
+    return pods.map(({ ports, ...pod }) => {
+      const known = interfaces.find(({ uid }) => uid === pod.uid);
+      const host = known?.host ?? this.#freeHost(pod.uid, taken);
+      taken.add(host);
+      return { ...pod, host, hasPorts: ports.length > 0, isNew: known === undefined };
+    });
+  }
+
+  async #connect(pods: readonly PlugRequest[], links: readonly PodLink[]): Promise<readonly PodAddress[]> {
+    const [commands, bridge, blocks] = [this.#commands, this.#bridge, this.#blocks];
+    for (const { host } of links) this.#pending.add(host);
     try {
-      await this.#commands.inNamespace(namespacePath).sysctl([
-        [cmd`net/ipv4/ip_unprivileged_port_start`, cmd`0`],
-        // Last, because it fails in a user namespace that does not map all of these groups.
-        [cmd`net/ipv4/ping_group_range`, cmd`0 2147483647`],
-      ]);
-    } catch (error) {
-      if (!(error instanceof NetworkCommandError)) throw error;
-      this.#logger.warn('failed to set default sysctls of pod', { sandbox: uid, problem: error.message });
+      await createLinks(commands, bridge, links);
+      for (const rejected of await configureLinks(commands, blocks, links)) {
+        const [sandbox, sysctl] = rejected.split(' ');
+        this.#logger.warn('failed to set a default sysctl of a pod', { sandbox, sysctl });
+      }
+      for (const [i, { host }] of links.entries()) {
+        await openHostPorts(commands, { bridge, blocks, host }, must(pods[i]).ports);
+      }
+      return links.map(({ host, namespacePath }) => ({ ips: this.#ipsOf(host), namespacePath }));
+    } finally {
+      for (const { host } of links) this.#pending.delete(host);
     }
   }
 
-  async #configurePodInterface(
-    namespacePath: AbsolutePath,
-    interfaceName: Name,
-    host: number,
-  ): Promise<void> {
-    await this.#commands.inNamespace(namespacePath).ip([
-      cmd`link set lo up`,
-      cmd`link set ${interfaceName} up`,
-      ...this.#blocks.flatMap((block) => {
-        const [all, length, noDad] =
-          block.family === 'IPv4' ? [cmd`0.0.0.0/0`, 32, cmd``] : [cmd`::/0`, 128, cmd` nodad`];
-        return [
-          cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noDad}`,
-          cmd`route replace ${block.gateway} dev ${interfaceName} scope link`,
-          cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}`,
-        ];
-      }),
-    ]);
+  #parsePorts(uid: Name, hostPorts: readonly HostPort[]): PlugRequest['ports'] {
+    const skipped: SkippedValue[] = [];
+    const ports = parseHostPorts(hostPorts, skipInto(skipped, `Pod sandbox ${uid}`));
+    new SkippedValueLog(this.#logger).update(skipped);
+    return ports;
   }
 
   async #unplug({ host, hasPorts }: BridgePort): Promise<void> {
     if (hasPorts) await closeHostPorts(this.#commands, { bridge: this.#bridge, blocks: this.#blocks, host });
     await ignoreCommandError(
       /Cannot find device/,
-      this.#commands.ip([cmd`link delete ${this.#interfaceOf(host)}`]),
+      this.#commands.ip([cmd`link delete ${portName(this.#bridge, host)}`]),
     );
   }
 
-  async #interfaces(): Promise<readonly BridgePort[]> {
-    const links = await this.#commands.ipJson(cmd`link`, cmd`show`, cmd`master`, this.#bridge);
-    return (links as readonly { ifname: string; ifalias?: string }[]).flatMap(({ ifname, ifalias = '' }) => {
-      if (!ifname.startsWith(`${this.#bridge}-`)) return [];
-      const hasPorts = ifalias.endsWith(portsSuffix);
-      const uid = hasPorts ? ifalias.slice(0, -portsSuffix.length) : ifalias;
-      return [{ host: Number(ifname.slice(this.#bridge.length + 1)), uid, hasPorts }];
-    });
+  #interfaces(): Promise<readonly BridgePort[]> {
+    return listPorts(this.#commands, this.#bridge);
   }
 
   /**
    * Returns a free host number. The search starts at a hash of the UID, so that a released address is not
    * reused immediately.
    */
-  #freeHost(uid: string, interfaces: readonly BridgePort[]): number {
-    const taken = new Set([...interfaces.map(({ host }) => host), ...this.#pending]);
+  #freeHost(uid: string, taken: ReadonlySet<number>): number {
     const count = Math.min(...this.#blocks.map(({ lastHost }) => lastHost)) - 1;
     const start = fnv1a32(uid) % count;
     for (let i = 0; i < count; i++) {
@@ -375,10 +359,6 @@ export class BridgeNetwork implements PodNetwork {
   #ipsOf(host: number): readonly [string, ...string[]] {
     const [first, ...others] = this.#blocks;
     return [first.at(host), ...others.map((block) => block.at(host))];
-  }
-
-  #interfaceOf(host: number): CommandText {
-    return cmd`${this.#bridge}-${host}`;
   }
 
   #namespaceOf(uid: Name): CommandText {
@@ -395,11 +375,8 @@ function macOf({ cidr }: AddressBlock): MacAddress {
   return must(parseMacAddress(`02:dd${bytes}`));
 }
 
-/** The bridge end of one pod's veth pair. */
-interface BridgePort {
-  readonly host: number;
-  readonly uid: string;
-  readonly hasPorts: boolean;
+interface PlugRequest extends Pick<PodLink, 'uid' | 'namespacePath' | 'interfaceName' | 'ownNamespace'> {
+  readonly ports: ReturnType<typeof parseHostPorts>;
 }
 
 /**

@@ -337,8 +337,7 @@ export class PodWorker {
     const { runtime, hostIP, admission } = this.#context;
     const { uid } = this.#pod.metadata;
     const sandbox = (await runtime.listPodSandbox()).find((candidate) => candidate.config.uid === uid);
-    const all = sandbox === undefined ? [] : await runtime.listContainers();
-    const own = all.filter((container) => container.sandboxId === sandbox?.id);
+    const own = sandbox === undefined ? [] : await runtime.listContainers(sandbox.id);
     const containers = await this.#messages.addTo(own, this.#pod, this.#status);
     this.#starts.observe(containers);
     const ip = this.#pod.spec.hostNetwork === true ? hostIP : sandbox?.ip;

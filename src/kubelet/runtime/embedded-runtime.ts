@@ -109,7 +109,7 @@ export class EmbeddedRuntime implements Runtime {
     const id = podLogName(config);
     if (this.#sandboxes.has(id)) return id;
     const { network } = this.#options;
-    const { ips } = await network.attach(config.uid, config.hostPorts ?? []);
+    const { ips, namespacePath } = await network.attach(config.uid, config.hostPorts ?? []);
     const sandbox: SandboxRecord = {
       id,
       config,
@@ -117,6 +117,7 @@ export class EmbeddedRuntime implements Runtime {
       state: 'Ready',
       createdAtMillis: this.#platform.clock.wallMillis(),
       containers: [],
+      namespacePath,
       saving: Promise.resolve(),
     };
     this.#sandboxes.set(id, sandbox);
@@ -159,10 +160,10 @@ export class EmbeddedRuntime implements Runtime {
     for (const container of sandbox.containers) this.#containers.delete(container.id);
   }
 
-  async networkPath(sandboxId: string): Promise<string | undefined> {
-    const config = this.#sandboxes.get(sandboxId)?.config;
-    if (config === undefined || config.host?.network === true) return undefined;
-    return (await this.#options.network.list()).get(config.uid)?.namespacePath;
+  networkPath(sandboxId: string): Promise<string | undefined> {
+    const sandbox = this.#sandboxes.get(sandboxId);
+    const hasOwn = sandbox?.state === 'Ready' && sandbox.config.host?.network !== true;
+    return Promise.resolve(hasOwn ? sandbox.namespacePath : undefined);
   }
 
   listPodSandbox(): Promise<readonly PodSandbox[]> {
@@ -294,9 +295,12 @@ export class EmbeddedRuntime implements Runtime {
     await this.#save(sandbox);
   }
 
-  listContainers(): Promise<readonly RuntimeContainer[]> {
-    const containers = [...this.#containers.values()].toSorted(compareContainers);
-    return Promise.resolve(containers.map(publicContainer));
+  listContainers(sandboxId?: string): Promise<readonly RuntimeContainer[]> {
+    const containers =
+      sandboxId === undefined
+        ? this.#containers.values()
+        : (this.#sandboxes.get(sandboxId)?.containers ?? []);
+    return Promise.resolve([...containers].toSorted(compareContainers).map(publicContainer));
   }
 
   async containerStatus(containerId: string): Promise<RuntimeContainer> {
@@ -549,7 +553,11 @@ export class EmbeddedRuntime implements Runtime {
         continue;
       }
       const stored = JSON.parse(decodeUtf8(bytes)) as StoredSandbox;
-      const sandbox: SandboxRecord = { ...stored, saving: Promise.resolve() };
+      const sandbox: SandboxRecord = {
+        ...stored,
+        namespacePath: attached.get(stored.config.uid)?.namespacePath,
+        saving: Promise.resolve(),
+      };
       this.#sandboxes.set(sandbox.id, sandbox);
       for (const container of sandbox.containers) {
         this.#containers.set(container.id, container);

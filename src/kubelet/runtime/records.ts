@@ -38,6 +38,8 @@ export interface StoredSandbox extends Omit<PodSandbox, 'state'> {
 }
 
 export interface SandboxRecord extends StoredSandbox {
+  /** The pod's network namespace, if the pod network gave it one. */
+  readonly namespacePath: string | undefined;
   /** The latest write of `state.json`. The next write waits for it. */
   saving: Promise<void>;
 }

@@ -56,8 +56,8 @@ export interface Runtime {
   stopContainer(containerId: string, timeoutMillis: number): Promise<void>;
   /** Removes an exited container and its log. Idempotent. Rejects with 'InvalidArgument' if it is running. */
   removeContainer(containerId: string): Promise<void>;
-  /** Returns all containers, sorted by sandbox, name and attempt. */
-  listContainers(): Promise<readonly RuntimeContainer[]>;
+  /** Returns the containers of one sandbox or of all, sorted by sandbox, name and attempt. */
+  listContainers(sandboxId?: string): Promise<readonly RuntimeContainer[]>;
   /** Returns one container. Rejects with 'NotFound' if it does not exist. */
   containerStatus(containerId: string): Promise<RuntimeContainer>;
   /**

@@ -188,6 +188,23 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     expect(await listed()).toEqual([]);
   });
 
+  it('attaches many pods at once, and fails only those that get no address', async () => {
+    using machines = new TestHosts(1);
+    const { network } = await openBridge(machines, { podCidrs: ['10.244.1.0/28'] });
+    const attach = (prefix, length) =>
+      Promise.allSettled(Array.from({ length }, (_, i) => network.attach(`${prefix}-${i}`, [])));
+    const results = [...(await attach('fits', 9)), ...(await attach('late', 7))];
+    const attached = results.flatMap(({ value }) => value ?? []);
+    expect(new Set(attached.map(({ ips }) => ips[0])).size).toBe(13);
+    for (const { ips, namespacePath } of attached) {
+      expect(shell(namespacePath, 'ip -o -4 address show eth0')).toContain(` ${ips[0]}/32 `);
+      expect(shell(namespacePath, 'cat /proc/sys/net/ipv4/ip_unprivileged_port_start')).toBe('0\n');
+    }
+    expect(results.flatMap(({ reason }) => reason?.message ?? [])).toEqual(
+      Array(3).fill('all pod addresses of 10.244.1.0/28 are in use'),
+    );
+  });
+
   it('fails when no address is left', async () => {
     using machines = new TestHosts(1);
     const network = await BridgeNetwork.open({

@@ -195,6 +195,8 @@ export function runtimeCompliance(
           }
           const listed = (await runtime.listContainers()).map((one) => `${one.name} ${one.attempt}`);
           expect(listed).toEqual(['a 0', 'a 1', 'b 0']);
+          expect(await runtime.listContainers(sandbox)).toEqual(await runtime.listContainers());
+          expect(await runtime.listContainers('another')).toEqual([]);
         }));
 
       it('get their environment', () =>

@@ -320,8 +320,9 @@ export class CriRuntime implements Runtime {
     this.#watch.notify();
   }
 
-  listContainers(): Promise<readonly RuntimeContainer[]> {
-    return this.#table.list();
+  async listContainers(sandboxId?: string): Promise<readonly RuntimeContainer[]> {
+    const all = await this.#table.list();
+    return sandboxId === undefined ? all : all.filter((container) => container.sandboxId === sandboxId);
   }
 
   async containerStatus(containerId: string): Promise<RuntimeContainer> {

@@ -30,11 +30,11 @@ directory=$1 network=$2
 shift 2
 [ -e "$directory/ready" ] && exit
 if ! [ -e "$directory/ipc" ]; then
-  mkdir -p "$directory"
-  mount -n -t tmpfs -o private,nosuid,nodev,noexec,size=65536k shm "$directory"
+  mount -n -t tmpfs -o private,nosuid,nodev,noexec,size=65536k,X-mount.mkdir=0700 shm "$directory"
   mkdir -m 1777 "$directory/shm" "$directory/root"
   : >"$directory/ipc"
 fi
+[ $# -gt 0 ] || network=
 unshare --ipc="$directory/ipc" \${network:+nsenter --net="$network"} sh -c '
   while [ $# -gt 0 ]; do
     printf "%s\\n" "$2" 2>/dev/null >"/proc/sys/$1" || { printf "cannot write %s to /proc/sys/%s" "$2" "$1" >&2; exit 1; }

@@ -30,7 +30,7 @@ async function takeLock(directory: string): Promise<DiskLock> {
   if (newest > 0) await requireFree(directory, lockPath(directory, newest));
   const mine = newest + 1;
   const path = lockPath(directory, mine);
-  const startId = (await readProcessStat(process.pid))?.startId ?? '';
+  const startId = readProcessStat(process.pid)?.startId ?? '';
   if (!(await createAtomically(path, `${process.pid} ${startId}\n`)))
     throw lockedError(directory, 'another process');
   if ((await newestGeneration(directory)) !== mine) {
@@ -75,7 +75,7 @@ async function requireFree(directory: string, path: string): Promise<void> {
     throw new DiskError('ELOCKED', directory, message);
   }
   const [, pid, startId] = found;
-  if (await isProcessAlive(Number(pid), startId ?? '')) throw lockedError(directory, `process ${pid}`);
+  if (isProcessAlive(Number(pid), startId ?? '')) throw lockedError(directory, `process ${pid}`);
 }
 
 function lockedError(directory: string, holder: string): DiskError {

@@ -123,7 +123,7 @@ export class OsDetachedProcess implements DetachedProcess {
       this.#needsCheck = false;
       // Check liveness first. If the program is gone, its exit file exists already, appears shortly, or never
       // will.
-      isAlive = await isProcessAlive(this.pid, this.startId);
+      isAlive = isProcessAlive(this.pid, this.startId);
       exit = await readExit(this.#directory);
     }
     if (exit === undefined && !isAlive) {

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
-import { constants } from 'node:fs';
-import { access, open, readFile, stat } from 'node:fs/promises';
+import { accessSync, constants, statSync } from 'node:fs';
+import { open, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 
 import { deferred } from '../../../base/deferred.ts';
@@ -28,7 +28,7 @@ interface Report {
 /** Starts a program under its own shim (see shim.ts). */
 export async function launch(spec: LaunchSpec): Promise<DetachedProcess> {
   const { directory, command, prepares = false } = spec;
-  await requireProgram(spec);
+  requireProgram(spec);
   const reported = deferred<Report | undefined>();
   const check = async (hasEnded: boolean): Promise<void> => {
     const report = await readReport(directory);
@@ -104,12 +104,15 @@ function startShim(spec: LaunchSpec, prepares: boolean) {
   return shim;
 }
 
-/** Checks that the program can be run, because the shell would only report exit code 127. */
-async function requireProgram({ command, environment, workingDirectory }: LaunchSpec): Promise<void> {
+/**
+ * Checks that the program can be run, because the shell would only report exit code 127. Like spawning, which
+ * looks up the same kind of paths, it is synchronous.
+ */
+function requireProgram({ command, environment, workingDirectory }: LaunchSpec): void {
   const [program] = command;
   const path = environment['PATH'] ?? '';
   try {
-    if (!(await stat(workingDirectory)).isDirectory()) throw new Error('not a directory');
+    if (!statSync(workingDirectory).isDirectory()) throw new Error('not a directory');
   } catch (error) {
     const message = `cannot start ${program}: working directory ${workingDirectory} does not exist`;
     throw new ProcessError('ENOENT', message, { cause: error });
@@ -120,7 +123,7 @@ async function requireProgram({ command, environment, workingDirectory }: Launch
   let exists = false;
   for (const place of candidates) {
     try {
-      await access(place, constants.X_OK);
+      accessSync(place, constants.X_OK);
       return;
     } catch (error) {
       exists ||= systemCode(error) === 'EACCES';

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcessByStdio } from 'node:child_process';
-import { stat } from 'node:fs/promises';
+import { statSync } from 'node:fs';
 import { constants } from 'node:os';
 import type { Readable, Writable } from 'node:stream';
 
@@ -29,7 +29,7 @@ const outputGraceMillis = 500;
 export class OsProcesses implements Processes {
   async spawn(spec: ProcessSpec): Promise<ChildProcess> {
     const [program, ...programArguments] = spec.command;
-    await requireDirectory(spec.workingDirectory, program);
+    requireDirectory(spec.workingDirectory, program);
     const child = trySpawn(program, () =>
       spawn(program, programArguments, {
         cwd: spec.workingDirectory,
@@ -48,7 +48,7 @@ export class OsProcesses implements Processes {
       child.once('error', (error) => reject(spawnError(error, spec)));
     });
     const pid = must(child.pid);
-    const startId = (await readProcessStat(pid))?.startId ?? '';
+    const startId = readProcessStat(pid)?.startId ?? '';
     return {
       pid,
       startId,
@@ -61,11 +61,11 @@ export class OsProcesses implements Processes {
   }
 
   isAlive(pid: number, startId: string): Promise<boolean> {
-    return isProcessAlive(pid, startId);
+    return Promise.resolve(isProcessAlive(pid, startId));
   }
 
   async signal(pid: number, startId: string, signal: Signal): Promise<void> {
-    if (await isProcessAlive(pid, startId)) signalGroup(pid, signal);
+    if (await this.isAlive(pid, startId)) signalGroup(pid, signal);
   }
 
   usage(pids: readonly number[]): Promise<ReadonlyMap<number, ProcessUsage>> {
@@ -101,9 +101,9 @@ function pipesOf(
  * Checks that the working directory exists, because spawn reports ENOENT for both a missing directory and a
  * missing program.
  */
-async function requireDirectory(directory: string, program: string): Promise<void> {
+function requireDirectory(directory: string, program: string): void {
   try {
-    if ((await stat(directory)).isDirectory()) return;
+    if (statSync(directory).isDirectory()) return;
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw spawnFailure(error, program);
   }

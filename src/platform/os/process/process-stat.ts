@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 
 import type { ProcessUsage } from '../../processes.ts';
@@ -9,11 +10,14 @@ export interface ProcessStat {
   readonly state: string;
 }
 
-/** Reads /proc/PID/stat. Returns undefined if the process or /proc does not exist. */
-export async function readProcessStat(pid: number): Promise<ProcessStat | undefined> {
+/**
+ * Reads /proc/PID/stat. Returns undefined if the process or /proc does not exist. It is synchronous, because
+ * /proc never waits for a disk, and the thread pool would need five round trips.
+ */
+export function readProcessStat(pid: number): ProcessStat | undefined {
   let text: string;
   try {
-    text = await readFile(`/proc/${pid}/stat`, 'latin1');
+    text = readFileSync(`/proc/${pid}/stat`, 'latin1');
   } catch {
     return undefined;
   }
@@ -26,8 +30,8 @@ export async function readProcessStat(pid: number): Promise<ProcessStat | undefi
  * Reports whether the process with this `startId` is still running. If `startId` is empty, only the PID is
  * compared.
  */
-export async function isProcessAlive(pid: number, startId: string): Promise<boolean> {
-  const stat = await readProcessStat(pid);
+export function isProcessAlive(pid: number, startId: string): boolean {
+  const stat = readProcessStat(pid);
   if (stat !== undefined) {
     const ended = stat.state === 'Z' || stat.state === 'X';
     return !ended && (startId === '' || stat.startId === startId);

@@ -1,0 +1,107 @@
+/**
+ * The commands that connect pods to a bridge. Each function handles many pods with one process, because
+ * starting a process from the agent costs more than configuring a pod.
+ */
+
+import { cmd, joinLines } from '../../linux/command-text.ts';
+import type { CommandText } from '../../linux/command-text.ts';
+import type { AbsolutePath, Name } from '../../linux/command-values.ts';
+import type { NetworkCommands } from '../../linux/network-commands.ts';
+import type { AddressBlock } from './address-block.ts';
+
+/** A suffix of the interface alias that marks a pod with host ports. */
+const portsSuffix = cmd` ports`;
+
+/** Lets every user of a pod bind ports below 1024 and send pings, as containerd 2 does. */
+const defaultSysctls = [
+  [cmd`net/ipv4/ip_unprivileged_port_start`, cmd`0`],
+  // This one fails in a user namespace that does not map all of these groups.
+  [cmd`net/ipv4/ping_group_range`, cmd`0 2147483647`],
+] as const;
+
+/** The bridge end of one pod's veth pair. */
+export interface BridgePort {
+  readonly host: number;
+  readonly uid: string;
+  readonly hasPorts: boolean;
+}
+
+export interface PodLink extends BridgePort {
+  readonly uid: Name;
+  readonly namespacePath: AbsolutePath;
+  readonly interfaceName: Name;
+  /** The name of the namespace to create. Undefined if the namespace is the caller's. */
+  readonly ownNamespace: CommandText | undefined;
+  /** False if the veth pair exists already. */
+  readonly isNew: boolean;
+}
+
+export function portName(bridge: Name, host: number): CommandText {
+  return cmd`${bridge}-${host}`;
+}
+
+export async function listPorts(commands: NetworkCommands, bridge: Name): Promise<readonly BridgePort[]> {
+  const links = await commands.ipJson(cmd`link`, cmd`show`, cmd`master`, bridge);
+  return (links as readonly { ifname: string; ifalias?: string }[]).flatMap(({ ifname, ifalias = '' }) => {
+    if (!ifname.startsWith(`${bridge}-`)) return [];
+    const hasPorts = ifalias.endsWith(portsSuffix);
+    const uid = hasPorts ? ifalias.slice(0, -portsSuffix.length) : ifalias;
+    return [{ host: Number(ifname.slice(bridge.length + 1)), uid, hasPorts }];
+  });
+}
+
+/** Creates the namespaces and veth pairs of the new links. */
+export async function createLinks(
+  commands: NetworkCommands,
+  bridge: Name,
+  links: readonly PodLink[],
+): Promise<void> {
+  const lines = links
+    .filter(({ isNew }) => isNew)
+    .flatMap(({ uid, host, hasPorts, namespacePath, interfaceName, ownNamespace }) => {
+      const port = portName(bridge, host);
+      return [
+        ...(ownNamespace === undefined ? [] : [cmd`netns add ${ownNamespace}`]),
+        cmd`link add name ${port} type veth peer name ${interfaceName} netns ${namespacePath}`,
+        cmd`link set ${port} alias "${uid}${hasPorts ? portsSuffix : cmd``}" master ${bridge} up`,
+        // Without hairpin mode, br_netfilter drops a packet that is translated back to its sender.
+        cmd`link set ${port} type bridge_slave hairpin on`,
+      ];
+    });
+  if (lines.length > 0) await commands.ip(lines);
+}
+
+/**
+ * Sets the addresses and routes inside the pods. Only new links get the default sysctls, so that these never
+ * overwrite a pod's own, which the runtime applies later. Returns a line for each sysctl that was rejected.
+ */
+export async function configureLinks(
+  commands: NetworkCommands,
+  blocks: readonly AddressBlock[],
+  links: readonly PodLink[],
+): Promise<readonly string[]> {
+  const lines = links.flatMap((link) => [
+    cmd`nsenter --net='${link.namespacePath}' sh -c '`,
+    ...(link.isNew ? defaultSysctls : []).map(
+      ([path, value]) =>
+        cmd`[ ! -e /proc/sys/${path} ] || echo ${value} 2>/dev/null >/proc/sys/${path} || echo "${link.uid} ${path}"`,
+    ),
+    cmd`exec ip -batch -' <<'END'`,
+    cmd`link set lo up`,
+    cmd`link set ${link.interfaceName} up`,
+    ...blocks.flatMap((block) => addressLines(block, link)),
+    cmd`END`,
+  ]);
+  const output = await commands.run(['sh', cmd`-es`], joinLines(lines));
+  return output.split('\n').filter((line) => line !== '');
+}
+
+function addressLines(block: AddressBlock, { host, interfaceName }: PodLink): readonly CommandText[] {
+  const [all, length, noDad] =
+    block.family === 'IPv4' ? [cmd`0.0.0.0/0`, 32, cmd``] : [cmd`::/0`, 128, cmd` nodad`];
+  return [
+    cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noDad}`,
+    cmd`route replace ${block.gateway} dev ${interfaceName} scope link`,
+    cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}`,
+  ];
+}
