@@ -4,8 +4,11 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
-import { readConfigurationFile } from './files/configuration-file.ts';
-import { usageError } from './options.ts';
+import {
+  configurationFileDefault,
+  configuredText,
+  explicitConfigurationFile,
+} from './files/configuration-file.ts';
 
 export type HostRole = 'server' | 'agent';
 
@@ -22,12 +25,10 @@ export function standardDataDirectory(role: HostRole): string {
  * @throws UserError if the configuration file is invalid
  */
 export function defaultDataDirectory(role: HostRole): string {
-  const file = readConfigurationFile();
-  const value = file?.entries.find(({ key }) => key === 'data-dir')?.value;
-  if (file === undefined || value === undefined) return standardDataDirectory(role);
-  if (value.shape !== 'scalar' || value.text === '')
-    throw usageError(`${value.location}: invalid data-dir: expected a path`);
-  return sharedDataDirectory(role, resolve(dirname(file.path), value.text));
+  const configured = configuredText('data-dir');
+  if (configured === undefined) return standardDataDirectory(role);
+  const file = explicitConfigurationFile() ?? configurationFileDefault;
+  return sharedDataDirectory(role, resolve(dirname(file), configured));
 }
 
 /**

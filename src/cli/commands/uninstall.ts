@@ -1,7 +1,12 @@
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
-import { installedPaths, uninstall, type UninstallOptions } from '../../host/admin/uninstall.ts';
+import {
+  foreignPaths,
+  installedPaths,
+  uninstall,
+  type UninstallOptions,
+} from '../../host/admin/uninstall.ts';
 
 /** Adds `drydock uninstall`, which removes the server and the agent from this host. */
 export function addUninstallCommand(program: Command): void {
@@ -21,7 +26,8 @@ First remove the host from its cluster, by running these on another server:
   kubectl delete node NAME
   drydock server remove NAME
 The program is removed too if install.sh installed it. /etc/drydock and a
-directory that was given with --data-dir are not removed.`,
+directory that was given with --data-dir are not removed. From the data-dir of
+the configuration file, only drydock's own files are removed.`,
     )
     .action(async (options: UninstallOptions & { readonly yes?: boolean }) => {
       const paths = installedPaths(options);
@@ -32,7 +38,9 @@ directory that was given with --data-dir are not removed.`,
       if (options.yes !== true) {
         throw new UserError(`this would permanently remove ${paths.join(', ')}: pass --yes to confirm`);
       }
+      const kept = foreignPaths();
       await uninstall(options);
       process.stdout.write(`removed ${paths.join(', ')}\n`);
+      if (kept.length > 0) process.stdout.write(`kept ${kept.join(', ')}\n`);
     });
 }

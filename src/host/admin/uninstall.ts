@@ -1,8 +1,10 @@
-import { existsSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
 import { cleanUpNode } from '../runtime/node-cleanup.ts';
-import { defaultDataDirectory } from '../machine-address.ts';
+import { defaultDataDirectory, holds, standardDataDirectory, type HostRole } from '../data-directory.ts';
+import { configuredText } from '../files/configuration-file.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { installDirectory, isInstalledFromArchive, scriptPath } from '../program.ts';
 import { requireStopped } from '../server/server-files.ts';
@@ -26,10 +28,46 @@ function programPaths(): readonly string[] {
   return isOwnLink ? [installLink, installDirectory] : [installDirectory];
 }
 
-/** Returns the units, the default data directories and the program files that `uninstall` would remove. */
+/** What a server and an agent create in their data directories. */
+const ownEntries = [
+  /^(server|agent|api-access)\.json$/,
+  /^(server|agent|chosen|restore)-token$/,
+  /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|snapshots|restoring|snapshot\.download|decisions\.jsonl.*)$/,
+  /^(agent-id|pods|images|isolation|volumes|memory|addresses|container-logs|LOCK\..+)$/,
+  /^(\w+-replaced|restored)-\d/,
+];
+
+/**
+ * Returns a role's data directory. One that the configuration file names may be a mount point or have other files, so
+ * only drydock's own entries are returned for it.
+ */
+function dataPaths(role: HostRole): readonly string[] {
+  const directory = defaultDataDirectory(role);
+  if (directory === standardDataDirectory(role)) return [directory];
+  if (!holds(role, directory)) return [];
+  const isInsideOther = roles.some((other) => directory === join(defaultDataDirectory(other), role));
+  if (isInsideOther) return [directory];
+  const own = readdirSync(directory).filter((name) => ownEntries.some((pattern) => pattern.test(name)));
+  // The role's JSON file goes last, so that an interrupted removal can be repeated.
+  return [...own.filter((name) => name !== `${role}.json`), `${role}.json`].map((name) =>
+    join(directory, name),
+  );
+}
+
+/** Returns the entries of the data directories that `uninstall` would leave in place. */
+export function foreignPaths(): readonly string[] {
+  const removed = new Set(roles.flatMap(dataPaths));
+  return roles
+    .map((role) => [role, defaultDataDirectory(role)] as const)
+    .filter(([role, directory]) => holds(role, directory) && !removed.has(directory))
+    .flatMap(([, directory]) => readdirSync(directory).map((name) => join(directory, name)))
+    .filter((path) => !removed.has(path));
+}
+
+/** Returns the units, the data directories and the program files that `uninstall` would remove. */
 export function installedPaths({ keepProgram }: UninstallOptions): readonly string[] {
   return [
-    ...roles.flatMap((role) => [unitPath(role), environmentPath(role), defaultDataDirectory(role)]),
+    ...roles.flatMap((role) => [unitPath(role), environmentPath(role), ...dataPaths(role)]),
     ...(keepProgram === true ? [] : programPaths()),
   ].filter((path) => existsSync(path));
 }
@@ -47,7 +85,9 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   for (const role of roles) await requireStopped(defaultDataDirectory(role), role);
   const agentDirectory = defaultDataDirectory('agent');
   const agent = readAgentConfig(agentDirectory);
-  if (agent !== undefined) await cleanUpNode(agentDirectory, agent, options.containerRuntimeEndpoint);
-  for (const path of paths) rmSync(path, { recursive: true, force: true });
+  const endpoint = options.containerRuntimeEndpoint ?? configuredText('container-runtime-endpoint');
+  if (agent !== undefined) await cleanUpNode(agentDirectory, agent, endpoint);
+  // List them again, because stopping and cleaning up create lock files.
+  for (const path of installedPaths(options)) rmSync(path, { recursive: true, force: true });
   if (units.length > 0) await systemctl('daemon-reload');
 }

@@ -6,7 +6,17 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseAllDocuments, type ErrorCode } from 'yaml';
+import {
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+  visit,
+  type Document,
+  type ErrorCode,
+} from 'yaml';
 
 import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
@@ -78,6 +88,14 @@ export function readConfigurationFile(
   return parseConfigurationFile(path, decodeText(bytes));
 }
 
+/** Returns the scalar value of a key, for a command that needs no other setting. @throws UserError */
+export function configuredText(key: string): string | undefined {
+  const value = readConfigurationFile()?.entries.find((entry) => entry.key === key)?.value;
+  if (value === undefined) return undefined;
+  if (value.shape === 'scalar' && value.text !== '') return value.text;
+  throw usageError(`${value.location}: invalid ${key}: expected one value`);
+}
+
 const readFailures: Readonly<Record<string, string>> = {
   ENOENT: 'it does not exist',
   EISDIR: 'it is a directory',
@@ -114,10 +132,14 @@ export function parseConfigurationFile(path: string, text: string): Configuratio
   const lineCounter = new LineCounter();
   const at = (offset = 0): string => `${path}:${Math.max(1, lineCounter.linePos(offset).line)}`;
   const documents = parseAllDocuments(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
-  for (const { errors, warnings } of documents) {
+  for (const document of documents) {
+    const { errors, warnings } = document;
     const problem = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
     if (problem === undefined) continue;
-    const offset = Math.min(problem.pos[0], text.trimEnd().length);
+    const offset = Math.min(
+      unclosedQuoteOf(document, problem.pos[0]) ?? problem.pos[0],
+      text.trimEnd().length,
+    );
     throw usageError(`${at(offset)}: invalid YAML: ${syntaxErrors[problem.code] ?? checkLayout}`);
   }
   const [document, second] = documents.filter(({ contents }) => !isEmpty(contents));
@@ -147,6 +169,17 @@ export function parseConfigurationFile(path: string, text: string): Configuratio
   const root = valueOf(document.contents, locate(document.contents), 0);
   if (root.shape === 'mapping') return { path, entries: root.entries };
   throw usageError(`${root.location}: expected settings: ${checkLayout}`);
+}
+
+/** Returns the start of the quoted scalar that ends at `offset`, where the library reports a missing quote. */
+function unclosedQuoteOf(document: Document, offset: number): number | undefined {
+  let start: number | undefined;
+  visit(document, {
+    Scalar(_, { type, range }) {
+      if (type?.startsWith('QUOTE') === true && range?.[1] === offset) start = range[0];
+    },
+  });
+  return start;
 }
 
 function isEmpty(node: unknown): boolean {
