@@ -14,7 +14,10 @@ export const architecture = arch() === 'x64' ? 'amd64' : arch();
 /**
  * Returns the capacity and system information that the kubelet reports. `directory` is its data directory.
  */
-export function describeMachine(directory: string): Pick<KubeletOptions, 'capacity' | 'nodeInfo'> {
+export function describeMachine(
+  directory: string,
+  maxPods = 110,
+): Pick<KubeletOptions, 'capacity' | 'nodeInfo'> {
   const { blocks, bsize } = statfsSync(directory);
   const inKi = (bytes: number): string => canonicalQuantity(`${Math.floor(bytes / 1024)}Ki`);
   return {
@@ -22,7 +25,7 @@ export function describeMachine(directory: string): Pick<KubeletOptions, 'capaci
       cpu: String(cpus().length),
       memory: inKi(totalmem()),
       'ephemeral-storage': inKi(blocks * bsize),
-      pods: '110',
+      pods: String(maxPods),
     },
     nodeInfo: {
       operatingSystem: type().toLowerCase(),

@@ -19,11 +19,11 @@ let nextPort = 23_310;
 
 function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): void {
   describe(`kubelet: ${name}`, () => {
-    const inWorld = async (work: (fixture: Fixture) => Promise<void>): Promise<void> => {
+    const inWorld = async (work: (fixture: Fixture) => Promise<void>, overrides = {}): Promise<void> => {
       const world = await createWorld();
       const logPort = nextPort++;
       try {
-        await world.run(() => withKubelet(world, logPort, work));
+        await world.run(() => withKubelet(world, logPort, work, overrides));
       } finally {
         await world.close();
       }
@@ -435,6 +435,28 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         expect(clock.monotonicMillis() - sinceMillis).toBeGreaterThanOrEqual(1_000);
         expect(status('victim')?.message).toContain('Threshold quantity: 300Mi, available: 200Mi');
       }));
+
+    if (createWorld === simWorld)
+      it('prefers the grace period of a signal to the general one', () =>
+        inWorld(
+          async ({ world, machine, apply, container, status, until }) => {
+            const { clock } = world.platform;
+            apply('victim', { does: 'run' });
+            await until('running', () => container('victim')?.state?.running);
+            const sinceMillis = clock.monotonicMillis();
+            machine.memoryAvailableBytes = 200 * 1024 * 1024;
+            await until('evicted', () => status('victim')?.phase === 'Failed');
+            expect(clock.monotonicMillis() - sinceMillis).toBeGreaterThanOrEqual(4_000);
+          },
+          {
+            eviction: {
+              hard: {},
+              soft: { 'memory.available': '300Mi' },
+              softGracePeriodSeconds: 1,
+              softGraceMillis: { 'memory.available': 4_000 },
+            },
+          },
+        ));
 
     if (createWorld === simWorld)
       it('evicts no second pod during the first one’s grace period', () =>

@@ -1,3 +1,4 @@
+import { isForKubelets } from '../../api/meta/kubelet-labels.ts';
 import { readRequest, requestBytes } from '../../api/certificates/request.ts';
 import { notFound } from '../../api/meta/errors.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
@@ -17,21 +18,6 @@ const leaseNamespace = 'kube-node-lease';
 const kubeletSigners: ReadonlySet<unknown> = new Set([
   'kubernetes.io/kubelet-serving',
   'kubernetes.io/kube-apiserver-client-kubelet',
-]);
-
-/** The labels that a kubelet may set on its node. */
-const kubeletLabels: ReadonlySet<string> = new Set([
-  'kubernetes.io/hostname',
-  'kubernetes.io/os',
-  'kubernetes.io/arch',
-  'topology.kubernetes.io/zone',
-  'topology.kubernetes.io/region',
-  'node.kubernetes.io/instance-type',
-  'failure-domain.beta.kubernetes.io/zone',
-  'failure-domain.beta.kubernetes.io/region',
-  'beta.kubernetes.io/instance-type',
-  'beta.kubernetes.io/os',
-  'beta.kubernetes.io/arch',
 ]);
 
 /**
@@ -194,10 +180,4 @@ function nodeProblem({ operation, object, old, name }: AdmissionRequest, node: s
   return equalJson(object.metadata.ownerReferences ?? [], old?.metadata.ownerReferences ?? [])
     ? undefined
     : `node "${node}" is not allowed to modify ownerReferences`;
-}
-
-function isForKubelets(label: string): boolean {
-  const domain = label.includes('/') ? label.split('/', 1)[0]! : '';
-  const isKubernetes = /(^|\.)(kubernetes|k8s)\.io$/.test(domain);
-  return !isKubernetes || kubeletLabels.has(label) || /(^|\.)(kubelet|node)\.kubernetes\.io$/.test(domain);
 }

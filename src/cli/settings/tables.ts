@@ -4,6 +4,8 @@ import { apiAccess } from './groups/api-access.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
 import { logging } from './groups/logging.ts';
 import { nodeNetwork } from './groups/node-network.ts';
+import { nodeResources } from './groups/node-resources.ts';
+import { node } from './groups/node.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
 import { serviceProxy } from './groups/service-proxy.ts';
@@ -25,6 +27,8 @@ const controlPlaneGroups = [
  */
 const nodeGroups = [
   // One group per line.
+  node,
+  nodeResources,
   containerRuntime,
   serviceProxy,
   nodeNetwork,

@@ -22,6 +22,7 @@ import { timingOf } from '../timing.ts';
 import { KnownServers } from './known-servers.ts';
 import { runAgentMaintenance, type MaintenanceAdapters } from './maintenance.ts';
 import { openAgentNetwork, type NetworkAdapters } from './network.ts';
+import { applyNodeMetadata, type NodeMetadata } from './node-metadata.ts';
 import { runRegisteredNode, type NodeLifecycle } from './node-registration.ts';
 import { maintainTunnels } from './tunnels.ts';
 
@@ -35,6 +36,8 @@ type AgentClients = Readonly<Record<'kubelet' | 'registration' | 'kube-proxy' | 
 export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
   /** A Platform that presents the client certificate of kube-proxy. */
   readonly proxyIdentity: Platform;
+  /** The configured labels and taints. If absent, the agent leaves those of an earlier start alone. */
+  readonly nodeMetadata?: NodeMetadata;
   readonly machine: Pick<
     KubeletOptions,
     'capacity' | 'nodeInfo' | 'machineUsage' | 'isMachineStopping' | 'memoryDirectory'
@@ -69,7 +72,7 @@ export async function startAgent(
   signal: AbortSignal,
 ): Promise<void> {
   const { nodeName, kubeletListen, podCidr, podNetwork } = settings;
-  const { observeClient = (client) => client } = adapters;
+  const { nodeMetadata, observeClient = (client) => client } = adapters;
   const servers = new KnownServers(settings);
   const clientOf = (identity: Platform): ApiClient =>
     createApiClient(identity, {
@@ -96,7 +99,14 @@ export async function startAgent(
   };
   const runRegistered = (each: AbortSignal): Promise<void> => {
     if (settings.registration === 'planned') return node.run(podCidr, each);
-    const claim = { nodeName, agentId: adapters.agentId(), address: kubeletListen.host, podCidr, podNetwork };
+    const claim = {
+      nodeName,
+      agentId: adapters.agentId(),
+      address: kubeletListen.host,
+      podCidr,
+      podNetwork,
+      nodeMetadata,
+    };
     return runRegisteredNode(platform, clients.registration, claim, node, each);
   };
   const runTunnels = (each: AbortSignal): Promise<void> =>
@@ -120,6 +130,11 @@ export async function startAgent(
     runRegistered,
     (each: AbortSignal) => runContained(platform, 'agent-maintenance', runMaintenance, each),
   ];
+  if (nodeMetadata !== undefined) {
+    const apply = (each: AbortSignal): Promise<void> =>
+      applyNodeMetadata(platform, clients.registration, { nodeName, metadata: nodeMetadata }, each);
+    tasks.push((each) => runContained(platform, 'node-metadata', apply, each));
+  }
   if (adapters.opensTunnels) tasks.push((each) => runContained(platform, 'tunnels', runTunnels, each));
   try {
     await runTogether(tasks, signal);

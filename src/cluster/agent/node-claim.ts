@@ -12,6 +12,7 @@ import { nodes } from '../../client/resources.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { PodNetworkMode } from '../settings.ts';
+import { metadataAnnotations, type NodeMetadata } from './node-metadata.ts';
 
 const podCidrTimeoutMillis = 30_000;
 const pollMillis = 50;
@@ -28,6 +29,8 @@ export interface NodeClaim {
   /** The agent's current pod CIDR. Undefined for an agent that joins and takes it from the cluster. */
   readonly podCidr: string | undefined;
   readonly podNetwork: PodNetworkMode;
+  /** A new Node has these from the start, so that no pod is scheduled before its taints apply. */
+  readonly nodeMetadata?: NodeMetadata | undefined;
 }
 
 /**
@@ -79,17 +82,22 @@ async function findNode(client: ApiClient, name: string): Promise<Node | undefin
   }
 }
 
-function createNode(client: ApiClient, { nodeName, agentId, podCidr, podNetwork }: NodeClaim): Promise<Node> {
+function createNode(client: ApiClient, claim: NodeClaim): Promise<Node> {
+  const { nodeName, agentId, podCidr, podNetwork, nodeMetadata } = claim;
   const isChosenByAgent = podNetwork === 'loopback';
   const annotations = {
     [agentIdAnnotation]: agentId,
+    ...(nodeMetadata && metadataAnnotations(nodeMetadata)),
     ...(podCidr !== undefined && !isChosenByAgent && { [previousPodCidrAnnotation]: podCidr }),
   };
   return client.resource(nodes).create({
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name: nodeName, annotations },
-    spec: podCidr !== undefined && isChosenByAgent ? { podCIDR: podCidr } : {},
+    metadata: { name: nodeName, annotations, ...(nodeMetadata && { labels: nodeMetadata.labels }) },
+    spec: {
+      ...(podCidr !== undefined && isChosenByAgent && { podCIDR: podCidr }),
+      ...(nodeMetadata && { taints: nodeMetadata.taints }),
+    },
   });
 }
 

@@ -20,6 +20,7 @@ import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 import { hasAddress } from '../../cluster/agent/known-servers.ts';
+import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
 import { changedAddresses, rejoinIfExpired } from './reopen-agent.ts';
 
 /** File name in the agent's data directory. */
@@ -67,6 +68,7 @@ export interface AgentOptions {
   readonly port?: number;
   /** Takes precedence over `port`. */
   readonly kubeletPort?: number;
+  readonly nodeMetadata?: NodeMetadata;
 }
 
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
@@ -101,7 +103,13 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   const { apiServers, podCidr } = await joinAsAgent(
     cluster,
     token,
-    { nodeName, address: host, podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined, podNetwork },
+    {
+      nodeName,
+      address: host,
+      podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined,
+      podNetwork,
+      nodeMetadata: options.nodeMetadata,
+    },
     {
       certificates: nodeCertificateFiles(pkiDirectory),
       hasClientCertificate: () => hasClientCertificate(pkiDirectory, nodeName),

@@ -6,6 +6,9 @@ import { followNodeAddress, type AddressAdapters } from '../../cluster/agent/add
 import { startAgent, type AgentAdapters } from '../../cluster/agent/agent.ts';
 import { KnownServers } from '../../cluster/agent/known-servers.ts';
 import type { ProxyMode } from '../../cluster/agent/network.ts';
+import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
+import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
+import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
@@ -33,6 +36,11 @@ export type AgentStartOptions = RuntimeChoice & {
   readonly podNetworkBackend: PodNetworkBackend;
   readonly nodeExternalIp?: string;
   readonly proxy: ProxyMode;
+  readonly nodeMetadata: NodeMetadata;
+  readonly maxPods?: number;
+  /** These two override the same keys of agent.json, resource by resource and signal by signal. */
+  readonly reserved: Reserved;
+  readonly eviction: EvictionPolicy;
   /** If set, the node keeps its address even if the host loses it. */
   readonly advertiseAddress?: string;
 };
@@ -54,13 +62,14 @@ export async function runAgent(
     const { podCidr, apiServers, fallbackServer } = readAgentConfig(directory) ?? first;
     const config = { ...first, podCidr, apiServers, fallbackServer, kubeletListen: { host, port } };
     // Check the port first, so that an agent that cannot listen leaves its data unchanged.
-    await checkPortsFree([config.kubeletListen], 'change --advertise-address, or the port in agent.json');
+    await checkPortsFree([config.kubeletListen], 'change --advertise-address or --kubelet-port');
     const adapters: AgentAdapters = {
       ...runtimeAdapters(platform, directory, config, options),
       dataDirectory: directory,
+      nodeMetadata: options.nodeMetadata,
       proxyIdentity,
       machine: {
-        ...describeMachine(directory),
+        ...describeMachine(directory, options.maxPods),
         ...memoryDirectoryFor(directory),
         machineUsage: readMachineUsage,
         isMachineStopping,
@@ -77,7 +86,7 @@ export async function runAgent(
       checkStaticPod: async (manifest) =>
         (await import('../../kubelet/pod/static-pod-validation.ts')).checkStaticPod(manifest),
     };
-    await startAgent(platform, config, adapters, stopping);
+    await startAgent(platform, withResources(config, options), adapters, stopping);
   };
   const servers = (): readonly Address[] => new KnownServers(readAgentConfig(directory) ?? first).all;
   const addresses: AddressAdapters = {
@@ -92,6 +101,20 @@ export async function runAgent(
   await withDirectoryLocked(platform, directory, () =>
     followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal),
   );
+}
+
+function withResources(config: AgentConfig, { reserved, eviction }: AgentStartOptions): AgentConfig {
+  const stored = config.eviction;
+  return {
+    ...config,
+    reserved: { ...config.reserved, ...reserved },
+    eviction: {
+      ...stored,
+      ...eviction,
+      hard: { ...stored?.hard, ...eviction.hard },
+      soft: { ...stored?.soft, ...eviction.soft },
+    },
+  };
 }
 
 function runtimeAdapters(

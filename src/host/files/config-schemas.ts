@@ -95,15 +95,26 @@ const thresholds: JSONSchemaType<EvictionThresholds> = {
   additionalProperties: false,
 };
 
-const seconds = { type: 'integer', minimum: 0, nullable: true } as const;
+const duration = { type: 'integer', minimum: 0, nullable: true } as const;
 
 const eviction: JSONSchemaType<Partial<EvictionPolicy>> = {
   type: 'object',
   properties: {
     hard: { ...thresholds, nullable: true },
     soft: { ...thresholds, nullable: true },
-    softGracePeriodSeconds: seconds,
-    maxPodGracePeriodSeconds: seconds,
+    softGracePeriodSeconds: duration,
+    softGraceMillis: {
+      type: 'object',
+      properties: {
+        'memory.available': duration,
+        'nodefs.available': duration,
+        'nodefs.inodesFree': duration,
+        'pid.available': duration,
+      },
+      required: [],
+      nullable: true,
+    },
+    maxPodGracePeriodSeconds: duration,
   },
   required: [],
   additionalProperties: false,

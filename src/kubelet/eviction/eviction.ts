@@ -34,6 +34,8 @@ export interface EvictionPolicy {
   readonly soft?: EvictionThresholds;
   /** How long a soft threshold must stay crossed before eviction. Defaults to 90. */
   readonly softGracePeriodSeconds?: number;
+  /** Replaces `softGracePeriodSeconds` for single signals. */
+  readonly softGraceMillis?: Readonly<Partial<Record<EvictionSignal, number>>>;
   /** Caps the termination grace period of soft evictions. Defaults to the pod's own grace period. */
   readonly maxPodGracePeriodSeconds?: number;
 }

@@ -165,7 +165,7 @@ export class Evictor {
     const sustained = soft.filter(({ signal }) => {
       const sinceMillis = this.#softSince.get(signal) ?? nowMillis;
       this.#softSince.set(signal, sinceMillis);
-      return nowMillis - sinceMillis >= waitSeconds * 1000;
+      return nowMillis - sinceMillis >= (policy.softGraceMillis?.[signal] ?? waitSeconds * 1000);
     });
     const softMillisMax = maxPodGracePeriodSeconds && maxPodGracePeriodSeconds * 1000;
     return [
