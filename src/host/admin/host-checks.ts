@@ -26,6 +26,7 @@ import { hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 import { checkFirewalls } from './firewall-check.ts';
+import { findVxlanProblem } from './vxlan-check.ts';
 
 /**
  * The result of a check. `lacking` means that drydock runs with a fallback or without the feature, and
@@ -55,6 +56,7 @@ export async function checkHost(serverUrl: string | undefined): Promise<readonly
     ...(await checkIsolation()),
     ...checkImageTools(),
     ...(await checkFirewalls()),
+    await checkVxlan(),
     ...(await checkPorts()),
     ...(serverUrl === undefined ? [] : [await checkClock(serverUrl)]),
   ];
@@ -180,6 +182,12 @@ function checkImageTools(): readonly Finding[] {
     checkTool('zstd', ['--version'], 'zstd', 'images with zstd layers cannot be unpacked'),
     checkTool('du', ['--version'], 'coreutils', 'the disk usage of containers is not measured'),
   ];
+}
+
+async function checkVxlan(): Promise<Finding> {
+  const problem = await findVxlanProblem();
+  const remedy = `pods cannot reach nodes in other subnets: ${problem?.remedy}`;
+  return finding('vxlan', problem === undefined ? 'good' : 'lacking', problem?.found ?? 'available', remedy);
 }
 
 async function checkPorts(): Promise<readonly Finding[]> {
