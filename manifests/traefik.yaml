@@ -107,6 +107,8 @@ spec:
             - --metrics.prometheus.entryPoint=metrics
             - --ping=true
             - --providers.kubernetesIngress=true
+            # By default, Traefik keeps sending requests to a deleted pod for up to 2 s.
+            - --providers.providersThrottleDuration=200ms
             # Copies the addresses of the Service below into the status of each Ingress.
             - --providers.kubernetesIngress.ingressEndpoint.publishedService=kube-system/traefik
             - --log.level=INFO

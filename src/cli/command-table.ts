@@ -41,6 +41,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     summary: 'run a worker node (kubelet and service proxy)',
     load: async () => (await import('./commands/agent.ts')).addAgentCommand,
   },
+  addon: {
+    summary: 'print the manifest of an add-on, such as Traefik',
+    load: async () => (await import('./commands/addon.ts')).addAddonCommand,
+  },
   cni: {
     summary: 'install the CNI plugin for containerd',
     load: async () => (await import('./commands/cni.ts')).addCniCommand,

@@ -53,11 +53,11 @@ export class HostedCluster {
    * Starts the first server or joins another one. On a host that has run one before, it restarts as after a
    * reboot.
    */
-  launchServer(host: TestHost): Launched {
+  launchServer(host: TestHost, moreFlags: readonly string[] = []): Launched {
     const { first, failover = 'fast', serverFlags = [] } = this.#options;
     const isNew = !this.#processes.has(host);
     const flags = host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
-    const process = this.#start(host, ['server', ...(isNew ? flags : []), ...serverFlags]);
+    const process = this.#start(host, ['server', ...(isNew ? flags : []), ...serverFlags, ...moreFlags]);
     const ready = async (): Promise<void> => {
       await process.waitForOutput('ready to serve client requests', startMillisMax);
       if (host === first && isNew) await process.waitForOutput('The cluster runs', startMillisMax);
