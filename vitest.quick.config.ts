@@ -15,6 +15,7 @@ const integration = [
   'hosts',
   'kubelet/runtime',
   'kubernetes',
+  'monitoring',
   'package',
   'sim/live',
   'upgrade',

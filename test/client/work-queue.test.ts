@@ -2,6 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { AssertionError } from '../../src/base/assert.ts';
+import { Metrics } from '../../src/base/metrics.ts';
+import { WorkQueueMetrics } from '../../src/client/client-metrics.ts';
 import { WorkQueue } from '../../src/client/work-queue.ts';
 import { FakeClock, settle } from './fake-platform.ts';
 
@@ -24,6 +26,25 @@ describe('WorkQueue', () => {
     expect(await queue.get()).toBe('a');
     queue.done('a');
     expect(queue.length).toBe(0);
+  });
+
+  it('measures waiting and working times', async () => {
+    const [clock, metrics] = [new FakeClock(), new Metrics()];
+    const queue = new WorkQueue(clock, { meter: metrics.group(WorkQueueMetrics).createMeter('q', clock) });
+    const valueOf = (name) =>
+      Number(new RegExp(`^workqueue_${name}{name="q"} (.*)`, 'm').exec(metrics.text())[1]);
+    for (const key of ['a', 'b', 'a']) queue.add(key);
+    await clock.advance(2000);
+    await queue.get();
+    queue.add('a');
+    await clock.advance(3000);
+    const names = ['adds_total', 'depth', 'queue_duration_seconds_sum', 'longest_running_processor_seconds'];
+    expect(names.map(valueOf)).toEqual([3, 2, 2, 3]);
+    queue.addRateLimited('a');
+    queue.done('a');
+    expect([...names, 'work_duration_seconds_sum', 'retries_total'].map(valueOf)).toEqual([3, 2, 2, 0, 3, 1]);
+    queue.shutDown();
+    expect(valueOf('depth')).toBe(0);
   });
 
   it('wakes a waiting worker', async () => {

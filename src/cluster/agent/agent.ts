@@ -2,6 +2,7 @@
 
 import type { Result } from '../../base/result.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import { Metrics } from '../../base/metrics.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
@@ -80,7 +81,10 @@ export async function startAgent(
       tls: 'mutual',
       userAgent: `drydock-agent/${nodeName}`,
     });
-  const [asNode, asProxy] = [clientOf(platform), clientOf(adapters.proxyIdentity)];
+  const [asNode, asProxy] = [
+    clientOf(platform),
+    clientOf({ ...adapters.proxyIdentity, metrics: proxyMetricsOf(platform) }),
+  ];
   const clients: AgentClients = {
     kubelet: observeClient(asNode, 'kubelet'),
     registration: observeClient(asNode, 'registration'),
@@ -143,6 +147,13 @@ export async function startAgent(
   }
 }
 
+class ProxyRegistry extends Metrics {}
+
+/** Returns the registry of the service proxy and its client, which a scraper can select apart from the kubelet's. */
+function proxyMetricsOf({ metrics }: Platform): Metrics | undefined {
+  return metrics?.group(ProxyRegistry);
+}
+
 /** Runs everything that depends on the pod CIDR, until `signal` aborts: network, runtime, kubelet and proxy. */
 async function runNode(
   platform: Platform,
@@ -164,6 +175,7 @@ async function runNode(
   );
   const thresholds = settings.mode === 'single-host' ? sharedEvictionThresholds : defaultEvictionThresholds;
   const runtime = containerd ?? (await adapters.openEmbeddedRuntime?.(podCidr, network.pods));
+  const proxyMetrics = proxyMetricsOf(platform);
   const kubelet = new Kubelet(platform, {
     ...runtime,
     ...(network.annotations !== undefined && {
@@ -172,6 +184,7 @@ async function runNode(
     ...adapters.machine,
     nodeName,
     client: clients.kubelet,
+    componentMetrics: new Map([['kube-proxy', () => Promise.resolve(proxyMetrics?.collect() ?? [])]]),
     listen: kubeletListen,
     advertise: kubeletListen,
     externalAddress,
@@ -189,16 +202,21 @@ async function runNode(
     ...(network.dns !== undefined &&
       (network.pods !== undefined || containerd === undefined) && { clusterDns: network.dns }),
   });
-  const proxy = new ServiceProxy(platform, {
-    client: clients['kube-proxy'],
-    nodeName,
-    backend: adapters.observeProxy?.(network.backend) ?? network.backend,
-    usesTopology: true,
-    healthCheckHost: kubeletListen.host,
-    addresses:
-      externalAddress === undefined ? undefined : { external: externalAddress, internal: kubeletListen.host },
-    isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
-  });
+  const proxy = new ServiceProxy(
+    { ...platform, metrics: proxyMetrics },
+    {
+      client: clients['kube-proxy'],
+      nodeName,
+      backend: adapters.observeProxy?.(network.backend) ?? network.backend,
+      usesTopology: true,
+      healthCheckHost: kubeletListen.host,
+      addresses:
+        externalAddress === undefined
+          ? undefined
+          : { external: externalAddress, internal: kubeletListen.host },
+      isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
+    },
+  );
   const repair = async (each: AbortSignal): Promise<void> =>
     runtime?.runtime && network.repair?.(runtime.runtime, each);
   await runTogether(
