@@ -4,13 +4,14 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vites
 
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
-import { configMaps, pods } from '../../src/client/resources.ts';
+import { configMaps, pods, secrets } from '../../src/client/resources.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { Writer } from '../hosts/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
+import { filesContaining } from './stored-files.ts';
 
 /** No other test uses these 30 ports and 32 loopback blocks. */
 const basePort = 17_840;
@@ -109,6 +110,22 @@ describe('a cluster created by the release', { ...requires('release'), timeout: 
     const stored = await listConfigMaps(client);
     expect(stored.map(({ metadata }) => metadata.name)).toEqual(expect.arrayContaining(writer.acknowledged));
     for (const serverClient of serverClients) expect(await listConfigMaps(serverClient)).toEqual(stored);
+  });
+
+  it('stores Secrets in plaintext until one command encrypts them and purges the files', async () => {
+    const data = { password: btoa('correct horse battery staple') };
+    const holders = () =>
+      servers.filter(
+        (name) => filesContaining(join(workspace.directory, 'cluster', name), data.password).length > 0,
+      );
+    await client.resource(secrets).create({ metadata: { name: 'login' }, data }, namespace);
+    await vi.waitFor(() => expect(holders()).toEqual(servers), polling);
+    const enable = () =>
+      workspace.run('current', 'secrets-encrypt', 'enable', '--kubeconfig', 'cluster/kubeconfig');
+    await vi.waitFor(async () => expect(await enable()).toContain('Secrets: enabled\n'), polling);
+    expect(holders()).toEqual([]);
+    for (const each of serverClients)
+      expect((await each.resource(secrets).get('login', namespace)).data).toEqual(data);
   });
 
   it('runs pods on the released agent, which is then upgraded without restarting them', async () => {

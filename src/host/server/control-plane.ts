@@ -5,6 +5,7 @@ import { createReadStream, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
+import { osCiphers } from '../../platform/os/crypto/ciphers.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -12,6 +13,7 @@ import { consoleFiles } from '../console-files.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { decisionLogName, openDecisionLog } from '../files/decision-log.ts';
 import type { ClusterCa } from '../pki/derived-cas.ts';
+import { deriveKeyEncryptionKey, recordKeyOfStore } from '../pki/key-encryption-key.ts';
 import { openServerTrust } from '../pki/server-trust.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 
@@ -46,6 +48,13 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
     apiServer: { files: consoleFiles(), compress: gzipIfLarge },
+    secretsEncryption: {
+      ciphers: osCiphers,
+      keyEncryptionKey: clusterCa && deriveKeyEncryptionKey(clusterCa.key),
+      keyFile: join(config.pkiDirectory, authorityKeyFile),
+      recordKeyId: (id) => recordKeyOfStore(directory, id),
+      purgeStore: host.purgeStore,
+    },
     readClusterKeys: () => ({
       authorityKey: readPkiFile(authorityKeyFile),
       tokenKey: readPkiFile(tokenKeyFile),
