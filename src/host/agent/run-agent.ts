@@ -23,12 +23,13 @@ import { describeMachine, memoryDirectoryFor } from '../machine.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { checkPortsFree } from '../ports.ts';
-import { openContainerd, type RuntimeChoice } from '../runtime/agent-runtime.ts';
+import { configureContainerdHosts, openContainerd, type RuntimeChoice } from '../runtime/agent-runtime.ts';
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
 import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
 import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
+import { excludeClusterFromProxy } from './proxy-exclusions.ts';
 import { upstreamServers } from './upstream-dns.ts';
 
 /** The options that agent.json does not store, so that they can change at each start. */
@@ -98,9 +99,10 @@ export async function runAgent(
       platform.logger.warn('a firewall drops the traffic of pods', { problem, remedy });
   }
   // Two agents with one data directory would stop each other's pods.
-  await withDirectoryLocked(platform, directory, () =>
-    followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal),
-  );
+  await withDirectoryLocked(platform, directory, () => {
+    void excludeClusterFromProxy(platform, first, servers, signal);
+    return followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal);
+  });
 }
 
 function withResources(config: AgentConfig, { reserved, eviction }: AgentStartOptions): AgentConfig {
@@ -128,10 +130,17 @@ function runtimeAdapters(
     async openContainerd() {
       const node = { nodeName: config.nodeName, dataDirectory: directory, hostIP: config.kubeletListen.host };
       const containerd = await openContainerd(platform, { ...options, runtime }, node);
+      if (containerd !== undefined) configureContainerdHosts(platform, directory, options.registries);
       return containerd && containerdNode(containerd);
     },
     openEmbeddedRuntime: (podCidr, network) =>
-      openNodeRuntime(platform, { directory, podCidr, choice: runtime, network }),
+      openNodeRuntime(platform, {
+        directory,
+        podCidr,
+        choice: runtime,
+        registries: options.registries,
+        network,
+      }),
     stopPods: (podCidr) =>
       cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
     changePodCidr(previous, podCidr) {

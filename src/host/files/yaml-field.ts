@@ -11,6 +11,8 @@ import { UserError } from '../../base/user-error.ts';
 import { certificateBlocks } from '../../platform/os/net/system-trust.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 
+const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
+
 interface YamlSource {
   readonly path: string;
   readonly document: Document;
@@ -40,12 +42,18 @@ export class YamlField {
     );
     for (const document of documents) {
       const [error] = document.errors;
-      if (error !== undefined) {
-        const hint = error.code === 'BAD_ALIAS' ? ': put * in quotes' : '';
-        throw fail(error.pos[0], yamlErrorMessage(error) + hint);
-      }
+      // The parser's messages for an alias and a tag quote the text, which may be a password.
+      const misread = [...document.errors, ...document.warnings].find(
+        ({ code }) => code === 'TAG_RESOLVE_FAILED' || (code === 'BAD_ALIAS' && error !== undefined),
+      );
+      if (misread !== undefined) throw fail(misread.pos[0], needsQuotes);
+      if (error !== undefined) throw fail(error.pos[0], yamlErrorMessage(error));
       const plain = toPlain(document);
-      if (!plain.ok) throw fail(plain.error.offset, plain.error.message);
+      if (plain.ok) continue;
+      throw fail(
+        plain.error.offset,
+        plain.error.message.startsWith('no anchor') ? needsQuotes : plain.error.message,
+      );
     }
     const [document, second] = documents;
     if (second !== undefined)

@@ -1,10 +1,13 @@
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
+import { noRegistries, type Registries } from '../../kubelet/runtime/images/registries.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
+import { readInput } from '../files/input-file.ts';
+import { writeContainerdHosts } from './containerd-hosts.ts';
 import type { RuntimeName } from './runtime-name.ts';
 
 export interface RuntimeChoice {
@@ -13,6 +16,8 @@ export interface RuntimeChoice {
    * Socket of a CRI runtime, as `unix:///PATH` or a path. Defaults to the first standard socket that exists.
    */
   readonly containerRuntimeEndpoint?: string;
+  /** The node's mirrors, CAs and credentials. */
+  readonly registries?: Registries | undefined;
 }
 
 /** The directory, in an agent's data directory, that has an entry for each pod under containerd. */
@@ -51,6 +56,7 @@ export async function openContainerd(
       hostIP,
       logDirectory: join(dataDirectory, containerdLogDirectory),
       logRoot,
+      registries: choice.registries,
     });
   } catch (error) {
     if (!(error instanceof RuntimeError)) throw error;
@@ -63,6 +69,20 @@ export async function openContainerd(
     platform.logger.warn('containerd is unusable, falling back to the embedded runtime', { problem });
     return undefined;
   }
+}
+
+/** Writes the node's mirrors and CAs for containerd, and warns if its configuration does not seem to use them. */
+export function configureContainerdHosts(
+  { logger }: Platform,
+  dataDirectory: string,
+  registries: Registries = noRegistries,
+): void {
+  const directory = resolve(dataDirectory, 'containerd', 'certs.d');
+  if (!writeContainerdHosts(directory, registries)) return;
+  if (readInput('/etc/containerd/config.toml')?.includes(directory) === true) return;
+  logger.warn('containerd uses the mirrors and CAs of registries.yaml only if it is configured to', {
+    remedy: `set config_path = "${directory}" in the registry section of its config.toml, and restart it`,
+  });
 }
 
 async function findSocket(platform: Platform, endpoint: string | undefined): Promise<string | undefined> {

@@ -2,6 +2,7 @@ import { delimiter, dirname, join } from 'node:path';
 
 import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
+import type { Registries } from '../../kubelet/runtime/images/registries.ts';
 import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
@@ -48,6 +49,7 @@ export async function openNodeRuntime(
     readonly directory: string;
     readonly podCidr: string;
     readonly choice: RuntimeName;
+    readonly registries?: Registries | undefined;
     /** The pod network. Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
     /** The host's /var/log, if container logs belong there. */
@@ -75,7 +77,7 @@ export async function openNodeRuntime(
       const severity = feature === 'limits' && isolation.level !== 'namespaces' ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
-    const images = await openImages(platform, directory, programPath);
+    const images = await openImages(platform, directory, programPath, options.registries);
     return {
       runtime: await EmbeddedRuntime.open(platform, {
         directory,
@@ -101,11 +103,13 @@ export async function openImages(
   platform: Platform,
   directory: string,
   toolPath = process.env['PATH'] ?? '',
+  registries?: Registries,
 ): Promise<ImageStore> {
   return await ImageStore.open(platform, {
     directory: join(directory, 'images'),
     architecture,
     toolPath,
+    registries,
     isRoot: process.getuid?.() === 0,
   });
 }

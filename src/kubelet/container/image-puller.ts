@@ -1,14 +1,12 @@
-import { mapOf } from '../../api/formats/json.ts';
 import type { Secret } from '../../api/types/core.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
-import { decodeBase64 } from '../../base/base64.ts';
-import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import type { KubeletTiming } from '../kubelet-options.ts';
 import type { Waiting } from '../pod/status.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
-import type { RegistryCredentials, Runtime } from '../runtime/runtime.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { keyringOf } from './pull-secrets.ts';
 
 export type ImageRequest = Pick<Container, 'name' | 'image' | 'imagePullPolicy'>;
 
@@ -46,12 +44,11 @@ export class ImagePuller {
       return err({ reason: 'InvalidImageName', message, delayMillis: imagePullBackoffMillis });
     }
     const policy = imagePullPolicy ?? defaultPolicy(image);
-    const credentials = credentialsFor(image, secrets);
     try {
       const imageRef = await this.#runtime.pullImage(image, {
         ...(policy === 'Always' && { always: true }),
         ...(policy === 'Never' && { never: true }),
-        ...(credentials !== undefined && { credentials }),
+        ...(secrets.length > 0 && { keyring: keyringOf(secrets) }),
       });
       this.#delays.delete(name);
       return ok(imageRef);
@@ -89,67 +86,9 @@ export function pullSecretsOf({ spec }: Pod): readonly string[] {
   return (spec.imagePullSecrets ?? []).flatMap(({ name = '' }) => (name === '' ? [] : [name]));
 }
 
-interface RegistryEntry {
-  readonly username?: string;
-  readonly password?: string;
-  /** `username:password` in base64. */
-  readonly auth?: string;
-  readonly registrytoken?: string;
-}
-
-const dockerHub = 'docker.io';
-
-/**
- * Returns the credentials from the secrets' Docker config entry that best matches the image's registry and
- * path.
- */
-export function credentialsFor(image: string, secrets: readonly Secret[]): RegistryCredentials | undefined {
-  const repository = `${registryOf(image)}/${pathOf(image)}`;
-  const found = secrets
-    .flatMap(entriesOf)
-    .map(([key, entry]) => ({ key: normalizeRegistryKey(key), entry }))
-    .filter(({ key }) => repository === key || repository.startsWith(`${key}/`))
-    .toSorted((a, b) => b.key.length - a.key.length)[0]?.entry;
-  if (found === undefined) return undefined;
-  if (found.registrytoken !== undefined) return { registryToken: found.registrytoken };
-  const [, user, secret] = /^([^:]*):([\s\S]*)$/.exec(textOf(found.auth ?? '')) ?? [];
-  return { username: found.username ?? user ?? '', password: found.password ?? secret ?? '' };
-}
-
-function entriesOf({ data = {} }: Secret): readonly (readonly [string, RegistryEntry])[] {
-  const { '.dockerconfigjson': config, '.dockercfg': legacy } = data;
-  try {
-    const parsed = JSON.parse(textOf(config ?? legacy ?? '')) as unknown;
-    const entries = config === undefined ? parsed : mapOf(parsed)['auths'];
-    return Object.entries(mapOf(entries)).map(([key, entry]) => {
-      const texts = Object.entries(mapOf(entry)).filter(([, value]) => typeof value === 'string');
-      return [key, Object.fromEntries(texts)];
-    });
-  } catch (error) {
-    // Ignore secrets that do not contain a Docker config.
-    if (error instanceof SyntaxError) return [];
-    throw error;
-  }
-}
-
-function normalizeRegistryKey(key: string): string {
-  const repository = key.replace(/^https?:\/\//, '').replace(/\/(?:v[12]\/?)?$/, '');
-  return repository === 'index.docker.io' ? dockerHub : repository;
-}
-
-function registryOf(image: string): string {
-  const [first = '', ...rest] = image.split('/');
-  return rest.length > 0 && /[.:]|^localhost$/.test(first) ? first : dockerHub;
-}
-
 /** Returns the repository path, without registry, tag and digest. */
 function pathOf(image: string): string {
   if (/^\/|:\/\//.test(image)) return '';
-  const registry = registryOf(image);
-  const path = image.startsWith(`${registry}/`) ? image.slice(registry.length + 1) : image;
+  const path = image.replace(/^(?:[^/]*[.:][^/]*|localhost)\//, '');
   return path.replace(/@.*$/, '').replace(/:[\w.-]*$/, '');
-}
-
-function textOf(base64: string): string {
-  return decodeUtf8(decodeBase64(base64) ?? emptyBytes);
 }

@@ -122,13 +122,19 @@ export interface PullOptions {
   readonly always?: boolean;
   /** Never contact a registry, and reject if the image is not present. */
   readonly never?: boolean;
-  readonly credentials?: RegistryCredentials;
+  /** The pod's credentials. */
+  readonly keyring?: Keyring;
 }
+
+/** Returns the credentials to try for a repository, in order. `registry` is a host with an optional port. */
+export type Keyring = (registry: string, repository: string) => readonly RegistryCredentials[];
 
 /** Credentials for a private registry. */
 export interface RegistryCredentials {
   readonly username?: string;
   readonly password?: string;
+  /** An OAuth 2 refresh token to use instead of the username and password. */
+  readonly identityToken?: string;
   /** A bearer token to use instead of the username and password. */
   readonly registryToken?: string;
 }

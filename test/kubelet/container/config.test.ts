@@ -1,13 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Secret } from '../../../src/api/types/core.ts';
 import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
-import { encodeBase64 } from '../../../src/base/base64.ts';
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { cgroupParentOf, containerResourcesOf } from '../../../src/kubelet/container/resources.ts';
 import { containerSecurityOf } from '../../../src/kubelet/container/security.ts';
 import { hostsFileOf } from '../../../src/kubelet/pod/hosts-file.ts';
-import { credentialsFor, ImagePuller } from '../../../src/kubelet/container/image-puller.ts';
+import { ImagePuller } from '../../../src/kubelet/container/image-puller.ts';
 import { defaultKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
 import { parseResolverFile, podSandboxConfigOf } from '../../../src/kubelet/pod/sandbox-config.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
@@ -184,27 +181,4 @@ describe('images', () => {
     for (const image of ['Not An Image', 'UPPER/case', 'a::b'])
       expect((await failure(image))?.[0]).toBe('InvalidImageName');
   });
-
-  it('use the most specific registry credentials', () => {
-    const auth = (text: string) => encodeBase64(encodeUtf8(text));
-    const auths = {
-      'https://index.docker.io/v1/': { auth: auth('hub:h:1') },
-      'r.io': { username: 'all', password: 'p' },
-      'r.io/team': { username: 'team', password: 'q' },
-    };
-    const data = { '.dockerconfigjson': auth(JSON.stringify({ auths })) };
-    const secrets = [{ data }, { data: {} }] as unknown as readonly Secret[];
-    expect(credentialsFor('nginx', secrets)).toEqual({ username: 'hub', password: 'h:1' });
-    expect(credentialsFor('r.io/x:1', secrets)).toEqual({ username: 'all', password: 'p' });
-    expect(credentialsFor('r.io/team/x:1', secrets)).toEqual({ username: 'team', password: 'q' });
-    expect(credentialsFor('q.io/team/x:1', secrets)).toBeUndefined();
-  });
-
-  it.each(['null', '{"auths":{"r.io":null}}', '{"auths":{"r.io":{"auth":1,"password":[]}}}'])(
-    'finds no password in %s',
-    (text) => {
-      const secret = { data: { '.dockerconfigjson': btoa(text) } } as unknown as Secret;
-      expect(credentialsFor('r.io/x', [secret])?.password ?? '').toBe('');
-    },
-  );
 });

@@ -234,7 +234,10 @@ describe('image volumes', () => {
       pull.mockResolvedValue('sha256:data');
       await world.platform.clock.sleep(20_000);
       expect(container('web').ready).toBe(true);
-      expect(pull).toHaveBeenLastCalledWith({ always: true, credentials: { username: 'u', password: 'p' } });
+      expect(pull).toHaveBeenLastCalledWith({ always: true, keyring: expect.any(Function) });
+      expect(pull.mock.lastCall[0].keyring('example.com', 'data')).toEqual([
+        { username: 'u', password: 'p' },
+      ]);
       const image = { imageRef: 'sha256:data', subPath: 'models' };
       expect(configs[0].mounts[0]).toEqual({ hostPath: '', image, containerPath: '/data', readOnly: true });
     }));

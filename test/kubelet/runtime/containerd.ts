@@ -165,6 +165,8 @@ state = "${directory}/state"
 [${cri}]
   restrict_oom_score_adj = true
   sandbox_image = "${pauseImage}"
+  [${cri}.registry]
+    config_path = "${directory}/certs.d"
   [${cri}.cni]
     bin_dir = "${directory}/cni"
     conf_dir = "${directory}/cni"

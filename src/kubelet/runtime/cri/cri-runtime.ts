@@ -18,6 +18,8 @@ import { HostLogs, podLogName } from '../host-logs.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
 import { readContainerLog } from '../log-reader.ts';
 import { measureLog } from '../log-usage.ts';
+import { noRegistries, type Registries } from '../images/registries.ts';
+import { pullAttempts } from './pull-credentials.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   AttachOptions,
@@ -70,6 +72,8 @@ export interface CriRuntimeOptions {
   readonly hostIP: string;
   /** The size at which a container log is rotated. Defaults to that of the embedded runtime. */
   readonly logBytesMax?: number;
+  /** Supplies the node's credentials. The runtime has its own configuration of mirrors and CAs. */
+  readonly registries?: Registries | undefined;
 }
 
 /** The timeout of an image pull, long enough for a large image on a slow link. */
@@ -197,15 +201,16 @@ export class CriRuntime implements Runtime {
     const known = options.always === true ? undefined : await this.#imageStatus(image);
     if (known !== undefined) return known.id;
     if (options.never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
-    try {
-      const request = { image: { image }, auth: options.credentials };
-      return (await this.#client.call('PullImage', request, pullMillisMax)).imageRef;
-    } catch (error) {
-      if (!(error instanceof RuntimeError)) throw error;
-      throw new RuntimeError('ImagePull', `failed to pull image "${image}": ${error.message}`, {
-        cause: error,
-      });
+    const reasons = new Set<string>();
+    for (const auth of pullAttempts(this.#options.registries ?? noRegistries, image, options.keyring)) {
+      try {
+        return (await this.#client.call('PullImage', { image: { image }, auth }, pullMillisMax)).imageRef;
+      } catch (error) {
+        if (!(error instanceof RuntimeError)) throw error;
+        reasons.add(error.message);
+      }
     }
+    throw new RuntimeError('ImagePull', `failed to pull image "${image}": ${[...reasons].join(' | ')}`);
   }
 
   async listImages(): Promise<readonly RuntimeImage[]> {

@@ -364,7 +364,13 @@ export const imageService = {
       image: part(1, ImageSpec),
       auth: part(
         2,
-        message('AuthConfig', { username: string(1), password: string(2), registry_token: string(6) }),
+        message('AuthConfig', {
+          username: string(1),
+          password: string(2),
+          server_address: string(4),
+          identity_token: string(5),
+          registry_token: string(6),
+        }),
       ),
     }),
     message('PullImageResponse', { image_ref: string(1) }),

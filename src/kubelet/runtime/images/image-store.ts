@@ -1,20 +1,27 @@
-import { sha256 } from '@noble/hashes/sha2.js';
-
-import { decodeUtf8, encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { openEmpty, readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
+import { readFileIfExists, removeIfExists, writeFileAtomically } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
-import type { ImageFilesystem, PullOptions, RegistryCredentials, RuntimeImage } from '../runtime.ts';
+import type { ImageFilesystem, Keyring, PullOptions, RuntimeImage } from '../runtime.ts';
+import {
+  blobPath,
+  chunksOf,
+  digestOf,
+  downloadBlob,
+  removeDrafts,
+  type ImageSource,
+} from './blob-download.ts';
 import { LayerTools } from './layer-tools.ts';
 import type { LayerToolsOptions } from './layer-tools.ts';
 import { removeLayer, unpackLayer } from './layer-unpacker.ts';
 import type { LayerUnpacker } from './layer-unpacker.ts';
 import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
-import type { Descriptor, ImageConfig } from './manifest.ts';
+import type { ImageConfig } from './manifest.ts';
 import { parseReference } from './reference.ts';
 import type { ImageReference } from './reference.ts';
+import { noRegistries, type Registries } from './registries.ts';
 import { RegistryClient } from './registry-client.ts';
 
 export interface ImageStoreOptions extends LayerToolsOptions {
@@ -22,6 +29,8 @@ export interface ImageStoreOptions extends LayerToolsOptions {
   readonly directory: string;
   /** The architecture in Go's naming, such as amd64 or arm64. */
   readonly architecture: string;
+  /** The node's mirrors, CAs and credentials. */
+  readonly registries?: Registries | undefined;
 }
 
 /** An image that is ready to be used by a container. */
@@ -48,13 +57,6 @@ interface StoredImage {
   readonly retiredLayers?: readonly string[];
 }
 
-/** A source of manifests and blobs: a registry or an OCI layout on disk. */
-interface ImageSource {
-  manifest(version: string): Promise<Uint8Array>;
-  blob(digest: string): Promise<AsyncIterable<Uint8Array>>;
-}
-
-const chunkBytes = 1024 * 1024;
 /** Layer names are short, because all of an image's must fit in one mount option of 4096 bytes. */
 const layerNameLength = 16;
 /**
@@ -123,7 +125,7 @@ export class ImageStore {
   }
 
   /** Pulls an image according to the options and returns its ID. */
-  async pull(image: string, { always, never, credentials }: PullOptions = {}): Promise<string> {
+  async pull(image: string, { always, never, keyring }: PullOptions = {}): Promise<string> {
     const reference = parseReference(image);
     if (reference === undefined) throw new RuntimeError('ImagePull', `invalid image reference "${image}"`);
     // Reload, because `drydock image import` may have added the image.
@@ -131,11 +133,11 @@ export class ImageStore {
     const known = this.#find(image);
     if (known !== undefined && always !== true) {
       if (never !== true && known.layerFormat === undefined)
-        await this.#upgradeOnce(known, reference, credentials);
+        await this.#upgradeOnce(known, reference, keyring);
       return known.id;
     }
     if (never === true) throw new RuntimeError('ImagePull', `image "${image}" is not on this node`);
-    return await this.#pullFromRegistry(reference, credentials);
+    return await this.#pullFromRegistry(reference, keyring);
   }
 
   /**
@@ -153,7 +155,7 @@ export class ImageStore {
     const blobOf = (digest: string): string => `blobs/${digest.replace(':', '/')}`;
     const source: ImageSource = {
       manifest: (digest) => read(blobOf(digest)),
-      blob: (digest) => Promise.resolve(chunksOf(disk, `${directory}/${blobOf(digest)}`)),
+      blob: (digest, start) => chunksOf(disk, `${directory}/${blobOf(digest)}`, start),
     };
     const names: string[] = [];
     const index = parseManifest(await read('index.json'));
@@ -179,6 +181,8 @@ export class ImageStore {
       await this.#write();
       await this.#removeUnusedLayers(allLayersOf(removed), this.#images);
       await removeIfExists(this.#platform.disk, this.#blobPath(removed.id));
+      // Images are removed when the disk is nearly full.
+      await removeDrafts(this.#platform.disk, this.#blobs);
       this.#upgrades.delete(removed.id);
     });
   }
@@ -207,11 +211,13 @@ export class ImageStore {
       if (!used.has(layer)) await removeLayer(this.#unpacker, this.#layerPath(layer));
   }
 
-  async #pullFromRegistry(
-    reference: ImageReference,
-    credentials: RegistryCredentials | undefined,
-  ): Promise<string> {
-    const registry = new RegistryClient(this.#platform, reference, credentials);
+  async #pullFromRegistry(reference: ImageReference, keyring: Keyring | undefined): Promise<string> {
+    const registry = new RegistryClient(
+      this.#platform,
+      reference,
+      this.#options.registries ?? noRegistries,
+      keyring,
+    );
     return await this.#serialized(() =>
       this.#addImage(registry, reference.version, reference.name).finally(() => registry.close()),
     );
@@ -224,7 +230,7 @@ export class ImageStore {
   async #upgradeOnce(
     { id, digests }: StoredImage,
     { registry, repository, name }: ImageReference,
-    credentials: RegistryCredentials | undefined,
+    keyring: Keyring | undefined,
   ): Promise<void> {
     const pinned = parseReference(
       digests.find((each) => each.startsWith(`${registry}/${repository}@`)) ?? '',
@@ -232,7 +238,7 @@ export class ImageStore {
     if (pinned === undefined) return;
     const upgrade = async (): Promise<void> => {
       try {
-        await this.#pullFromRegistry(pinned, credentials);
+        await this.#pullFromRegistry(pinned, keyring);
       } catch (error) {
         if (!(error instanceof RuntimeError || error instanceof DiskError)) throw error;
         this.#platform.logger.warn(
@@ -270,14 +276,14 @@ export class ImageStore {
     if ('manifests' in parsed)
       throw new RuntimeError('ImagePull', `${name} has nested image indexes, which are not supported`);
     const { config, layers } = parsed;
-    await this.#fetch(source, config, name);
+    await downloadBlob(this.#platform.disk, this.#blobs, source, config, name);
     const layerNames: string[] = [];
     let chain = `format ${layerFormat}`;
     for (const layer of layers) {
       chain = digestOf(encodeUtf8(`${chain} ${layer.digest}`));
       const layerName = chain.slice('sha256:'.length).slice(0, layerNameLength);
       if (!(await this.#platform.disk.exists(this.#layerPath(layerName)))) {
-        await this.#fetch(source, layer, name);
+        await downloadBlob(this.#platform.disk, this.#blobs, source, layer, name);
         const lower = layerNames.map((each) => this.#layerPath(each));
         await unpackLayer(this.#unpacker, this.#blobPath(layer.digest), this.#layerPath(layerName), lower);
         await removeIfExists(this.#platform.disk, this.#blobPath(layer.digest));
@@ -308,40 +314,13 @@ export class ImageStore {
     return image.id;
   }
 
-  /** Downloads and verifies a blob, unless it is already on disk. */
-  async #fetch(source: ImageSource, { digest, size }: Descriptor, name: string): Promise<void> {
-    const { disk } = this.#platform;
-    const path = this.#blobPath(digest);
-    if (await disk.exists(path)) return;
-    await disk.makeDirectory(`${this.#options.directory}/blobs`);
-    const file = await openEmpty(disk, `${path}.draft`);
-    const hash = sha256.create();
-    let offset = 0;
-    try {
-      for await (const chunk of await source.blob(digest)) {
-        if (offset + chunk.length > size) {
-          throw new RuntimeError(
-            'ImagePull',
-            `image "${name}" is damaged: ${digest} is longer than the ${size} bytes that its manifest states`,
-          );
-        }
-        hash.update(chunk);
-        await file.write(offset, chunk);
-        offset += chunk.length;
-      }
-      await file.sync();
-    } finally {
-      await file.close();
-    }
-    requireDigest(digest, `sha256:${toHex(hash.digest())}`, name);
-    await disk.rename(`${path}.draft`, path);
-    await disk.syncDirectory(`${this.#options.directory}/blobs`);
-  }
-
   #find(image: string): StoredImage | undefined {
     const name = parseReference(image)?.name ?? image;
-    return this.#images.find(
-      ({ id, tags, digests }) => id === image || tags.includes(name) || digests.includes(name),
+    // Earlier releases stored `index.docker.io/…` as it was written.
+    const isNamed = (each: string): boolean =>
+      each === name || (each.startsWith('index.docker.io/') && parseReference(each)?.name === name);
+    return this.#images.findLast(
+      ({ id, tags, digests }) => id === image || tags.some(isNamed) || digests.some(isNamed),
     );
   }
 
@@ -363,8 +342,12 @@ export class ImageStore {
     await writeFileAtomically(disk, this.#options.directory, 'images.json', text);
   }
 
+  get #blobs(): string {
+    return `${this.#options.directory}/blobs`;
+  }
+
   #blobPath(digest: string): string {
-    return `${this.#options.directory}/blobs/${digest.replace(':', '-')}`;
+    return blobPath(this.#blobs, digest);
   }
 
   #layerPath(name: string): string {
@@ -376,27 +359,10 @@ function allLayersOf({ layers, retiredLayers = [] }: StoredImage): readonly stri
   return [...layers, ...retiredLayers];
 }
 
-function digestOf(bytes: Uint8Array): string {
-  return `sha256:${toHex(sha256(bytes))}`;
-}
-
 function requireDigest(expected: string, found: string, name: string): void {
   if (expected === found) return;
   throw new RuntimeError(
     'ImagePull',
     `image "${name}" is damaged: expected digest ${expected}, got ${found}`,
   );
-}
-
-async function* chunksOf(disk: Platform['disk'], path: string): AsyncGenerator<Uint8Array> {
-  const file = await disk.open(path, 'read');
-  try {
-    for (let offset = 0; ; offset += chunkBytes) {
-      const chunk = await file.read(offset, chunkBytes);
-      if (chunk.length > 0) yield chunk;
-      if (chunk.length < chunkBytes) return;
-    }
-  } finally {
-    await file.close();
-  }
 }

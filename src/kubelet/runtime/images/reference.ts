@@ -12,6 +12,8 @@ export interface ImageReference {
   readonly name: string;
 }
 
+export const dockerHub = 'docker.io';
+
 const part = '[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*';
 const referencePattern = new RegExp(
   `^((?:${part}/)*${part})(?::([\\w][\\w.-]{0,127}))?(?:@(sha256:[0-9a-f]{64}))?$`,
@@ -22,11 +24,12 @@ export function parseReference(text: string): ImageReference | undefined {
   const slash = text.indexOf('/');
   const first = slash < 0 ? '' : text.slice(0, slash);
   const hasRegistry = /[.:]/.test(first) || first === 'localhost';
-  const registry = hasRegistry ? first : 'docker.io';
+  if (hasRegistry && !isRegistry(first)) return undefined;
+  const registry = hasRegistry && first !== 'index.docker.io' ? first : dockerHub;
   const match = referencePattern.exec(hasRegistry ? text.slice(slash + 1) : text);
   if (match === null) return undefined;
   const [, path = '', tag = 'latest', digest] = match;
-  const repository = registry === 'docker.io' && !path.includes('/') ? `library/${path}` : path;
+  const repository = registry === dockerHub && !path.includes('/') ? `library/${path}` : path;
   const version = digest ?? tag;
   return {
     registry,
@@ -34,4 +37,13 @@ export function parseReference(text: string): ImageReference | undefined {
     version,
     name: `${registry}/${repository}${digest === undefined ? ':' : '@'}${version}`,
   };
+}
+
+function isRegistry(text: string): boolean {
+  try {
+    return /^([\w.-]+|\[[\da-f:]+\])(:\d+)?$/i.test(text) && new URL(`https://${text}`).host !== '';
+  } catch (error) {
+    if (error instanceof TypeError) return false;
+    throw error;
+  }
 }

@@ -1,168 +1,133 @@
-import { textOf } from '../../../api/formats/json.ts';
-import { encodeBase64 } from '../../../base/base64.ts';
-import { emptyBytes, encodeUtf8, readAllBytes } from '../../../base/bytes.ts';
-import type { Timer } from '../../../platform/clock.ts';
 import { NetworkError } from '../../../platform/errors.ts';
-import type { HttpResponse } from '../../../platform/http.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { RuntimeError } from '../runtime.ts';
-import type { RegistryCredentials } from '../runtime.ts';
-import { manifestTypes, parseDocument } from './manifest.ts';
+import { RuntimeError, type Keyring } from '../runtime.ts';
+import { digestOf, type ImageSource } from './blob-download.ts';
+import { EndpointClient } from './endpoint-client.ts';
+import { manifestTypes, parseManifest } from './manifest.ts';
 import type { ImageReference } from './reference.ts';
+import { endpointsOf, type Registries } from './registries.ts';
+import { readDocument, RegistryError, type RegistryResponse } from './registry-http.ts';
 
-const jsonBytesMax = 4 * 1024 * 1024;
-const redirectsMax = 5;
-/** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
-const idleMillisMax = 60_000;
+/** How often a broken download is resumed at one endpoint: in total, and in a row without receiving anything. */
+const resumesMax = 200;
+const fruitlessResumesMax = 3;
+const resumeDelayMillis = 250;
 
-/** Fetches from one repository of a registry (OCI distribution spec, `/v2/`). */
-export class RegistryClient {
+const remedies: Readonly<Partial<Record<NetworkError['code'], string>>> = {
+  EUNTRUSTED: "; check the system trust store, and the registry's tls settings in registries.yaml",
+  ENOTLS: '; to use plain HTTP, give the registry an http:// endpoint in registries.yaml',
+};
+
+/** Fetches one image from the first of its endpoints that has it. */
+export class RegistryClient implements ImageSource {
   readonly #platform: Platform;
-  /** Aborts the request in progress. */
-  #current: AbortController | undefined;
-  readonly #reference: ImageReference;
-  readonly #credentials: RegistryCredentials;
-  #authorization: string | undefined;
+  readonly #name: string;
+  /** The endpoint that last succeeded is first, so that a pull waits for a dead mirror only once. */
+  #endpoints: readonly EndpointClient[];
 
-  constructor(platform: Platform, reference: ImageReference, credentials: RegistryCredentials = {}) {
+  constructor(platform: Platform, reference: ImageReference, registries: Registries, keyring?: Keyring) {
     this.#platform = platform;
-    this.#reference = reference;
-    this.#credentials = credentials;
-    if (credentials.registryToken !== undefined) this.#authorization = `Bearer ${credentials.registryToken}`;
+    this.#name = reference.name;
+    this.#endpoints = endpointsOf(registries, reference).map(
+      (endpoint) => new EndpointClient(platform, registries, endpoint, keyring),
+    );
   }
 
   async manifest(version: string): Promise<Uint8Array> {
-    return await collect(this.#bodyOf(await this.#get(`manifests/${version}`, manifestTypes.join(', '))));
+    const failures: string[] = [];
+    for (const endpoint of this.#endpoints) {
+      try {
+        const response = await endpoint.get(`manifests/${version}`, { accept: manifestTypes.join(', ') });
+        const bytes = await readDocument(response);
+        // A mirror that returns a login page or other content must not keep the next endpoint from being tried.
+        parseManifest(bytes);
+        if (version.startsWith('sha256:') && digestOf(bytes) !== version)
+          throw new RegistryError(
+            `the manifest is damaged: expected digest ${version}, got ${digestOf(bytes)}`,
+          );
+        this.#prefer(endpoint, failures);
+        return bytes;
+      } catch (error) {
+        failures.push(describe(endpoint, error));
+      }
+    }
+    throw this.#failure(failures);
   }
 
-  async blob(digest: string): Promise<AsyncIterable<Uint8Array>> {
-    return this.#bodyOf(await this.#get(`blobs/${digest}`, '*/*'));
+  async *blob(digest: string, start: number): AsyncGenerator<Uint8Array> {
+    const failures: string[] = [];
+    let offset = start;
+    for (const endpoint of this.#endpoints) {
+      let hasBegun = false;
+      for (let resumes = 0, fruitless = 0; ; resumes++) {
+        const before = offset;
+        try {
+          const headers = { accept: '*/*', ...(offset > 0 && { range: `bytes=${offset}-` }) };
+          const response = await endpoint.get(`blobs/${digest}`, headers);
+          if (!hasBegun) this.#prefer(endpoint, failures);
+          hasBegun = true;
+          for await (const chunk of bytesFrom(response, offset)) {
+            offset += chunk.length;
+            yield chunk;
+          }
+          return;
+        } catch (error) {
+          const failure = describe(endpoint, error);
+          fruitless = offset > before ? 0 : fruitless + 1;
+          if (!hasBegun || fruitless === fruitlessResumesMax || resumes === resumesMax) {
+            failures.push(failure);
+            break;
+          }
+          await this.#platform.clock.sleep(fruitless * resumeDelayMillis);
+        }
+      }
+    }
+    throw this.#failure(failures);
+  }
+
+  abandonEndpoint(): boolean {
+    if (this.#endpoints.length === 1) return false;
+    this.#endpoints[0]!.close();
+    this.#endpoints = this.#endpoints.slice(1);
+    return true;
   }
 
   /** Aborts a response that has not been read completely. */
   close(): void {
-    this.#current?.abort();
+    for (const endpoint of this.#endpoints) endpoint.close();
   }
 
-  #begin(): AbortSignal {
-    this.close();
-    this.#current = new AbortController();
-    return this.#current.signal;
+  #prefer(endpoint: EndpointClient, failures: readonly string[]): void {
+    if (failures.length === 0) return;
+    this.#endpoints = [endpoint, ...this.#endpoints.filter((each) => each !== endpoint)];
+    const fields = { image: this.#name, endpoint: endpoint.name, problem: failures.join(' | ') };
+    this.#platform.logger.info('registry endpoint failed, using the next one', fields);
   }
 
-  async *#bodyOf({ body }: HttpResponse): AsyncGenerator<Uint8Array> {
-    const wait = (): Timer => this.#platform.clock.setTimer(idleMillisMax, () => this.close());
-    let idleTimer = wait();
-    try {
-      for await (const chunk of body instanceof Uint8Array ? [body] : body) {
-        idleTimer.cancel();
-        yield chunk;
-        idleTimer = wait();
-      }
-    } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
-      throw new RuntimeError(
-        'ImagePull',
-        `cannot pull ${this.#reference.name}: the response was interrupted or timed out: ${error.message}`,
-      );
-    } finally {
-      idleTimer.cancel();
-    }
-  }
-
-  async #get(path: string, accept: string): Promise<HttpResponse> {
-    const { registry, repository, name } = this.#reference;
-    const host = registry === 'docker.io' ? 'registry-1.docker.io' : registry;
-    // As in other runtimes, a registry on the loopback interface is reached over plain HTTP.
-    const scheme = /^(localhost|127\.[\d.]+)(:|$)/.test(host) ? 'http' : 'https';
-    const url = urlOf(`${scheme}://${host}/v2/${repository}/${path}`);
-    let response = await this.#request(url, { accept });
-    if (response.status === 401) {
-      this.#authorization = await this.#authenticate(response.headers['www-authenticate'] ?? '');
-      response = await this.#request(url, { accept });
-    }
-    if (response.status === 200) return response;
-    const what = response.status === 404 ? 'not found' : `the registry returned status ${response.status}`;
-    throw new RuntimeError('ImagePull', `cannot pull ${name}: ${what} (${url.href})`);
-  }
-
-  async #request(url: URL, headers: Readonly<Record<string, string>>): Promise<HttpResponse> {
-    let target = url;
-    for (let redirects = 0; redirects <= redirectsMax; redirects++) {
-      const isOwn = target.host === url.host && this.#authorization !== undefined;
-      const response = await this.#send(target, {
-        ...headers,
-        // Do not send the credentials to another host, such as a blob store.
-        ...(isOwn && { authorization: this.#authorization! }),
-      });
-      const { location } = response.headers;
-      if (response.status < 300 || response.status > 399 || location === undefined) return response;
-      target = urlOf(location, target);
-    }
-    throw new RuntimeError('ImagePull', `too many redirects from ${url.href}`);
-  }
-
-  async #send(url: URL, headers: Readonly<Record<string, string>>): Promise<HttpResponse> {
-    const isPlain = url.protocol === 'http:';
-    const address = { host: url.hostname, port: Number(url.port || (isPlain ? 80 : 443)) };
-    const request = {
-      method: 'GET',
-      path: url.pathname + url.search,
-      headers: { host: url.host, 'user-agent': 'drydock', ...headers },
-      body: emptyBytes,
-    };
-    try {
-      const tls = isPlain ? 'none' : { ca: '', serverName: url.hostname };
-      return await this.#platform.network.http.request(address, request, { tls, signal: this.#begin() });
-    } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
-      throw new RuntimeError('ImagePull', `cannot pull ${this.#reference.name}: ${error.message}`, {
-        cause: error,
-      });
-    }
-  }
-
-  /** Responds to a WWW-Authenticate challenge and returns the Authorization header to use. */
-  async #authenticate(challenge: string): Promise<string> {
-    const { username, password } = this.#credentials;
-    const basic =
-      username === undefined
-        ? undefined
-        : `Basic ${encodeBase64(encodeUtf8(`${username}:${password ?? ''}`))}`;
-    const [, realm] = /\brealm="([^"]*)"/.exec(challenge) ?? [];
-    if (!/^bearer /i.test(challenge) || realm === undefined) {
-      if (basic !== undefined) return basic;
-      throw new RuntimeError(
-        'ImagePull',
-        `cannot pull ${this.#reference.name}: the registry requires credentials; add a Secret to imagePullSecrets`,
-      );
-    }
-    const url = urlOf(realm);
-    for (const name of ['service', 'scope']) {
-      const [, value] = new RegExp(`\\b${name}="([^"]*)"`).exec(challenge) ?? [];
-      if (value !== undefined) url.searchParams.set(name, value);
-    }
-    const response = await this.#send(url, basic === undefined ? {} : { authorization: basic });
-    if (response.status !== 200) {
-      const message = `cannot pull ${this.#reference.name}: token request to ${url.host} failed with status ${response.status}`;
-      throw new RuntimeError('ImagePull', message);
-    }
-    const tokenResponse = parseDocument(await collect(this.#bodyOf(response)), `the token of ${url.host}`);
-    return `Bearer ${textOf(tokenResponse['token'] ?? tokenResponse['access_token'])}`;
+  #failure(failures: readonly string[]): RuntimeError {
+    return new RuntimeError('ImagePull', `cannot pull ${this.#name}: ${failures.join(' | ')}`);
   }
 }
 
-async function collect(body: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
-  const whole = await readAllBytes(body, jsonBytesMax);
-  if (whole.length > jsonBytesMax)
-    throw new RuntimeError('ImagePull', "the registry's response exceeds the size limit for a manifest");
-  return whole;
+/** Describes the failure of an endpoint. Any other error is thrown again. */
+function describe(endpoint: EndpointClient, error: unknown): string {
+  if (error instanceof NetworkError) return `${endpoint.name}: ${error.message}${remedies[error.code] ?? ''}`;
+  if (error instanceof RegistryError || error instanceof RuntimeError)
+    return `${endpoint.name}: ${error.message}`;
+  throw error;
 }
 
-function urlOf(text: string, base?: URL): URL {
-  try {
-    return new URL(text, base);
-  } catch (cause) {
-    throw new RuntimeError('ImagePull', `invalid registry URL ${JSON.stringify(text)}`, { cause });
+/** Yields a blob from `offset` on. A server may ignore the requested range and send the whole blob. */
+async function* bytesFrom(
+  { status, headers, body }: RegistryResponse,
+  offset: number,
+): AsyncGenerator<Uint8Array> {
+  const range = headers['content-range'] ?? '';
+  let unwanted = offset - (status === 206 ? Number(/^bytes (\d+)-/.exec(range)?.[1]) : 0);
+  if (!(unwanted >= 0))
+    throw new RegistryError(`requested the bytes from ${offset}, but received "${range}"`);
+  for await (const chunk of body) {
+    if (chunk.length > unwanted) yield chunk.subarray(unwanted);
+    unwanted = Math.max(0, unwanted - chunk.length);
   }
 }

@@ -10,9 +10,13 @@ const proxySchemes = new Set(['http:', 'https:', 'socks5:', 'socks5h:']);
 /** The destinations that never use the environment's proxy, in the syntax of NO_PROXY. */
 const alwaysDirect = new Set(['localhost', '127.0.0.0/8', '::1', '.svc', '.cluster.local']);
 
-/** Makes this process reach the given networks directly, whatever NO_PROXY contains. */
-export function excludeFromProxy(cidrs: readonly string[]): void {
-  for (const cidr of cidrs) alwaysDirect.add(cidr);
+/** Makes this process reach the networks in each comma-separated list directly, whatever NO_PROXY contains. */
+export function excludeFromProxy(cidrLists: readonly (string | undefined)[]): void {
+  for (const cidr of cidrLists.join(',').split(',')) alwaysDirect.add(cidr);
+}
+
+export function hasEnvironmentProxy(): boolean {
+  return ['HTTPS_PROXY', 'https_proxy', 'HTTP_PROXY', 'http_proxy'].some((name) => process.env[name]);
 }
 
 /** Returns the proxy for a request, or undefined to connect directly. @throws NetworkError */

@@ -1,0 +1,89 @@
+/** Finds registry credentials in a pod's image pull secrets, by the rules of the kubelet's keyring. */
+import { mapOf, textOf } from '../../api/formats/json.ts';
+import type { Secret } from '../../api/types/core.ts';
+import { decodeBase64 } from '../../base/base64.ts';
+import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
+import { compareStrings } from '../../base/order.ts';
+import { dockerHub } from '../runtime/images/reference.ts';
+import type { Keyring, RegistryCredentials } from '../runtime/runtime.ts';
+
+interface Entry {
+  readonly host: string;
+  /** Empty, or a prefix of `/REPOSITORY`. */
+  readonly path: string;
+  readonly credentials: RegistryCredentials;
+}
+
+/** Returns a keyring that lists every matching entry, the most specific first. */
+export function keyringOf(secrets: readonly Secret[]): Keyring {
+  const entries = secrets
+    .flatMap(entriesOf)
+    .toSorted((a, b) => compareStrings(b.host + b.path, a.host + a.path));
+  return (registry, repository) => {
+    const at = (wanted: string): readonly Entry[] =>
+      entries.filter(({ host, path }) => hostMatches(host, wanted) && `/${repository}`.startsWith(path));
+    // `docker login` stores Docker Hub's credentials under its former name.
+    const aliases = registry === dockerHub ? ['index.docker.io', 'registry-1.docker.io'] : [];
+    return [...new Set([registry, ...aliases].flatMap(at))].map(({ credentials }) => credentials);
+  };
+}
+
+/** The ports must be equal, and each label of the pattern, which may contain `*`, matches one label of the host. */
+function hostMatches(pattern: string, host: string): boolean {
+  const split = (text: string): string[] => (text.includes(':') ? text : `${text}:443`).split(/[.:]/);
+  const [patterns, labels] = [split(pattern), split(host)];
+  return (
+    patterns.length === labels.length &&
+    patterns.at(-1) === labels.at(-1) &&
+    patterns.every((each, i) => globMatches(each, labels[i]!))
+  );
+}
+
+/** Matches without a regular expression, because a Secret's pattern could make that backtrack for minutes. */
+function globMatches(pattern: string, text: string): boolean {
+  const [first = '', ...parts] = pattern.split('*');
+  const last = parts.pop();
+  if (last === undefined) return first === text;
+  let position = first.length;
+  for (const part of parts) {
+    const found = text.indexOf(part, position);
+    if (found < 0) return false;
+    position = found + part.length;
+  }
+  return text.startsWith(first) && text.slice(position).endsWith(last) && position <= text.length;
+}
+
+function entriesOf({ data = {} }: Secret): readonly Entry[] {
+  const { '.dockerconfigjson': config, '.dockercfg': legacy } = data;
+  try {
+    const parsed = JSON.parse(decoded(config ?? legacy ?? '')) as unknown;
+    const entries = config === undefined ? parsed : mapOf(parsed)['auths'];
+    return Object.entries(mapOf(entries)).map(([key, entry]) => {
+      const [, host = '', path = ''] = /^(?:https?:\/\/)?([^/]*)(?:\/v[12](?=\/|$))?(.*)$/s.exec(key) ?? [];
+      return { host: host.toLowerCase(), path: path === '/' ? '' : path, credentials: credentialsOf(entry) };
+    });
+  } catch (error) {
+    // Ignore secrets that do not contain a Docker config.
+    if (error instanceof SyntaxError) return [];
+    throw error;
+  }
+}
+
+function credentialsOf(entry: unknown): RegistryCredentials {
+  const { username, password, auth, identitytoken, registrytoken } = mapOf(entry);
+  if (textOf(registrytoken) !== '') return { registryToken: textOf(registrytoken) };
+  if (textOf(identitytoken) !== '') return { identityToken: textOf(identitytoken) };
+  return parseBasicAuth(textOf(auth)) ?? { username: textOf(username), password: textOf(password) };
+}
+
+/** Parses `username:password` in base64, with or without padding. Returns undefined for anything else. */
+export function parseBasicAuth(auth: string): RegistryCredentials | undefined {
+  const compact = auth.replaceAll(/\s/g, '');
+  const [, username, password = ''] =
+    /^([^:]*):(.*)$/s.exec(decoded(compact.padEnd(Math.ceil(compact.length / 4) * 4, '='))) ?? [];
+  return username === undefined ? undefined : { username, password };
+}
+
+function decoded(base64: string): string {
+  return decodeUtf8(decodeBase64(base64) ?? emptyBytes);
+}

@@ -1,0 +1,112 @@
+/** Copies blobs to disk. An interrupted copy stays as `NAME.draft`, and the next attempt continues it. */
+import { sha256 } from '@noble/hashes/sha2.js';
+
+import { toHex } from '../../../base/bytes.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import { DiskError } from '../../../platform/errors.ts';
+import { removeIfExists } from '../files.ts';
+import { RuntimeError } from '../runtime.ts';
+import type { Descriptor } from './manifest.ts';
+
+/** A source of manifests and blobs: a registry or an OCI layout on disk. */
+export interface ImageSource {
+  manifest(version: string): Promise<Uint8Array>;
+  /** Yields a blob's bytes from the offset `start`. */
+  blob(digest: string, start: number): AsyncIterable<Uint8Array>;
+  /** Stops using the endpoint that supplied the last blob. Returns false if there is no other. */
+  abandonEndpoint?(): boolean;
+}
+
+const chunkBytes = 1024 * 1024;
+const draftSuffix = '.draft';
+/** The number of interrupted downloads that are retained besides the current one. */
+const draftsMax = 8;
+
+export function digestOf(bytes: Uint8Array): string {
+  return `sha256:${toHex(sha256(bytes))}`;
+}
+
+export function blobPath(directory: string, digest: string): string {
+  return `${directory}/${digest.replace(':', '-')}`;
+}
+
+/** Downloads a blob of the image `name` into `directory` and verifies it, unless it is already there. */
+export async function downloadBlob(
+  disk: Disk,
+  directory: string,
+  source: ImageSource,
+  blob: Descriptor,
+  name: string,
+): Promise<void> {
+  const path = blobPath(directory, blob.digest);
+  if (await disk.exists(path)) return;
+  const draft = path + draftSuffix;
+  await disk.makeDirectory(directory);
+  await removeDrafts(disk, directory, draftsMax, draft);
+  for (;;) {
+    const isResumed = await disk.exists(draft);
+    const damage = await completeDraft(disk, draft, source, blob).catch(async (error: unknown) => {
+      // A draft must not keep a disk full.
+      if (error instanceof DiskError) await removeIfExists(disk, draft);
+      throw error;
+    });
+    if (damage === undefined) break;
+    await disk.remove(draft);
+    // The damage may be in the earlier part, for example after a power failure.
+    if (!isResumed && source.abandonEndpoint?.() !== true)
+      throw new RuntimeError('ImagePull', `image "${name}" is damaged: ${damage}`);
+  }
+  await disk.rename(draft, path);
+  await disk.syncDirectory(directory);
+}
+
+/** Removes the interrupted downloads in `directory`, apart from `current` and `retained` others. */
+export async function removeDrafts(disk: Disk, directory: string, retained = 0, current = ''): Promise<void> {
+  const paths = (await disk.list(directory)).map((name) => `${directory}/${name}`);
+  const drafts = paths.filter((path) => path.endsWith(draftSuffix) && path !== current);
+  for (const path of drafts.slice(retained)) await removeIfExists(disk, path);
+}
+
+/** Appends the missing bytes to a draft. Returns what is wrong with the result, if anything. */
+async function completeDraft(
+  disk: Disk,
+  path: string,
+  source: ImageSource,
+  { digest, size }: Descriptor,
+): Promise<string | undefined> {
+  const file = await disk.open(path, (await disk.exists(path)) ? 'update' : 'create');
+  const hash = sha256.create();
+  let offset = 0;
+  try {
+    for await (const chunk of chunksOf(disk, path, 0)) {
+      hash.update(chunk);
+      offset += chunk.length;
+    }
+    for await (const chunk of offset > 0 && offset >= size ? [] : source.blob(digest, offset)) {
+      if (offset + chunk.length > size)
+        return `${digest} is longer than the ${size} bytes that its manifest states`;
+      hash.update(chunk);
+      await file.write(offset, chunk);
+      offset += chunk.length;
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  const found = `sha256:${toHex(hash.digest())}`;
+  return found === digest ? undefined : `expected digest ${digest}, got ${found}`;
+}
+
+/** Yields a file's bytes from the offset `start`. */
+export async function* chunksOf(disk: Disk, path: string, start: number): AsyncGenerator<Uint8Array> {
+  const file = await disk.open(path, 'read');
+  try {
+    for (let offset = start; ; offset += chunkBytes) {
+      const chunk = await file.read(offset, chunkBytes);
+      if (chunk.length > 0) yield chunk;
+      if (chunk.length < chunkBytes) return;
+    }
+  } finally {
+    await file.close();
+  }
+}
