@@ -101,12 +101,17 @@ export async function openAgentNetwork(
   }
   const address = parseIpAddress(nodeAddress);
   const underlay = address === undefined ? undefined : await findUnderlay(commands, address);
-  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], commands, logger: platform.logger });
+  const { podNetworkBackend = 'auto' } = adapters;
+  // With `auto`, a node in another subnet may join while a pod runs.
+  const routeMtu = podNetworkBackend === 'host-gw' ? undefined : underlay?.tunnelMtu;
+  const pods = await BridgeNetwork.open({ podCidrs: [podCidr], routeMtu, commands, logger: platform.logger });
   const informers = new Informers(client, platform);
   const monitor = new NftMonitor(platform, commands);
   const stateDirectory = `${adapters.dataDirectory}/network`;
   const savedRoutes = new SavedState(platform, stateDirectory, 'routes.json');
-  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes), savedRoutes);
+  const annotations = backendAnnotations(podNetworkBackend, underlay?.subnet);
+  const own = address === undefined ? undefined : { annotations, address };
+  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes), savedRoutes, own);
   const hasRunningPods = (await pods.list()).size > 0;
   const policies = new PolicyEnforcer(platform, {
     client,
@@ -132,7 +137,7 @@ export async function openAgentNetwork(
       serviceCidrs: [new AddressBlock(serviceCidr).cidr],
     }),
     pods,
-    annotations: backendAnnotations(adapters.podNetworkBackend ?? 'auto', underlay?.subnet),
+    annotations,
     ...(dns !== undefined && { dns }),
     repair: (runtime, signal) =>
       repairPodNetwork(platform, { commands, monitor, network: pods, routes, runtime }, signal),

@@ -1,6 +1,5 @@
 /** Decides for each pair of nodes whether their pods use a direct route or VXLAN. */
 
-import type { Node } from '../../api/types/node.ts';
 import { hostPrefixOf, parseIpPrefix, prefixContains } from '../../linux/command-values.ts';
 import type { IpAddress, IpPrefix } from '../../linux/command-values.ts';
 
@@ -18,22 +17,23 @@ export function backendAnnotations(
   return { [backendAnnotation]: backend, [subnetAnnotation]: subnet ?? '' };
 }
 
-interface End {
-  readonly node: Node;
+/** One node of a pair. */
+export interface TunnelEnd {
+  readonly annotations: Readonly<Record<string, string>> | undefined;
   readonly address: IpAddress;
 }
 
 /**
- * Both nodes reach the same result, because it is symmetric and depends only on their Node objects. A node of
+ * Both nodes reach the same result, because it is symmetric and depends only on what they publish. A node of
  * an earlier release has no annotation and cannot receive VXLAN, so it counts as `host-gw`.
  */
-export function usesVxlan(a: End, b: End): boolean {
-  const backends = [a, b].map(({ node }) => node.metadata.annotations?.[backendAnnotation]);
+export function usesVxlan(a: TunnelEnd, b: TunnelEnd): boolean {
+  const backends = [a, b].map(({ annotations }) => annotations?.[backendAnnotation]);
   if (!backends.every((backend) => backend === 'auto' || backend === 'vxlan')) return false;
-  return backends.includes('vxlan') || !isInSubnetOf(a.node, b.address) || !isInSubnetOf(b.node, a.address);
+  return backends.includes('vxlan') || !isInSubnetOf(a, b.address) || !isInSubnetOf(b, a.address);
 }
 
-function isInSubnetOf({ metadata }: Node, address: IpAddress): boolean {
-  const subnet = parseIpPrefix(metadata.annotations?.[subnetAnnotation]);
+function isInSubnetOf({ annotations }: TunnelEnd, address: IpAddress): boolean {
+  const subnet = parseIpPrefix(annotations?.[subnetAnnotation]);
   return subnet !== undefined && prefixContains(subnet, hostPrefixOf(address));
 }

@@ -61,6 +61,11 @@ export interface BridgeNetworkOptions {
   readonly bridge?: Name;
   /** Runs commands in the network namespace that contains the bridge. */
   readonly commands: NetworkCommands;
+  /**
+   * The MTU of the default route of new pods, so that their packets fit into a VXLAN tunnel. Their interfaces
+   * still receive full-sized packets. It is recorded in the bridge's alias, where the CNI plugin finds it.
+   */
+  readonly routeMtu?: number | undefined;
   /** Receives warnings about pod settings that were skipped as invalid. */
   readonly logger?: Pick<Logger, 'warn'>;
 }
@@ -72,6 +77,7 @@ export class BridgeNetwork implements PodNetwork {
   readonly #blocks: readonly [AddressBlock, ...AddressBlock[]];
   /** Host numbers whose allocation is in progress. */
   readonly #pending = new Set<number>();
+  #routeMtu: number | undefined;
   readonly #attachments = new Batcher(batchPodsMax, (pods: readonly PlugRequest[]) => this.#plugBatch(pods));
 
   /**
@@ -100,6 +106,7 @@ export class BridgeNetwork implements PodNetwork {
     this.#bridge = bridge;
     this.#commands = commands;
     this.#logger = logger;
+    this.#routeMtu = options.routeMtu;
   }
 
   async attach(uid: string, hostPorts: readonly HostPort[]): Promise<PodAddress> {
@@ -131,7 +138,10 @@ export class BridgeNetwork implements PodNetwork {
   }
 
   async ensureBridge(): Promise<void> {
-    if ((await this.#findBridge()) === undefined) await this.createBridge();
+    const found = await this.#findBridge();
+    if (found === undefined) return await this.createBridge();
+    const [, mtu] = /^pod route mtu (\d+)$/.exec(found.ifalias ?? '') ?? [];
+    if (mtu !== undefined) this.#routeMtu ??= Number(mtu);
   }
 
   /** Undoes `plug`, leaving the namespace to its creator. Idempotent. */
@@ -211,7 +221,7 @@ export class BridgeNetwork implements PodNetwork {
     );
   }
 
-  async #findBridge(): Promise<{ readonly address?: string } | undefined> {
+  async #findBridge(): Promise<{ readonly address?: string; readonly ifalias?: string } | undefined> {
     const bridges = await this.#commands.ipJson(cmd`link`, cmd`show`, cmd`type`, cmd`bridge`);
     return (bridges as readonly { ifname: string; address?: string }[]).find(
       ({ ifname }) => ifname === this.#bridge,
@@ -231,7 +241,7 @@ export class BridgeNetwork implements PodNetwork {
       this.#commands.ip([cmd`link add name ${bridge} address ${mac} type bridge`]),
     );
     await this.#commands.ip([
-      cmd`link set ${bridge} address ${mac}`,
+      cmd`link set ${bridge} address ${mac} alias "pod route mtu ${this.#routeMtu ?? cmd`unset`}"`,
       ...this.#blocks.map(
         ({ gateway, prefixLength, family }) =>
           cmd`address replace ${gateway}/${prefixLength} dev ${bridge}${family === 'IPv6' ? cmd` nodad` : cmd``}`,
@@ -310,7 +320,7 @@ export class BridgeNetwork implements PodNetwork {
     for (const { host } of links) this.#pending.add(host);
     try {
       await createLinks(commands, bridge, links);
-      for (const rejected of await configureLinks(commands, blocks, links)) {
+      for (const rejected of await configureLinks(commands, blocks, links, this.#routeMtu)) {
         const [sandbox, sysctl] = rejected.split(' ');
         this.#logger.warn('failed to set a default sysctl of a pod', { sandbox, sysctl });
       }

@@ -17,7 +17,7 @@ import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { podCidrProblem } from './address-block.ts';
-import { usesVxlan } from './backend.ts';
+import { usesVxlan, type TunnelEnd } from './backend.ts';
 import type { BridgeNetwork } from './bridge-network.ts';
 import type { NodeRoute } from './route-table.ts';
 
@@ -37,24 +37,30 @@ export class NodeRoutes {
   readonly #network: BridgeNetwork;
   readonly #nodes: Informer<Node>;
   readonly #saved: SavedState | undefined;
+  readonly #own: TunnelEnd | undefined;
   readonly #wakeup: Wakeup;
   readonly #skippedLog: SkippedValueLog;
   /** The routes of the last sync, as JSON. */
   #applied = '';
 
-  /** `nodes` must watch all nodes. The caller runs it. `saved` provides the routes until it has synced. */
+  /**
+   * `nodes` must watch all nodes. The caller runs it. `saved` provides the routes until it has synced. Without
+   * `own`, which describes this node, all routes are direct.
+   */
   constructor(
     platform: Platform,
     nodeName: string,
     network: BridgeNetwork,
     nodes: Informer<Node>,
     saved?: SavedState,
+    own?: TunnelEnd,
   ) {
     this.#saved = saved;
     this.#platform = platform;
     this.#nodeName = nodeName;
     this.#network = network;
     this.#nodes = nodes;
+    this.#own = own;
     this.#wakeup = new Wakeup(platform.clock);
     this.#skippedLog = new SkippedValueLog(platform.logger);
   }
@@ -120,11 +126,10 @@ export class NodeRoutes {
   #desiredRoutes(): readonly NodeRoute[] {
     const skipped: SkippedValue[] = [];
     const { podCidrs } = this.#network;
-    const own = this.#nodes.lister.get(this.#nodeName);
     const routes = this.#nodes.lister
       .list()
       .flatMap((node) =>
-        routesTo(node, this.#nodeName, podCidrs, skipped).map((route) => withTunnel(route, node, own)),
+        routesTo(node, this.#nodeName, podCidrs, skipped).map((route) => withTunnel(route, node, this.#own)),
       );
     this.#skippedLog.update(skipped);
     return routes;
@@ -150,14 +155,12 @@ function parseRoutes(text: string | undefined): readonly NodeRoute[] | undefined
     });
 }
 
-/** Marks a route to `node` as tunneled if the two nodes use VXLAN. Tunnels have the family of the node's first address. */
-function withTunnel(route: NodeRoute, node: Node, own: Node | undefined): NodeRoute {
-  const address = own === undefined ? undefined : internalAddressesOf(own, () => undefined)[0];
-  if (own === undefined || address === undefined || isIpv6(address) !== isIpv6(route.via)) return route;
-  const isTunneled =
-    podCidrProblem(route.podCidr) === undefined &&
-    usesVxlan({ node: own, address }, { node, address: route.via });
-  return isTunneled ? { ...route, tunnelFrom: address } : route;
+/** Marks a route to `node` as tunneled if the two nodes use VXLAN. */
+function withTunnel(route: NodeRoute, { metadata }: Node, own: TunnelEnd | undefined): NodeRoute {
+  if (own === undefined || isIpv6(own.address) !== isIpv6(route.via)) return route;
+  const other = { annotations: metadata.annotations, address: route.via };
+  const isTunneled = podCidrProblem(route.podCidr) === undefined && usesVxlan(own, other);
+  return isTunneled ? { ...route, tunnelFrom: own.address } : route;
 }
 
 function internalAddressesOf({ status }: Node, skip: Skip): readonly IpAddress[] {

@@ -79,6 +79,7 @@ export async function configureLinks(
   commands: NetworkCommands,
   blocks: readonly AddressBlock[],
   links: readonly PodLink[],
+  routeMtu: number | undefined,
 ): Promise<readonly string[]> {
   const lines = links.flatMap((link) => [
     cmd`nsenter --net='${link.namespacePath}' sh -c '`,
@@ -89,19 +90,23 @@ export async function configureLinks(
     cmd`exec ip -batch -' <<'END'`,
     cmd`link set lo up`,
     cmd`link set ${link.interfaceName} up`,
-    ...blocks.flatMap((block) => addressLines(block, link)),
+    ...blocks.flatMap((block) => addressLines(block, link, routeMtu)),
     cmd`END`,
   ]);
   const output = await commands.run(['sh', cmd`-es`], joinLines(lines));
   return output.split('\n').filter((line) => line !== '');
 }
 
-function addressLines(block: AddressBlock, { host, interfaceName }: PodLink): readonly CommandText[] {
+function addressLines(
+  block: AddressBlock,
+  { host, interfaceName }: PodLink,
+  routeMtu: number | undefined,
+): readonly CommandText[] {
   const [all, length, noDad] =
     block.family === 'IPv4' ? [cmd`0.0.0.0/0`, 32, cmd``] : [cmd`::/0`, 128, cmd` nodad`];
   return [
     cmd`address replace ${block.at(host)}/${length} dev ${interfaceName}${noDad}`,
     cmd`route replace ${block.gateway} dev ${interfaceName} scope link`,
-    cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}`,
+    cmd`route replace ${all} via ${block.gateway} dev ${interfaceName}${routeMtu === undefined ? cmd`` : cmd` mtu ${routeMtu}`}`,
   ];
 }

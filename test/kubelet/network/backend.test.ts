@@ -5,10 +5,7 @@ import { backendAnnotations, usesVxlan } from '../../../src/kubelet/network/back
 /** `BACKEND ADDRESS SUBNET`, where the backend `old` is an agent of an earlier release. */
 function endOf(text) {
   const [backend, address, subnet] = text.split(' ');
-  return {
-    address,
-    node: { metadata: backend === 'old' ? {} : { annotations: backendAnnotations(backend, subnet) } },
-  };
+  return { address, annotations: backend === 'old' ? undefined : backendAnnotations(backend, subnet) };
 }
 
 it.each([
