@@ -20,11 +20,13 @@ import { detectAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
 import { describeMachine, memoryDirectoryFor } from '../machine.ts';
+import { addNodeCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { checkPortsFree } from '../ports.ts';
 import { configureContainerdHosts, openContainerd, type RuntimeChoice } from '../runtime/agent-runtime.ts';
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
+import { findLogRoot } from '../runtime/log-root.ts';
 import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
 import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
@@ -57,6 +59,7 @@ export async function runAgent(
   const { port } = first.kubeletListen;
   finishRenewals(pkiDirectory);
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
+  addNodeCertificateMetrics(platform, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
   const runAt = async (host: string, stopping: AbortSignal): Promise<void> => {
     // An earlier run at another address may have changed the pod CIDR and the list of servers.
@@ -126,9 +129,15 @@ function runtimeAdapters(
   options: RuntimeChoice,
 ): Pick<AgentAdapters, 'openContainerd' | 'openEmbeddedRuntime' | 'stopPods' | 'changePodCidr'> {
   const runtime = options.runtime ?? config.runtime ?? 'embedded';
+  const logRoot = findLogRoot(config, platform.logger);
   return {
     async openContainerd() {
-      const node = { nodeName: config.nodeName, dataDirectory: directory, hostIP: config.kubeletListen.host };
+      const node = {
+        nodeName: config.nodeName,
+        dataDirectory: directory,
+        hostIP: config.kubeletListen.host,
+        logRoot,
+      };
       const containerd = await openContainerd(platform, { ...options, runtime }, node);
       if (containerd !== undefined) configureContainerdHosts(platform, directory, options.registries);
       return containerd && containerdNode(containerd);
@@ -140,6 +149,7 @@ function runtimeAdapters(
         choice: runtime,
         registries: options.registries,
         network,
+        logRoot,
       }),
     stopPods: (podCidr) =>
       cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
