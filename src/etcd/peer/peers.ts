@@ -7,6 +7,7 @@ import { Wakeup } from '../../platform/wakeup.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { type PeerMetrics, AllPeerMetrics } from './metrics.ts';
 import { isRelease } from '../membership/cluster-version.ts';
+import { clusterReplacedReason } from '../membership/replaced-clusters.ts';
 import { isObject, isPeerMessage } from './message-validation.ts';
 import { packMessage, unpackMessage } from './codec.ts';
 import {
@@ -38,6 +39,8 @@ export interface PeersOptions {
   /** Returns the peer if it is currently allowed to connect. */
   readonly peer: (member: MemberId) => Peer | undefined;
   readonly isRemoved: (member: MemberId) => boolean;
+  /** Reports whether this cluster has replaced another one. Defaults to false. */
+  readonly hasReplaced?: (clusterId: string) => boolean;
   readonly receive: (from: MemberId, message: PeerMessage) => void;
   /** Takes over a link that carries a snapshot. Returns the receiver of the messages after the hello. */
   readonly receiveSnapshot: (from: MemberId, link: Link) => LinkEvents;
@@ -231,6 +234,8 @@ export class Peers {
       return rejectionOf(`peer protocol mismatch: got ${String(hello.protocol)}, expected ${peerProtocol}`);
     }
     if (hello.clusterId !== this.#options.clusterId) {
+      if (this.#options.hasReplaced?.(String(hello.clusterId)) === true)
+        return rejectionOf(clusterReplacedReason, true);
       return rejectionOf(`cluster ID mismatch: got ${hello.clusterId}, expected ${this.#options.clusterId}`);
     }
     const id = hello.memberId;
