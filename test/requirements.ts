@@ -169,6 +169,7 @@ export const requirements = {
     description: 'prometheus and promtool',
     remedy: 'run .ci/fetch-prometheus',
   },
+  minio: { probe: () => areCached('minio'), description: 'MinIO', remedy: 'run .ci/fetch-minio' },
   gymnasium: {
     probe: () => areCached('gymnasium/bin/python'),
     description: 'Python with Gymnasium',

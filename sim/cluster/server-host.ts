@@ -132,7 +132,7 @@ function controlPlaneAdapters({ host, observers, policy }: SimulatedServer): Con
         run: () => Promise.resolve(),
       }),
     readClusterKeys: () => differences.clusterKeys.value,
-    openSnapshot: differences.snapshotDownload.value,
+    serveBackups: differences.snapshotDownload.value,
     apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
     observeClient: (client, component) => observers.observeClient(client, { host: host.name, component }),
     openDecisionLog: () => observers.onDecision,

@@ -5,7 +5,7 @@ import { tunnelStatusPath } from '../../src/apiserver/kubelets/kubelet-client.ts
 import { tunnelPath } from '../../src/apiserver/kubelets/tunnels.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { consolePath } from '../../src/host/console-files.ts';
-import { joinPath, joinService, membersPath, snapshotPath } from '../../src/cluster/join/join-service.ts';
+import { joinPath, joinService, membersPath } from '../../src/cluster/join/join-service.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { gzipIfLarge } from '../../src/platform/os/http/gzip.ts';
@@ -196,7 +196,7 @@ async function start() {
       extraHandler: joinService({
         settings: {},
         administration,
-        adapters: { readClusterKeys: () => ({}), openSnapshot: administration.saveSnapshot },
+        adapters: { readClusterKeys: () => ({}) },
       }),
     },
   });
@@ -226,7 +226,6 @@ async function discoverRoutes(api) {
     joinPath,
     membersPath,
     `${membersPath}/%`,
-    snapshotPath,
     consolePath,
     `${consolePath}nothing`,
     ...oddPaths,

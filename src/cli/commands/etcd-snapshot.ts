@@ -5,13 +5,12 @@ import type { Command } from 'commander';
 
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
 import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
-import { SnapshotFileError } from '../../etcd/storage/snapshot-file.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { usageError } from '../../host/options.ts';
-import { readSnapshotContent } from '../../host/admin/snapshots.ts';
+import { readEntries, verifySnapshot } from '../../host/backup/snapshot-reader.ts';
 
 /** Adds `drydock etcd snapshot`, which restores files written by `etcdctl snapshot save`. */
 export function addEtcdSnapshotCommand(etcd: Command): void {
@@ -21,7 +20,7 @@ export function addEtcdSnapshotCommand(etcd: Command): void {
   snapshot
     .command('restore')
     .description('restore a snapshot into a data directory for one member of a new cluster')
-    .argument('<file>', 'snapshot file written by `etcdctl snapshot save`')
+    .argument('<file>', 'snapshot file written by `etcdctl snapshot save` or `drydock snapshot save`')
     .option('--name <text>', 'name of the restored member', 'default')
     .option('--data-dir <dir>', 'data directory to create (default: NAME.etcd)')
     .option(
@@ -66,9 +65,10 @@ Examples:
           `--initial-cluster ${cluster} does not include this member (--name ${options.name})`,
         );
       }
-      const content = readSnapshotContent(file, options.skipHashCheck === true);
+      const verified = await verifySnapshot(file, { skipHash: options.skipHashCheck === true });
+      const source = { batches: readEntries(verified) };
       try {
-        const { records } = await restoreDataDirectory(platform, new LmdbBackends(), content, {
+        const { records } = await restoreDataDirectory(platform, new LmdbBackends(), source, {
           directory,
           name: options.name,
           cluster: { token: options.initialClusterToken, members },
@@ -76,12 +76,15 @@ Examples:
         process.stdout.write(
           `${directory}: ${records} records restored; start it with \`drydock etcd --data-dir ${options.dataDir ?? directory}\`\n`,
         );
+        if (verified.trailer !== undefined)
+          process.stdout.write(
+            "The cluster's keys and join tokens were left out; `drydock snapshot restore` restores them.\n",
+          );
       } catch (error) {
         // Remove the partial restore, so that it cannot be mistaken for a member's data.
         if (isNewDirectory) rmSync(directory, { recursive: true, force: true });
         else for (const entry of readdirSync(directory)) rmSync(join(directory, entry), { recursive: true });
-        if (!(error instanceof SnapshotFileError)) throw error;
-        throw new UserError(`${file}: ${error.message}`, { cause: error });
+        throw error;
       }
     });
 }

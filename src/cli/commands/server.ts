@@ -10,6 +10,7 @@ import { runServer } from '../../host/server/run-server.ts';
 import { notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { nodeTable, serverTable } from '../settings/tables.ts';
+import { addServerRecoverCommand } from './server-recover.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 
 /**
@@ -66,4 +67,5 @@ Examples:
   });
   command.enablePositionalOptions();
   addServerRemoveCommand(command);
+  addServerRecoverCommand(command);
 }

@@ -1,60 +1,113 @@
-import { resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { UserError } from '../../base/user-error.ts';
 import type { AdministratorOptions } from '../../host/admin/administrator.ts';
-import { defaultDataDirectory } from '../../host/machine-address.ts';
-import { readServerConfig } from '../../host/server/open-server.ts';
-import { requireStopped, serverConfigFile } from '../../host/server/server-files.ts';
+import { downloadSnapshot, requestSnapshot, requestSnapshotList } from '../../host/admin/snapshots.ts';
+import type { Trailer } from '../../host/backup/sealed-keys.ts';
+import { defaultSnapshotDirectory } from '../../host/backup/snapshot-directory.ts';
+import { listSnapshots } from '../../host/backup/snapshot-keeper.ts';
+import { defaultDataDirectory } from '../../host/data-directory.ts';
+import { readConfigurationFile } from '../../host/files/configuration-file.ts';
+import { selectKubeconfig } from '../../host/kubeconfig/selection.ts';
+import { kubeconfigFile } from '../../host/server/server-files.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
-import { readSnapshotContent, restoreServer, saveSnapshot } from '../../host/admin/snapshots.ts';
+import { textTable } from '../output/tables.ts';
+import { snapshotLocation } from '../settings/groups/snapshots.ts';
+import { SettingTable } from '../settings/setting-table.ts';
+import type { GivenSettings } from '../settings/setting.ts';
+import { addSnapshotRestoreCommand } from './snapshot-restore.ts';
+
+const listTable = new SettingTable([snapshotLocation]);
 
 /** Adds `drydock snapshot`, which backs up and restores the cluster's state. */
 export function addSnapshotCommand(program: Command): void {
   const snapshot = program
     .command('snapshot')
-    .description("back up the cluster's state to a file, or restore it from one");
+    .description("back up the cluster's state, list backups, or restore one");
 
   addAdministratorOption(
     snapshot
       .command('save')
-      .description('save a snapshot of the running cluster; the file contains all Secrets, so protect it')
-      .argument('<file>', 'file to write, which must not exist'),
-  ).action(async (file: string, options: AdministratorOptions) => {
-    const bytes = await saveSnapshot(file, options);
-    process.stdout.write(`${file}: ${bytes} bytes saved\n`);
+      .description("save a snapshot of the running cluster, with the cluster's keys in encrypted form")
+      .argument(
+        '[file]',
+        "file to write, which must not exist (default: in the server's snapshot directory and bucket)",
+      ),
+  ).action(async (file: string | undefined, options: AdministratorOptions) => {
+    if (file === undefined) {
+      const { locations, bytes } = await requestSnapshot(options);
+      process.stdout.write(locations.map((location) => `${location}: ${bytes} bytes saved\n`).join(''));
+      return;
+    }
+    const { bytes, trailer } = await downloadSnapshot(file, options);
+    process.stdout.write(`${file}: ${bytes} bytes saved\n${unlockingText(trailer)}\n`);
   });
 
-  snapshot
-    .command('restore')
-    .description('restore the cluster from a snapshot, with this server as its only member')
-    .argument('<file>', 'snapshot file written by `drydock snapshot save` or `etcdctl snapshot save`')
-    .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
-    .addHelpText(
-      'after',
-      `
-Stop all servers. Then, on one of them:
-  drydock snapshot restore monday.snapshot && drydock server
-On each of the others, whose data belongs to the old cluster:
-  drydock uninstall --yes && drydock server --join URL --token TOKEN
-Agents reconnect automatically. The previous store is retained in the data directory as etcd-replaced-TIME.`,
-    )
-    .action(async (file: string, options: { readonly dataDir?: string }) => {
-      const directory = resolve(options.dataDir ?? defaultDataDirectory('server'));
-      const config = readServerConfig(directory);
-      if (config === undefined) {
-        throw new UserError(
-          `${directory} is not a server data directory (${serverConfigFile} is missing): specify --data-dir`,
-        );
-      }
-      await requireStopped(directory, 'server');
-      const { records, replaced } = await restoreServer(
-        directory,
-        config,
-        readSnapshotContent(file, false),
-        file,
-      );
-      process.stdout.write(`${records} records restored; the previous data is in ${replaced}\n`);
-    });
+  const list = addAdministratorOption(
+    snapshot
+      .command('list')
+      .alias('ls')
+      .description("list the snapshots in a server's snapshot directory and bucket, oldest first")
+      .option('--data-dir <dir>', "data directory of this host's server")
+      .option('--json', 'print JSON'),
+  );
+  const flags = listTable.addTo(list);
+  list.action(async (options: ListOptions) => {
+    const found = (await findSnapshots(options, flags())).map(
+      ({ name, server, timeMillis, bytes, location }) => ({
+        name,
+        server,
+        created: new Date(timeMillis).toISOString().replace('.000', ''),
+        bytes,
+        location,
+      }),
+    );
+    const rows = found.map(({ created, server, bytes, location }) => [created, server, bytes, location]);
+    const table =
+      rows.length === 0 ? 'no snapshots' : textTable(['CREATED', 'SERVER', 'BYTES', 'LOCATION'], rows);
+    process.stdout.write(`${options.json === true ? JSON.stringify(found, null, 2) : table}\n`);
+  });
+
+  addSnapshotRestoreCommand(snapshot);
+}
+
+interface ListOptions extends AdministratorOptions {
+  readonly dataDir?: string;
+  readonly json?: boolean;
+}
+
+/**
+ * Lists this host's snapshots. A running server is queried, because it may have settings from flags. Otherwise the
+ * directory and the bucket are read directly. A host without a server or settings uses its kubeconfig.
+ */
+async function findSnapshots(options: ListOptions, flags: GivenSettings): ReturnType<typeof listSnapshots> {
+  if (options.kubeconfig !== undefined || options.context !== undefined)
+    return await requestSnapshotList(options);
+  const dataDirectory = resolve(options.dataDir ?? defaultDataDirectory('server'));
+  const kubeconfig = join(dataDirectory, kubeconfigFile);
+  const file = readConfigurationFile();
+  if (flags.size === 0 && existsSync(kubeconfig)) {
+    try {
+      return await requestSnapshotList({ kubeconfig });
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+    }
+  } else if (flags.size === 0 && file === undefined && options.dataDir === undefined) {
+    if (selectKubeconfig(options) !== undefined) return await requestSnapshotList(options);
+  }
+  const { location } = await listTable.load(listTable.merge(flags, file));
+  const directory = location.directory ?? defaultSnapshotDirectory(dataDirectory);
+  return await listSnapshots(createOsPlatform({ hostname: 'snapshot-list' }), { ...location, directory });
+}
+
+function unlockingText(trailer: Trailer | undefined): string {
+  const ids = trailer?.tokenSlots.map(({ id }) => `${id}.…`) ?? [];
+  if (ids.length > 0) return `To restore it on an empty host, you need one of these tokens: ${ids.join(' ')}`;
+  return trailer === undefined
+    ? 'It has no keys, so only a server of this cluster can restore it.'
+    : 'No token unlocks it, so only a server of this cluster can restore it. Run `drydock token rotate`, and save again.';
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
+import { queryBackups } from '../../host/admin/backup-status.ts';
 import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
 import {
@@ -27,7 +28,7 @@ export function addStatusCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
-      const { platform, locations, admin } = await findServers(options);
+      const { platform, locations, admin, lostQuorum } = await findServers(options);
       const direct = await queryServers(platform, locations);
       const isUnreachable = direct.every(({ role }) => role === 'silent');
       const indirect = admin !== undefined && isUnreachable ? await queryThroughKubeconfig(admin) : undefined;
@@ -43,8 +44,20 @@ export function addStatusCommand(program: Command): void {
         process.stdout.write(`${leader.pid}\n`);
         return;
       }
-      const work = indirect === undefined ? await queryWorkloads(platform, locations) : indirect.work;
-      const status: ClusterStatus = { servers, ...(work !== undefined && { work }) };
+      const reached = indirect === undefined ? locations.map(({ apiListen }) => apiListen) : [admin!.server];
+      const [work, snapshots] = await Promise.all([
+        indirect === undefined && lostQuorum === undefined
+          ? queryWorkloads(platform, locations)
+          : indirect?.work,
+        admin && queryBackups(platform, reached),
+      ]);
+      const status: ClusterStatus = {
+        servers,
+        ...(work !== undefined && { work }),
+        ...(lostQuorum !== undefined && { lostQuorum }),
+        ...(snapshots !== undefined && { snapshots }),
+      };
+      if (lostQuorum !== undefined) process.exitCode = 1;
       process.stdout.write(
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,
       );

@@ -3,7 +3,12 @@ import type { Command } from 'commander';
 import { UserError } from '../../base/user-error.ts';
 import { integerOption } from '../../host/options.ts';
 import { textTable } from '../output/tables.ts';
-import { connectAsAdministrator, type AdministratorOptions } from '../../host/admin/administrator.ts';
+import { serverTokenPath } from '../../host/backup/backup-api.ts';
+import {
+  connectAsAdministrator,
+  requestJson,
+  type AdministratorOptions,
+} from '../../host/admin/administrator.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
 import {
   createJoinToken,
@@ -70,7 +75,9 @@ Examples:
   addAdministratorOption(
     token
       .command('delete')
-      .description('delete a join token; hosts that have already joined are not affected')
+      .description(
+        'delete a join token; hosts that have already joined are not affected, and the server token still unlocks snapshots',
+      )
       .argument('<id>', 'token ID (the part before the first dot), or the whole token'),
   ).action(async (idOrToken: string, options: AdministratorOptions) => {
     // Accept a whole token as well as its ID.
@@ -79,5 +86,17 @@ Examples:
       throw new UserError(`token ${id} not found: \`drydock token list\` shows the existing tokens`);
     }
     process.stdout.write(`deleted token ${id}\n`);
+  });
+
+  addAdministratorOption(
+    token
+      .command('rotate')
+      .description('replace the server token, which unlocks snapshots, and print the new one'),
+  ).action(async (options: AdministratorOptions) => {
+    const response = await requestJson(connectAsAdministrator(options), 'POST', serverTokenPath);
+    process.stdout.write(`${(response as { readonly token: string }).token}\n`);
+    process.stderr.write(
+      'Store this token, and save a new snapshot. Earlier snapshots need the previous token.\n',
+    );
   });
 }

@@ -1,4 +1,5 @@
 import { podStateLabels, podStates } from '../../console/pod-states.ts';
+import { lostQuorumText, snapshotsText } from './backup-text.ts';
 import { textTable } from './tables.ts';
 import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 
@@ -6,7 +7,7 @@ import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 const rowsMax = 10;
 
 /** Formats the output of `drydock status`. */
-export function statusText({ servers, work }: ClusterStatus): string {
+export function statusText({ servers, work, lostQuorum, snapshots = [] }: ClusterStatus): string {
   const members = textTable(
     ['SERVER', 'PID', 'API', 'STORE', 'TERM', 'REVISION', 'LAG'],
     servers.map(({ name, pid, address, role, term, revision, lag }) => [
@@ -19,6 +20,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
       lag ?? '-',
     ]),
   );
+  if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum)}`;
   if (work === undefined)
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;
   const { nodesReady, nodeCount, tunnelled, pods, rollouts, needing } = work;
@@ -29,6 +31,7 @@ export function statusText({ servers, work }: ClusterStatus): string {
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,
   ];
+  if (snapshots.length > 0) parts.push(snapshotsText(snapshots));
   if (tunnelled.length > 0) {
     const more = tunnelled.length - rowsMax;
     const names = `${tunnelled.slice(0, rowsMax).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;

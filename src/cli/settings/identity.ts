@@ -88,7 +88,7 @@ export function loadIdentity(
   }
 }
 
-function readTokenFile(file: string): string {
+export function readTokenFile(file: string): string {
   try {
     return decodeText(readFileSync(file)).trim();
   } catch (error) {

@@ -9,6 +9,7 @@ import { node } from './groups/node.ts';
 import { scheduling } from './groups/scheduling.ts';
 import { serverIdentity } from './groups/server-identity.ts';
 import { serviceProxy } from './groups/service-proxy.ts';
+import { snapshots } from './groups/snapshots.ts';
 import { store } from './groups/store.ts';
 import { SettingTable } from './setting-table.ts';
 
@@ -17,6 +18,7 @@ const controlPlaneGroups = [
   // One group per line.
   apiAccess,
   store,
+  snapshots,
   scheduling,
   addons,
 ] as const;

@@ -26,7 +26,6 @@ import { serverUser, type ServerMember, type ServerSettings } from '../settings.
 /** The paths that drydock adds to the API server. RBAC authorizes requests for them. */
 export const joinPath = '/drydock/join';
 export const membersPath = '/drydock/members';
-export const snapshotPath = '/drydock/snapshot';
 
 /** The request of a host that wants to join as a server. */
 export interface JoinRequest {
@@ -49,8 +48,8 @@ export interface JoinResponse {
 export interface JoinServiceAdapters {
   /** Returns the keys for a server that joins. Undefined if the environment has none, so that no server can join. */
   readonly readClusterKeys: (() => Pick<JoinResponse, 'authorityKey' | 'tokenKey'>) | undefined;
-  /** Returns a snapshot of the store in the format of `etcdctl snapshot save`. Undefined if none is served. */
-  readonly openSnapshot: (() => Promise<AsyncIterable<Uint8Array>>) | undefined;
+  /** Handles the paths for backups, and resolves with undefined for others. Undefined if they are not served. */
+  readonly serveBackups: ((request: HttpServerRequest) => Promise<HttpResponse | undefined>) | undefined;
 }
 
 export interface JoinServiceOptions {
@@ -72,20 +71,13 @@ export function joinService(
   options: JoinServiceOptions,
 ): (request: HttpServerRequest) => Promise<HttpResponse | undefined> {
   const { administration } = options;
-  const { readClusterKeys, openSnapshot } = options.adapters;
+  const { readClusterKeys, serveBackups } = options.adapters;
   const handle = async ({ method, path, body }: HttpServerRequest): Promise<HttpResponse | undefined> => {
     if (path === joinPath && method === 'POST' && readClusterKeys !== undefined)
       return handleJoin(options, readClusterKeys, readJoinRequest(body));
     if (path === membersPath && method === 'GET') {
       const members = await administration.members();
       return jsonResponse(200, members.map(toListedMember));
-    }
-    if (path === snapshotPath && method === 'GET' && openSnapshot !== undefined) {
-      return {
-        status: 200,
-        headers: { 'content-type': 'application/octet-stream' },
-        body: await openSnapshot(),
-      };
     }
     if (path.startsWith(`${membersPath}/`) && method === 'DELETE') {
       const name = percentDecoded(path.slice(membersPath.length + 1));
@@ -110,7 +102,7 @@ export function joinService(
   };
   return async (request) => {
     try {
-      return await handle(request);
+      return (await handle(request)) ?? (await serveBackups?.(request));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       // Another server is joining, or one is down. A retry may succeed.
@@ -177,7 +169,7 @@ function toServerMember(member: ClusterMember): ServerMember[] {
     : [{ name: serverNameOf(member), peerAddress, user: serverUser(serverNameOf(member)) }];
 }
 
-function toListedMember(member: ClusterMember): ListedMember {
+export function toListedMember(member: ClusterMember): ListedMember {
   return {
     name: serverNameOf(member),
     id: member.id,
@@ -186,10 +178,10 @@ function toListedMember(member: ClusterMember): ListedMember {
   };
 }
 
-function jsonResponse(status: number, value: unknown): HttpResponse {
+export function jsonResponse(status: number, value: unknown): HttpResponse {
   return { status, headers: { 'content-type': 'application/json' }, body: encodeUtf8(JSON.stringify(value)) };
 }
 
-function errorResponse(status: number, message: string): HttpResponse {
+export function errorResponse(status: number, message: string): HttpResponse {
   return jsonResponse(status, { message });
 }

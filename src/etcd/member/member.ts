@@ -295,6 +295,11 @@ export class Member implements EtcdServer {
     return this.#state.machine.membership.members();
   }
 
+  /** Reports whether this member has a link to another one. */
+  isConnected(member: MemberId): boolean {
+    return this.#transport.peers.isConnected(member);
+  }
+
   header(): ResponseHeader {
     return {
       clusterId: this.clusterId,

@@ -1,6 +1,6 @@
-import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
-import { ProtoReader, ProtoWriter, varintBytes } from '../../base/protobuf.ts';
-import type { Backend, BackendReader } from '../../mvcc/backend.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
+import { ProtoWriter, varintBytes } from '../../base/protobuf.ts';
+import type { BackendReader } from '../../mvcc/backend.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
 
@@ -9,16 +9,18 @@ import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
  * bbolt, and `drydock etcd snapshot restore` reads it:
  * - this magic line
  * - the backend's named values and records as protobuf fields: 1 = { name, value }, 2 = { main, sub, record }
+ * - optionally a zero byte and a trailer without zero bytes. Servers store their encrypted keys there
+ *   (host/backup/sealed-keys.ts). Readers of formats 1 and 2 take it for padding.
  * - zero padding up to a multiple of 512 bytes
  * - the SHA-256 of the above, which the client appends and checks
  *
  * The padding is needed because etcdctl accepts only a file that is 32 bytes longer than a multiple of 512,
  * like a bbolt file with its hash.
  */
-const magic = encodeUtf8('drydock snapshot 1\n');
+export const magic = encodeUtf8('drydock snapshot 1\n');
 const alignment = 512;
-const valueField = 1;
-const recordField = 2;
+export const valueField = 1;
+export const recordField = 2;
 export const hashBytes = 32;
 
 /**
@@ -30,24 +32,28 @@ export function readSnapshotFile(
   blobBytes: number,
 ): { readonly length: number; readonly blobs: Iterator<Uint8Array> } {
   let length = magic.length;
-  const values = view.values('');
-  for (const [name, value] of values) length += fieldLength(valueLength(name, value));
+  for (const [name, value] of view.values('')) length += fieldLength(valueLength(name, value));
   view.scan(0, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
     length += fieldLength(recordLength(main, sub, record));
   });
-  const padding = (alignment - (length % alignment)) % alignment;
-  return { length: length + padding, blobs: blobsOf(view, values, padding, blobBytes) };
+  const padding = paddingAfter(length);
+  function* blobs(): Generator<Uint8Array> {
+    yield* readSnapshotBody(view, blobBytes);
+    if (padding.length > 0) yield padding;
+  }
+  return { length: length + padding.length, blobs: blobs() };
 }
 
-function* blobsOf(
-  view: BackendReader,
-  values: ReturnType<BackendReader['values']>,
-  padding: number,
-  blobBytes: number,
-): Generator<Uint8Array> {
+/** Returns the padding that follows `length` bytes of content. */
+export function paddingAfter(length: number): Uint8Array {
+  return new Uint8Array((alignment - (length % alignment)) % alignment);
+}
+
+/** Returns the magic line, the values and the records, in blobs of about `blobBytes`. */
+export function* readSnapshotBody(view: BackendReader, blobBytes: number): Generator<Uint8Array> {
   const writer = new ProtoWriter(blobBytes * 2);
   yield magic;
-  for (const [name, value] of values) {
+  for (const [name, value] of view.values('')) {
     const start = writer.begin(valueField);
     writer.string(1, name);
     writer.bytes(2, value);
@@ -66,7 +72,6 @@ function* blobsOf(
     });
     if (writer.length > 0) yield writer.finish();
   }
-  if (padding > 0) yield new Uint8Array(padding);
 }
 
 function valueLength(name: string, value: Uint8Array): number {
@@ -88,48 +93,4 @@ function bytesLength(length: number): number {
 
 function intLength(value: number): number {
   return value === 0 ? 0 : 1 + varintBytes(value);
-}
-
-/** Reports a file that is not a valid snapshot. */
-export class SnapshotFileError extends Error {
-  override readonly name = 'SnapshotFileError';
-}
-
-/**
- * Loads `file`, without its hash, into an empty backend. Skips the named values for which `keep` returns
- * false.
- */
-export function restoreSnapshotFile(
-  file: Uint8Array,
-  backend: Backend,
-  keep: (name: string) => boolean,
-): { readonly records: number } {
-  if (!magic.every((byte, i) => file[i] === byte)) {
-    throw new SnapshotFileError('not a drydock snapshot');
-  }
-  const reader = new ProtoReader(file, undefined, magic.length);
-  let records = 0;
-  while (reader.at < file.length && file[reader.at] !== 0) {
-    const field = reader.tag();
-    const inner = reader.message();
-    let main = 0;
-    let sub = 0;
-    let name = '';
-    let content = new Uint8Array(0) as Uint8Array;
-    for (let part = inner.tag(); part !== 0; part = inner.tag()) {
-      if (field === valueField) {
-        if (part === 1) name = decodeUtf8(inner.bytes());
-        else content = inner.bytes();
-      } else if (part === 1) main = inner.int64();
-      else if (part === 2) sub = inner.int64();
-      else content = inner.bytes();
-    }
-    if (field === recordField) {
-      backend.put(main, sub, content.slice());
-      records++;
-      if (records % 1000 === 0) backend.commit();
-    } else if (keep(name)) backend.setValue(name, content.slice());
-  }
-  backend.commit();
-  return { records };
 }

@@ -29,8 +29,11 @@ export async function requestJson(
   administrator: Administrator,
   method: 'GET' | 'POST' | 'DELETE',
   path: string,
+  timeoutMillis?: number,
 ): Promise<unknown> {
-  return JSON.parse(decodeUtf8(await readAll(await requestStream(administrator, method, path))));
+  return JSON.parse(
+    decodeUtf8(await readAll(await requestStream(administrator, method, path, timeoutMillis))),
+  );
 }
 
 /** Like `requestJson`, but returns the response unread. The caller must consume the body. */
@@ -38,9 +41,13 @@ export async function requestStream(
   administrator: Administrator,
   method: 'GET' | 'POST' | 'DELETE',
   path: string,
+  timeoutMillis?: number,
 ): Promise<HttpResponse> {
   const request = { method, path, headers: {}, body: emptyBytes };
-  const response = await administrator.http.request(administrator.server, request, { tls: 'mutual' });
+  const response = await administrator.http.request(administrator.server, request, {
+    tls: 'mutual',
+    ...(timeoutMillis !== undefined && { timeoutMillis }),
+  });
   if (response.status === 200) return response;
   const text = decodeUtf8(await readAll(response));
   const message = text.startsWith('{') ? textOf(mapOf(JSON.parse(text))['message']) : text.trim();

@@ -34,7 +34,8 @@ import { tryHttpGet } from '../../client/http-get.ts';
 import { connectCommand } from '../api-connection.ts';
 import { selectKubeconfig, type ClusterFlags } from '../kubeconfig/selection.ts';
 import { requestJson, type Administrator } from './administrator.ts';
-import { membersPath, type ListedMember } from '../../cluster/join/join-service.ts';
+import type { BackupStatus } from '../backup/backup-api.ts';
+import { queryMembership, type LostQuorum } from './backup-status.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
@@ -51,6 +52,9 @@ export interface ClusterStatus {
   readonly servers: readonly ServerStatus[];
   /** The nodes and workloads. Absent if no API server responds. */
   readonly work?: WorkloadSummary;
+  readonly lostQuorum?: LostQuorum;
+  /** Absent for the cluster of `drydock up`. */
+  readonly snapshots?: readonly BackupStatus[];
 }
 
 /** Summary of the nodes and workloads. The field names appear in `drydock status --json`. */
@@ -87,6 +91,7 @@ interface Servers {
   readonly locations: readonly ServerLocation[];
   /** The connection of the kubeconfig, unless the cluster is that of `drydock up`. */
   readonly admin?: Administrator;
+  readonly lostQuorum?: LostQuorum;
 }
 
 /**
@@ -100,13 +105,18 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
   const serverDirectory = defaultDataDirectory('server');
   const localServer = readServerConfig(serverDirectory);
   const admin = connectCommand(selection, 'drydock');
-  const members = (await requestJson(admin, 'GET', membersPath)) as readonly ListedMember[];
+  const { members, lostQuorum } = await queryMembership(admin);
   const locations = members.map(({ name, peerUrl }) => {
     const { host } = addressOf(peerUrl) ?? admin.server;
     const directory = name === localServer?.name ? serverDirectory : undefined;
     return { name, apiListen: { host, port: admin.server.port }, directory };
   });
-  return { platform: admin.serverPlatform, locations, admin };
+  return {
+    platform: admin.serverPlatform,
+    locations,
+    admin,
+    ...(lostQuorum !== undefined && { lostQuorum }),
+  };
 }
 
 /**

@@ -15,15 +15,16 @@ export function writeFileAtomically(path: string, text: string): void {
   const temporary = `${path}.tmp`;
   try {
     writeFileSync(temporary, text, { mode: 0o600 });
-    sync(temporary);
+    syncPath(temporary);
     renameSync(temporary, path);
-    sync(dirname(path));
+    syncPath(dirname(path));
   } catch (error) {
     throw diskError(error, 'write', path);
   }
 }
 
-function sync(path: string): void {
+/** Makes a file or the entries of a directory durable. */
+export function syncPath(path: string): void {
   const descriptor = openSync(path, 'r');
   try {
     fsyncSync(descriptor);

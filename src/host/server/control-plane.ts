@@ -1,7 +1,6 @@
 /** The control plane and its Node.js adapters. A server loads this module while its store opens. */
 
-import { randomUUID } from 'node:crypto';
-import { createReadStream, readFileSync, rmSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
@@ -22,14 +21,13 @@ const decisionLogMegabytesMax = 16;
 
 interface ControlPlaneHost extends Pick<
   ControlPlaneAdapters,
-  'identities' | 'tokenKeys' | 'policy' | 'disablesServiceLb'
+  'identities' | 'tokenKeys' | 'policy' | 'serveBackups' | 'disablesServiceLb'
 > {
   readonly platform: Platform;
   readonly directory: string;
   readonly config: ServerConfig;
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
-  readonly saveSnapshot: (path: string) => Promise<void>;
   readonly purgeStore: () => Promise<void>;
   readonly onListening: () => void;
 }
@@ -59,11 +57,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
       authorityKey: readPkiFile(authorityKeyFile),
       tokenKey: readPkiFile(tokenKeyFile),
     }),
-    async openSnapshot() {
-      const path = join(config.pkiDirectory, '..', `snapshot-${randomUUID()}`);
-      await host.saveSnapshot(path);
-      return readAndDelete(path);
-    },
+    serveBackups: host.serveBackups,
     openDecisionLog: () => openDecisionLog(join(directory, decisionLogName), decisionLogMegabytesMax),
     onListening() {
       writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`);
@@ -71,12 +65,4 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     },
   };
   return { run: runControlPlane, adapters };
-}
-
-async function* readAndDelete(path: string): AsyncGenerator<Uint8Array> {
-  try {
-    for await (const chunk of createReadStream(path)) yield new Uint8Array(chunk as Buffer);
-  } finally {
-    rmSync(path, { force: true });
-  }
 }

@@ -12,6 +12,7 @@ import type { FailoverProfile } from '../../cluster/timing.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
 import { requestJoin } from '../../cluster/join/join-request.ts';
+import { finishReplacement, rejectInterruptedRestore } from '../backup/replace-data.ts';
 import { machineAddress, machineName } from '../machine-address.ts';
 import { moveServer, peerHintsOf } from './move-server.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
@@ -64,6 +65,7 @@ export async function openServer(
   options: ServerOptions,
 ): Promise<{ readonly config: ServerConfig; readonly isNew: boolean }> {
   const { policy } = options;
+  await finishReplacement(directory);
   const stored = readServerConfig(directory);
   if (stored !== undefined) {
     rejectConflictingFlags(directory, stored, options);
@@ -88,19 +90,8 @@ export async function openServer(
       `${directory} has no ${serverConfigFile}, but contains a server's store: restore that file from a backup, or choose another --data-dir; for a server of \`drydock up\`, run that or \`drydock init\` again to regenerate it`,
     );
   }
-  const name = options.name ?? machineName();
-  const host = options.advertiseAddress ?? (await machineAddress());
-  const { port = 6443, peerPort = 2380 } = options;
-  const self: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
-  const local = {
-    name,
-    mode: deploymentModeOf(host),
-    apiListen: { host, port },
-    apiServers: [{ host, port }],
-    bindHost: options.bindAddress ?? (host.includes(':') ? '::' : '0.0.0.0'),
-    pkiDirectory: join(directory, 'pki'),
-    ...(policy !== undefined && { policy }),
-  };
+  rejectInterruptedRestore(directory);
+  const { self, local } = await localIdentity(directory, options);
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, self, local), isNew: true };
   if (options.token !== undefined && isJoinToken(options.token)) {
@@ -121,11 +112,35 @@ export async function openServer(
   return { config, isNew: true };
 }
 
+type LocalConfig = Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>;
+
+/** Returns the member record of a new server, and the part of its configuration that no other server shares. */
+export async function localIdentity(
+  directory: string,
+  options: ServerOptions,
+): Promise<{ readonly self: ServerMember; readonly local: LocalConfig }> {
+  const { policy } = options;
+  const name = options.name ?? machineName();
+  const host = options.advertiseAddress ?? (await machineAddress());
+  const { port = 6443, peerPort = 2380 } = options;
+  const self: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
+  const local = {
+    name,
+    mode: deploymentModeOf(host),
+    apiListen: { host, port },
+    apiServers: [{ host, port }],
+    bindHost: options.bindAddress ?? (host.includes(':') ? '::' : '0.0.0.0'),
+    pkiDirectory: join(directory, 'pki'),
+    ...(policy !== undefined && { policy }),
+  };
+  return { self, local };
+}
+
 async function joinCluster(
   directory: string,
   options: ServerOptions,
   self: ServerMember,
-  local: Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>,
+  local: LocalConfig,
 ): Promise<ServerConfig> {
   const server = parseServerUrl('--join', options.join!);
   const token = await completeToken(must(options.token, 'the settings require a token to join'), server);

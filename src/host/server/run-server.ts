@@ -13,6 +13,8 @@ import { listenAddressesOf, startServer, type ServerAdapters } from '../../clust
 import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
+import { BackupService } from '../backup/backup-service.ts';
+import type { SnapshotSettings } from '../backup/snapshot-settings.ts';
 import { createComponentPlatform } from '../component.ts';
 import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
@@ -21,6 +23,7 @@ import { requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { isDue } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
+import { recordIfReplaced, rejectReplacedStore } from '../store/replaced-store.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
@@ -32,6 +35,7 @@ import { issueServerCertificates } from './server-files.ts';
 export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
+  readonly snapshots: SnapshotSettings;
   /** The add-ons whose manifests the server applies. */
   readonly addons: readonly AddonName[];
   readonly disablesServiceLb: boolean;
@@ -51,6 +55,7 @@ export async function runServer(
   signal: AbortSignal,
 ): Promise<void> {
   const { printInstructions } = options;
+  rejectReplacedStore(join(directory, 'etcd'));
   finishRenewals(config.pkiDirectory);
   // Check the ports first, so that a second process does not change the files of the running one.
   await checkPortsFree(Object.values(listenAddressesOf(config)), 'change it in server.json');
@@ -58,16 +63,18 @@ export async function runServer(
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
   const listening = deferred<void>();
   addCertificateMetrics(platform, config.pkiDirectory);
-  const adapters = await prepareServer(platform, directory, config, options, listening.resolve);
   const client = createApiClient(platform, {
     servers: config.apiServers,
     tls: 'mutual',
     userAgent: 'drydock-manifests',
   });
+  const backups = new BackupService(platform, { directory, config, settings: options.snapshots, client });
+  const adapters = await prepareServer(platform, directory, config, options, backups, listening.resolve);
   const contained = (task: string, run: (each: AbortSignal) => Promise<void>) => (each: AbortSignal) =>
     runContained(platform, task, run, each);
   const tasks = [
     (each: AbortSignal) => startServer(platform, config, adapters, each),
+    (each: AbortSignal) => backups.run(listening.promise, each),
     contained('manifests', (each) =>
       runManifestLoop(
         platform,
@@ -116,6 +123,7 @@ async function prepareServer(
   directory: string,
   config: ServerConfig,
   options: ServerStartOptions,
+  backups: BackupService,
   onListening: () => void,
 ): Promise<ServerAdapters> {
   const { etcdSocket } = options;
@@ -134,8 +142,6 @@ async function prepareServer(
   requireKeyOfStore(directory, pkiDirectory, credentials.clusterCa?.key);
   const policy = config.policy === undefined ? undefined : await loadStoredPolicy(config.policy, platform);
   let store: StoreWorker | undefined;
-  const saveSnapshot = (path: string): Promise<void> =>
-    must(store, 'the API server starts after the store').administration.saveSnapshot(path);
   return {
     async openStore(member) {
       store = await startStoreWorker({
@@ -144,6 +150,8 @@ async function prepareServer(
         ...(etcdSocket !== undefined && { clientSocket: etcdSocket }),
         member: { ...member, dataDirectory: join(directory, 'etcd') },
       });
+      void store.failed.then((failure) => recordIfReplaced(join(directory, 'etcd'), failure));
+      backups.attach(store);
       return store;
     },
     async loadControlPlane() {
@@ -152,7 +160,7 @@ async function prepareServer(
         platform,
         directory,
         config,
-        saveSnapshot,
+        serveBackups: (request) => backups.handle(request),
         purgeStore: () => must(store).administration.purge(),
         onListening,
         policy,

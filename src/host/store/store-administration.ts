@@ -1,17 +1,19 @@
-import { createHash } from 'node:crypto';
-import { open } from 'node:fs/promises';
-
 import type { MetricFamily } from '../../base/metrics-text.ts';
 import type { Metrics } from '../../base/metrics.ts';
 import type { Member } from '../../etcd/member/member.ts';
-import { readSnapshotFile } from '../../etcd/storage/snapshot-file.ts';
 import { membershipOf, type StoreMembership } from '../../cluster/server/store.ts';
+import type { Seal } from '../backup/sealed-keys.ts';
+import { writeSnapshot } from '../backup/snapshot-writer.ts';
+import { quorumOf, type Quorum } from './quorum.ts';
 
 /** The calls that a server makes to its store thread, apart from etcd requests. All reject with an EtcdError. */
 export interface StoreAdministration extends StoreMembership {
   collectMetrics(): Promise<readonly MetricFamily[]>;
-  /** Writes a snapshot in the format of `etcdctl snapshot save`. */
-  saveSnapshot(path: string): Promise<void>;
+  /** Writes a snapshot, with the cluster's keys if there is a `seal`. */
+  saveSnapshot(path: string, seal: Seal | undefined): Promise<void>;
+  /** Estimates the size of a snapshot. */
+  snapshotBytes(): Promise<number>;
+  quorum(): Promise<Quorum>;
   /** Removes compacted data from the member's files. */
   purge(): Promise<void>;
 }
@@ -24,10 +26,10 @@ export const administrationMethods = [
   'isVoter',
   'collectMetrics',
   'saveSnapshot',
+  'snapshotBytes',
+  'quorum',
   'purge',
 ] as const satisfies readonly (keyof StoreAdministration)[];
-
-const blobBytes = 1024 * 1024;
 
 /** Implements StoreAdministration for a member that runs in this thread. */
 export function administrationOf(member: Member, metrics: Metrics): StoreAdministration {
@@ -35,21 +37,13 @@ export function administrationOf(member: Member, metrics: Metrics): StoreAdminis
     ...membershipOf(member),
     collectMetrics: () => Promise.resolve(metrics.collect()),
     purge: () => member.purge(),
-    async saveSnapshot(path) {
+    snapshotBytes: () => Promise.resolve(member.dbSizeInUseBytes),
+    quorum: () => Promise.resolve(quorumOf(member)),
+    async saveSnapshot(path, seal) {
       const view = member.view();
-      const file = await open(path, 'w', 0o600);
       try {
-        const hash = createHash('sha256');
-        const { blobs } = readSnapshotFile(view, blobBytes);
-        // Each write yields to the event loop, so heartbeats continue.
-        for (let blob = blobs.next(); blob.done !== true; blob = blobs.next()) {
-          hash.update(blob.value);
-          await file.write(blob.value);
-        }
-        await file.write(hash.digest());
-        await file.sync();
+        await writeSnapshot(path, view, member.clusterId, seal);
       } finally {
-        await file.close();
         view.close();
       }
     },

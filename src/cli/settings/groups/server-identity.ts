@@ -15,7 +15,7 @@ const cidr: ValueType<string> = {
   parse: (value) => (AddressRange.of(value) === undefined ? undefined : value),
 };
 
-const settings = {
+export const serverIdentitySettings = {
   agent: optionalToggle('also run pods on this host, now and at later starts, until --agent=false'),
   join: optional(serverUrl, 'join the cluster of the server at this URL, https://HOST:6443', {
     isFirstStartOnly,
@@ -67,7 +67,7 @@ const settings = {
   ),
 };
 
-export const serverIdentity = group('Cluster', settings, async (values, context) => {
+export const serverIdentity = group('Cluster', serverIdentitySettings, async (values, context) => {
   const { join, server, clusterInit, token: _token, tokenFile: _file, ...others } = values;
   const [flag, url] = join === undefined ? ['server', server] : ['join', join];
   // One file may serve all hosts, or this host's agent too. The server that it names starts the cluster.

@@ -1,0 +1,31 @@
+import { resolve } from 'node:path';
+
+import type { Command } from 'commander';
+
+import { defaultDataDirectory } from '../../host/data-directory.ts';
+
+/** Adds `drydock server recover`, which makes a surviving server the only member after the loss of quorum. */
+export function addServerRecoverCommand(server: Command): void {
+  server
+    .command('recover')
+    .description('recover from lost quorum: continue the cluster with this server alone, and all its data')
+    .option('--data-dir <dir>', 'data directory of the server, which must be stopped')
+    .option('--force', "ignore a program on another server's peer port that cannot be authenticated")
+    .addHelpText(
+      'after',
+      `
+Use it only if a majority of the servers is permanently lost. If they can be started again, start them instead.
+Stop all remaining servers. Then, on the one with the highest revision in \`drydock status\`:
+  drydock server recover
+Start that server, and join new ones. The former servers are rejected if they return.`,
+    )
+    .action(async (options: { readonly dataDir?: string; readonly force?: boolean }) => {
+      const { recoverServer } = await import('../../host/backup/recover.ts');
+      const directory = resolve(options.dataDir ?? defaultDataDirectory('server'));
+      const { name, removed, replaced } = await recoverServer(directory, options.force === true);
+      process.stdout
+        .write(`${name} is now the only server; removed ${removed.join(', ')}; the previous data is in ${replaced}
+Start this server as usual. To add servers, run \`drydock token create --server\`.
+`);
+    });
+}

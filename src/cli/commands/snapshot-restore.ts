@@ -1,0 +1,105 @@
+import type { Command } from 'commander';
+
+import { httpsUrl } from '../../cluster/address.ts';
+import { withSnapshotFile } from '../../host/backup/find-snapshot.ts';
+import type { Restored } from '../../host/backup/restore.ts';
+import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
+import { readConfigurationFile } from '../../host/files/configuration-file.ts';
+import { resolveToken, validateToken } from '../../host/pki/shared-secret.ts';
+import { serverIdentitySettings } from '../settings/groups/server-identity.ts';
+import { snapshotLocation } from '../settings/groups/snapshots.ts';
+import { loadIdentity, readTokenFile } from '../settings/identity.ts';
+import { SettingTable } from '../settings/setting-table.ts';
+import { group } from '../settings/setting.ts';
+
+const all = serverIdentitySettings;
+
+const identity = group(
+  'Restored server',
+  {
+    token: {
+      ...all.token,
+      help: "the cluster's server token; needed unless this host has the cluster's keys",
+    },
+    'token-file': all['token-file'],
+    'data-dir': all['data-dir'],
+    name: all.name,
+    'advertise-address': {
+      ...all['advertise-address'],
+      help: "IP address at which other hosts reach this server (default: the host's primary address)",
+    },
+    'bind-address': all['bind-address'],
+    port: all.port,
+    'peer-port': all['peer-port'],
+  },
+  (values, context) => {
+    const { token, tokenFile, dataDir: _, ...server } = values;
+    const { dataDir, token: configured } = loadIdentity('server', values, context);
+    const isFlag = context.sourceOf('token') === 'flag' || context.sourceOf('token-file') === 'flag';
+    // `loadIdentity` ignores a bad token on a server that is set up, but a bad flag must be reported.
+    const text = isFlag && tokenFile !== undefined ? readTokenFile(tokenFile) : isFlag ? token : configured;
+    if (text === undefined) return { dataDir, server };
+    try {
+      validateToken(text, tokenFile === undefined ? '--token' : `--token-file ${tokenFile}`);
+    } catch (error) {
+      if (isFlag) throw error;
+      return { dataDir, server };
+    }
+    return {
+      dataDir,
+      server,
+      ...(isFlag ? { token: resolveToken(text) } : { configuredToken: resolveToken(text) }),
+    };
+  },
+);
+
+const table = new SettingTable([identity, snapshotLocation]);
+
+/** Adds `drydock snapshot restore`. */
+export function addSnapshotRestoreCommand(snapshot: Command): void {
+  const command = snapshot
+    .command('restore')
+    .description('restore the cluster from a snapshot, with this host as its only server')
+    .argument(
+      '<file>',
+      'snapshot file, s3:// URL, or name of a snapshot in the snapshot directory or the bucket',
+    )
+    .option('--force', 'restore the snapshot even if this host has a server of another cluster')
+    .addHelpText(
+      'after',
+      `
+Stop all servers first. Then, on one of them:
+  drydock snapshot restore monday.db && drydock server
+Or on an empty host, with the token from a server's file server-token:
+  drydock snapshot restore monday.db --token-file server-token && drydock server
+Join the other servers with empty data directories. Agents that know the address of a server reconnect
+automatically. The previous store is retained in the data directory as etcd-replaced-TIME.`,
+    );
+  const flags = table.addTo(command);
+  command.action(async (file: string, { force }: { readonly force?: boolean }) => {
+    const { dataDir, location, ...options } = await table.load(table.merge(flags(), readConfigurationFile()));
+    const { restoreServer } = await import('../../host/backup/restore.ts');
+    const restored = await withSnapshotFile(file, dataDir, location, (path, label) =>
+      restoreServer(dataDir, path, { ...options, label, force }),
+    );
+    process.stdout.write(restoredText(dataDir, restored));
+  });
+}
+
+function restoredText(
+  directory: string,
+  { config, records, replaced, hasUsedToken, hasReplacedCluster }: Restored,
+): string {
+  const url = httpsUrl(config.apiListen);
+  const agent = agentDirectoryOf(directory);
+  const lines = [
+    `${records} records restored${replaced === undefined ? '' : `; the previous data is in ${replaced}`}`,
+    ...(hasReplacedCluster && holds('agent', agent)
+      ? [`This host's agent belongs to the replaced cluster: stop it, and move ${agent} away.`]
+      : []),
+    `Start the server as usual. To add servers, run this on hosts without a server's data, with ${hasUsedToken ? 'the same token' : 'a token from `drydock token create --server`'}:`,
+    `  drydock server --join ${url} --token TOKEN`,
+    `If an agent knows no current server's address or name, restart it with --server ${url}`,
+  ];
+  return `${lines.join('\n')}\n`;
+}

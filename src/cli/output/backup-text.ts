@@ -1,0 +1,35 @@
+import type { LostQuorum } from '../../host/admin/backup-status.ts';
+import type { BackupStatus } from '../../host/backup/backup-api.ts';
+
+export function lostQuorumText({ voters, reachable }: LostQuorum): string {
+  return `The API is unavailable, because the quorum is lost: ${reachable} of ${voters} servers ${reachable === 1 ? 'is' : 'are'} reachable, and ${Math.floor(voters / 2) + 1} are needed.
+Start the other servers. If they are permanently lost, stop the remaining ones, and run this on the one with the
+highest revision:
+  drydock server recover`;
+}
+
+/** Returns the time of the newest scheduled snapshot, and one line for each problem. */
+export function snapshotsText(statuses: readonly BackupStatus[]): string {
+  const seconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
+  const newest = statuses
+    .flatMap(({ lastSnapshot }) => lastSnapshot ?? [])
+    .toSorted()
+    .at(-1);
+  const isScheduled = statuses.some(({ schedule }) => schedule !== undefined);
+  const lines = [
+    isScheduled
+      ? `Latest scheduled snapshot: ${seconds(newest ?? 'none yet')}`
+      : 'Scheduled snapshots are disabled',
+    ...statuses.flatMap(({ server, failures }) =>
+      failures.map(
+        ({ destination, time, problem }) =>
+          `Snapshot ${destination === 's3' ? 'upload ' : ''}of ${server} failed at ${seconds(time)}: ${problem}`,
+      ),
+    ),
+  ];
+  if (statuses.every(({ serverTokenId }) => serverTokenId === undefined))
+    lines.push(
+      'The cluster has no server token, which restoring on empty hosts needs: run `drydock token rotate`',
+    );
+  return lines.join('\n');
+}

@@ -1,0 +1,26 @@
+import { join } from 'node:path';
+
+import { readTextIfExists } from '../files/config-file.ts';
+import { readClusterCa } from '../pki/derived-cas.ts';
+import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
+import type { ClusterKeys } from './sealed-keys.ts';
+
+/**
+ * Reads the keys that a snapshot of this server must contain. The other CAs and the key that protects the Secret
+ * encryption keys derive from the CA key. Returns undefined if a file is missing.
+ *
+ * @throws UserError if the CA key is corrupt
+ */
+export function readClusterKeys(config: ServerConfig): ClusterKeys | undefined {
+  const { pkiDirectory, serviceCidr, clusterCidr, failover, volumesDirectory } = config;
+  const ca = readClusterCa(pkiDirectory);
+  const tokenKey = readTextIfExists(join(pkiDirectory, tokenKeyFile));
+  if (ca === undefined || tokenKey === undefined) return undefined;
+  const settings = {
+    serviceCidr,
+    failover,
+    ...(clusterCidr !== undefined && { clusterCidr }),
+    ...(volumesDirectory !== undefined && { volumesDirectory }),
+  };
+  return { ca: ca.cert, authorityKey: ca.key, tokenKey, settings };
+}

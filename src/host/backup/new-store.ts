@@ -1,0 +1,57 @@
+/** Creates the store of a server that is the only member of a restored or recovered cluster. */
+
+import { randomBytes } from 'node:crypto';
+import { join } from 'node:path';
+
+import { restoreDataDirectory, type RestoreSource } from '../../etcd/storage/restore.ts';
+import { httpsUrl } from '../../cluster/address.ts';
+import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { writeConfig } from '../files/config-file.ts';
+import { serverConfigFile } from '../server/server-files.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { storeDirectory } from './replace-data.ts';
+
+/** More revisions than a store can write in a millisecond. */
+const revisionsPerMilli = 100;
+
+/**
+ * Returns the revision at which the new store starts. Agents and controllers may have seen revisions that it
+ * lacks, and would wait for the next one. Starting beyond all of them forces them to relist.
+ *
+ * The clock gives a revision that also exceeds those of all earlier restores. If the clock is behind, etcd's
+ * recommendation applies, which is to add one billion.
+ */
+export function bumpRevision(revision: number, nowMillis: number): number {
+  const byClock = nowMillis * revisionsPerMilli;
+  return byClock > revision ? byClock : revision + 1e9;
+}
+
+/** Writes the store and server.json to `staging`. Returns the number of records in the store. */
+export async function writeNewStore(
+  staging: string,
+  server: ServerConfig,
+  source: RestoreSource,
+): Promise<{ readonly records: number }> {
+  const { hasJoined: _, ...rest } = server;
+  const { name } = server;
+  const members = server.members.filter((member) => member.name === name);
+  // A new cluster token gives a new cluster ID, so that no server can rejoin with its old data.
+  const config: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members };
+  const restored = await restoreDataDirectory(
+    createOsPlatform({ hostname: name }),
+    new LmdbBackends(),
+    source,
+    {
+      directory: join(staging, storeDirectory),
+      name,
+      cluster: {
+        token: config.clusterToken,
+        members: members.map((member) => ({ ...member, peerUrls: [httpsUrl(member.peerAddress)] })),
+      },
+      bump: (revision) => bumpRevision(revision, Date.now()),
+    },
+  );
+  writeConfig(join(staging, serverConfigFile), config);
+  return restored;
+}

@@ -1,0 +1,245 @@
+/** Restores a cluster from a snapshot, on one of its servers or on an empty host. */
+
+import { existsSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
+
+import { UserError } from '../../base/user-error.ts';
+import type { JoinToken } from '../../cluster/join/join-token.ts';
+import { DurableLog } from '../../etcd/storage/durable-log.ts';
+import type { Store } from '../../mvcc/store.ts';
+import { tlsFiles } from '../../platform/os/net/tls.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { isEnvironmentError } from '../environment-error.ts';
+import { readTextIfExists } from '../files/config-file.ts';
+import { pinOf } from '../pki/ca-pin.ts';
+import { checkKeyringKey } from '../pki/key-encryption-key.ts';
+import { manifestsDirectory } from '../server/manifests.ts';
+import { localIdentity, readServerConfig, type ServerOptions } from '../server/open-server.ts';
+import { saveJoinedServer } from '../server/server-files.ts';
+import type { ServerConfig } from '../supervisor/cluster-plan.ts';
+import { readClusterKeys } from './cluster-keys.ts';
+import { writeNewStore } from './new-store.ts';
+import { finishReplacement, replaceServerData, storeDirectory } from './replace-data.ts';
+import { writeRestoreToken } from './restore-token.ts';
+import {
+  unlockWithCaKey,
+  unlockWithToken,
+  unseal,
+  type ClusterKeys,
+  type SealedContents,
+} from './sealed-keys.ts';
+import {
+  decodeServerToken,
+  encodeServerToken,
+  readServerTokenFile,
+  serverTokenKey,
+  writeServerTokenFile,
+} from './server-token.ts';
+import { SnapshotFacts } from './snapshot-facts.ts';
+import { readEntries, verifySnapshot, withLabel, type VerifiedSnapshot } from './snapshot-reader.ts';
+
+/** A token that derives from a shared secret has no pin. */
+type GivenToken = Omit<JoinToken, 'pin'> & { readonly pin?: string };
+
+export interface RestoreOptions {
+  /** The name of the snapshot in errors. Defaults to its path. */
+  readonly label?: string;
+  /** A token that must unlock the snapshot. */
+  readonly token?: GivenToken | undefined;
+  /** The token in the configuration file. It may be an old join token, so it is required only if nothing else works. */
+  readonly configuredToken?: GivenToken | undefined;
+  /** Allows a snapshot of another cluster than the one in the data directory. */
+  readonly force?: boolean | undefined;
+  /** The name and the addresses of the restored server. They default to those that it has or would get. */
+  readonly server: Pick<ServerOptions, 'name' | 'advertiseAddress' | 'bindAddress' | 'port' | 'peerPort'>;
+}
+
+export interface Restored {
+  readonly config: ServerConfig;
+  readonly records: number;
+  /** Where the previous store is now. Undefined if there was none. */
+  readonly replaced: string | undefined;
+  /** Whether a token was used. It lets servers join again. */
+  readonly hasUsedToken: boolean;
+  /** Whether the data directory had the keys of another cluster. */
+  readonly hasReplacedCluster: boolean;
+}
+
+/** The server that is already in the data directory. Its keys are undefined if they were lost. */
+interface Existing {
+  readonly config: ServerConfig;
+  readonly keys: ClusterKeys | undefined;
+  readonly pin: string | undefined;
+}
+
+/**
+ * Makes the stopped or new server in `directory` the only member of the cluster in the snapshot `path`. All input
+ * is validated before anything changes.
+ *
+ * @throws UserError, DiskError
+ */
+export async function restoreServer(
+  directory: string,
+  path: string,
+  options: RestoreOptions,
+): Promise<Restored> {
+  const { label = path } = options;
+  const facts = new SnapshotFacts();
+  const snapshot = await verifySnapshot(path, { label, visit: (entry) => facts.visit(entry) });
+  await finishReplacement(directory);
+  const existing = readExisting(directory);
+  const pins = snapshot.trailer === undefined ? facts.publishedPins() : [snapshot.trailer.pin];
+  const isForeign = existing?.pin !== undefined && !pins.includes(existing.pin);
+  if (isForeign && options.force !== true) throw foreignError(directory, label, pins, snapshot);
+  const { sealed, token } = await unlock(snapshot, isForeign ? undefined : existing?.keys, {
+    ...options,
+    label,
+  });
+  const keys = sealed?.keys ?? existing?.keys;
+  const isNewHost = sealed !== undefined && (existing === undefined || isForeign);
+  const kept = isNewHost ? undefined : existing;
+  const config = await configOf(directory, kept, keys, { ...options, label });
+  if (facts.keyring !== undefined) {
+    if (keys === undefined) {
+      throw new UserError(
+        `cannot restore ${label}: its Secrets are encrypted, and neither it nor ${config.pkiDirectory} has the key. Copy pki from another server, or use a snapshot from \`drydock snapshot save\``,
+      );
+    }
+    checkKeyringKey(facts.keyring, keys.authorityKey);
+  }
+  // On a server of this cluster, the current token stays the server token, even if the snapshot has an earlier one.
+  let serverToken = kept && keys && readServerTokenFile(directory, keys);
+
+  const edit = (store: Store): void => {
+    if (keys === undefined) return;
+    const stored = store.range({ key: serverTokenKey });
+    serverToken ??= decodeServerToken(keys, stored.ok ? stored.value.kvs[0]?.value : undefined) ?? token;
+    if (serverToken !== undefined)
+      store.put({ key: serverTokenKey, value: encodeServerToken(keys, serverToken) });
+  };
+  const { records, replaced } = await replaceServerData(directory, async (staging) => {
+    if (keys !== undefined && (config !== kept?.config || kept.keys === undefined)) {
+      await saveJoinedServer(staging, { ...config, pkiDirectory: join(staging, 'pki') }, keys);
+      // The operator's manifests stay.
+      if (existsSync(join(directory, manifestsDirectory)))
+        rmSync(join(staging, manifestsDirectory), { recursive: true });
+    }
+    const replacedClusters = [sealed?.clusterId, isForeign ? undefined : await readClusterId(directory)];
+    const result = await writeNewStore(staging, config, {
+      batches: readEntries(snapshot, sealed?.records),
+      replacedClusters: replacedClusters.filter((id) => id !== undefined),
+      edit,
+    });
+    if (serverToken !== undefined) writeServerTokenFile(staging, serverToken);
+    if (token !== undefined) writeRestoreToken(staging, token);
+    return result;
+  });
+  return {
+    config,
+    records,
+    replaced,
+    hasUsedToken: token !== undefined,
+    hasReplacedCluster: isForeign && isNewHost,
+  };
+}
+
+function readExisting(directory: string): Existing | undefined {
+  const config = readServerConfig(directory);
+  if (config === undefined) return undefined;
+  const ca = readTextIfExists(join(config.pkiDirectory, tlsFiles.ca));
+  try {
+    return { config, keys: readClusterKeys(config), pin: ca === undefined ? undefined : pinOf(ca) };
+  } catch (error) {
+    if (isEnvironmentError(error)) throw error;
+    throw new UserError(
+      `the CA in ${config.pkiDirectory} is corrupt: move that directory away, and restore with --token`,
+      { cause: error },
+    );
+  }
+}
+
+function foreignError(
+  directory: string,
+  label: string,
+  pins: readonly string[],
+  { trailer }: VerifiedSnapshot,
+): UserError {
+  const problem =
+    pins.length === 0 ? 'is not a snapshot of a `drydock server`' : 'is a snapshot of another cluster';
+  const remedy =
+    trailer === undefined
+      ? 'to restore its objects under the keys of this cluster, add --force'
+      : "to replace this cluster with it, add --force and that cluster's --token";
+  return new UserError(
+    `cannot restore into ${directory}: ${label} ${problem}. Choose another snapshot, or, ${remedy}`,
+  );
+}
+
+/** Decrypts the snapshot's keys, if it has any. Returns the token that was used. @throws UserError */
+async function unlock(
+  { trailer, bodyDigest }: VerifiedSnapshot,
+  localKeys: ClusterKeys | undefined,
+  { label, token: required, configuredToken }: RestoreOptions & { readonly label: string },
+): Promise<{ readonly sealed?: SealedContents; readonly token?: JoinToken }> {
+  if (trailer === undefined) return {};
+  const open = (key: Uint8Array) => withLabel(label, async () => unseal(trailer, key, bodyDigest));
+  const given = required ?? configuredToken;
+  const isOtherCluster = given?.pin !== undefined && given.pin !== trailer.pin;
+  if (given !== undefined && !isOtherCluster) {
+    const token = { ...given, pin: trailer.pin };
+    const key = await unlockWithToken(trailer, token);
+    if (key !== undefined) return { sealed: await open(key), token };
+  }
+  const key =
+    required === undefined ? localKeys && unlockWithCaKey(trailer, localKeys.authorityKey) : undefined;
+  if (key !== undefined) return { sealed: await open(key) };
+  const ids = trailer.tokenSlots.map(({ id }) => `${id}.…`).join(' or ');
+  const remedy =
+    ids === ''
+      ? 'no token unlocks this snapshot, so restore it without a token on a server of its cluster'
+      : `specify the server token (${ids}) with --token or --token-file; each server has it in the file server-token`;
+  if (given === undefined) throw new UserError(`the keys in ${label} are encrypted: ${remedy}`);
+  const problem = isOtherCluster ? 'belongs to another cluster than' : 'does not unlock';
+  throw new UserError(`wrong token: ${given.id} ${problem} ${label}: ${remedy}`);
+}
+
+/** Returns the restored server's configuration, which is `kept.config` itself if its identity does not change. */
+async function configOf(
+  directory: string,
+  kept: Existing | undefined,
+  keys: ClusterKeys | undefined,
+  { label, server }: RestoreOptions & { readonly label: string },
+): Promise<ServerConfig> {
+  const current = kept && identityOf(kept.config);
+  if (kept !== undefined && isDeepStrictEqual(current, { ...current, ...server })) return kept.config;
+  if (keys === undefined) {
+    throw new UserError(
+      `cannot restore into ${directory}: ${label} does not contain the cluster's keys, because etcdctl or an earlier release saved it. Restore it on a server of its cluster, or first copy server.json and pki from one`,
+    );
+  }
+  const { self, local } = await localIdentity(directory, { ...current, ...server });
+  return { ...kept?.config, ...local, ...keys.settings, clusterToken: '', members: [self] };
+}
+
+function identityOf({ name, apiListen, bindHost, members }: ServerConfig): RestoreOptions['server'] {
+  const peerPort = members.find((member) => member.name === name)?.peerAddress.port;
+  return {
+    name,
+    advertiseAddress: apiListen.host,
+    port: apiListen.port,
+    ...(bindHost !== undefined && { bindAddress: bindHost }),
+    ...(peerPort !== undefined && { peerPort }),
+  };
+}
+
+/** Returns the cluster ID of the store in `directory`, or undefined if the store is missing or damaged. */
+async function readClusterId(directory: string): Promise<string | undefined> {
+  try {
+    const platform = createOsPlatform({ hostname: 'restore' });
+    return (await DurableLog.readIdentity(platform, join(directory, storeDirectory)))?.clusterId;
+  } catch (error) {
+    if (isEnvironmentError(error)) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,82 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { encodeProposal } from '../../../src/etcd/member/proposal-codec.ts';
+import { Membership } from '../../../src/etcd/membership/membership.ts';
+import { restoreDataDirectory } from '../../../src/etcd/storage/restore.ts';
+import { recoverServer } from '../../../src/host/backup/recover.ts';
+import { openServer } from '../../../src/host/server/open-server.ts';
+import { LmdbBackends } from '../../../src/platform/os/disk/lmdb-backend.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { contentsOf, scratch, withStore } from './fixtures.ts';
+
+/** Listens on a free port. With `isOpen` false, nothing listens there afterwards. */
+async function peerAddress(isOpen) {
+  const { network } = createOsPlatform({ hostname: 'test' });
+  const listener = await network.http.serve({ host: '127.0.0.1', port: 0 }, async () => ({}), {
+    tls: 'none',
+  });
+  if (!isOpen) await listener.close();
+  return listener;
+}
+
+/** Returns the directory of the server `a`, in a cluster with a server at each of `others`. */
+async function createServer(...others) {
+  const directory = scratch();
+  const { config } = await openServer(directory, { name: 'a', advertiseAddress: '127.0.0.1' });
+  const members = [
+    ...config.members,
+    ...others.map(({ address }, i) => ({ name: `lost-${i}`, peerAddress: address })),
+  ];
+  const edit = (store) => store.put({ key: 'applied', value: encodeUtf8('1') });
+  await restoreDataDirectory(
+    createOsPlatform({ hostname: 'a' }),
+    new LmdbBackends(),
+    { batches: [], edit },
+    {
+      directory: join(directory, 'etcd'),
+      name: 'a',
+      cluster: { token: config.clusterToken, members },
+    },
+  );
+  return directory;
+}
+
+it('a recovery keeps the writes in the log that the survivor does not know to be committed', async () => {
+  const directory = await createServer(await peerAddress(false), await peerAddress(false));
+  await withStore(directory, ({ log, applied, identity }) => {
+    const proposal = (request) => ({
+      type: 'normal',
+      data: encodeProposal(1, 1, request, undefined, undefined),
+    });
+    const put = (key) => proposal({ type: 'put', request: { key, value: encodeUtf8('2') } });
+    const entries = [
+      { type: 'normal', data: new Uint8Array() },
+      put('logged'),
+      { type: 'conf-change', data: encodeUtf8('ignored') },
+      proposal({ type: 'alarm', action: 'activate', alarm: 'nospace', memberId: identity.memberId }),
+      put('rejected'),
+    ].map((entry, i) => ({ ...entry, term: 2, index: applied.index + 1 + i }));
+    return log.append(entries, undefined, true);
+  });
+  expect((await recoverServer(directory, false)).removed.toSorted()).toEqual(['lost-0', 'lost-1']);
+  await withStore(directory, ({ store, backend }) => {
+    expect(contentsOf(store)).toEqual({ applied: '1', logged: '2' });
+    expect(store.compactRevision).toBeGreaterThan(1e9);
+    expect(new Membership(backend).members().map(({ name }) => name)).toEqual(['a']);
+    expect(backend.values('alarm/')).toEqual([]);
+  });
+  await expect(recoverServer(directory, false)).rejects.toThrow('it is the only voter');
+});
+
+it('a recovery needs --force if a program that cannot be authenticated has the address of another server', async () => {
+  const other = await peerAddress(true);
+  try {
+    const directory = await createServer(other);
+    await expect(recoverServer(directory, false)).rejects.toThrow(/lost-0 may be running .* add --force/);
+    expect((await recoverServer(directory, true)).removed).toEqual(['lost-0']);
+  } finally {
+    await other.close();
+  }
+});
