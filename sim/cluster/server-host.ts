@@ -136,6 +136,6 @@ function controlPlaneAdapters({ host, observers, policy }: SimulatedServer): Con
     apiServer: { ...differences.hostExtras.value, version: releases[host.release].kubernetes },
     observeClient: (client, component) => observers.observeClient(client, { host: host.name, component }),
     openDecisionLog: () => observers.onDecision,
-    policy,
+    scheduler: { policy },
   };
 }

@@ -81,6 +81,9 @@ export interface AgentSettings {
   readonly reserved?: Reserved;
 }
 
+/** The issuer of service account tokens. */
+export const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';
+
 export const serviceCidrDefault = '10.96.0.0/16';
 /** The `serviceBlock` of an agent that joins. */
 export const serviceBlockDefault = '127.96.0.0/16';

@@ -1,6 +1,7 @@
 import { addons } from './groups/addons.ts';
 import { agentIdentity } from './groups/agent-identity.ts';
 import { apiAccess } from './groups/api-access.ts';
+import { apiServer } from './groups/api-server.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
 import { logging } from './groups/logging.ts';
 import { nodeNetwork } from './groups/node-network.ts';
@@ -20,6 +21,7 @@ const controlPlaneGroups = [
   store,
   snapshots,
   scheduling,
+  apiServer,
   addons,
 ] as const;
 

@@ -14,22 +14,20 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
-import type { PolicySource } from '../../scheduler/framework.ts';
-import { Scheduler } from '../../scheduler/scheduler.ts';
+import { Scheduler, type SchedulerOptions } from '../../scheduler/scheduler.ts';
 import type { EncryptionAdapters } from '../encryption/cluster-keys.ts';
 import { openSecretsEncryption, type SecretsEncryption } from '../encryption/secrets-encryption.ts';
 import { withHttp2 } from '../http2.ts';
 import { joinService, type JoinServiceAdapters } from '../join/join-service.ts';
 import { promoteLearner } from '../join/learner-promotion.ts';
 import { findReservedPorts } from '../reserved-ports.ts';
-import type { ServerComponent, ServerSettings } from '../settings.ts';
+import { tokenIssuer, type ServerComponent, type ServerSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
 import { clusterBootstrapObjects } from './bootstrap-objects.ts';
 import { ComponentMetrics } from './component-metrics.ts';
 import { fetchMemberStatuses } from './member-status.ts';
 import { serverNameOf, type ServerStore } from './store.ts';
 
-const tokenIssuer = 'https://kubernetes.default.svc.cluster.local';
 /** `drydock status` must respond promptly even if the store has no quorum. */
 const membersTimeoutMillis = 3000;
 /** How long a shutdown waits for the scheduler and the controllers to release their leases. */
@@ -46,6 +44,10 @@ export interface ServerTrust {
   readonly run: (signal: AbortSignal) => Promise<void>;
 }
 
+/** The options of the API server and of the scheduler that an operator can configure. */
+export type ConfiguredApiServer = Pick<ApiServerOptions, 'audit' | 'openId' | 'anonymousAuth'>;
+export type ConfiguredScheduler = Pick<SchedulerOptions, 'policy' | 'profiles' | 'backoff' | 'extenders'>;
+
 export interface ControlPlaneAdapters extends JoinServiceAdapters {
   /** For each component, a Platform that presents the component's client certificate. */
   readonly identities: Readonly<Record<ServerComponent, Platform>>;
@@ -60,9 +62,9 @@ export interface ControlPlaneAdapters extends JoinServiceAdapters {
   /** Undefined if Secrets are stored unencrypted, as in simulation. */
   readonly secretsEncryption?: EncryptionAdapters | undefined;
   /** The console's files, response compression, and the version to report. */
-  readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'>;
-  /** The scheduling policy. Defaults to `kube-default`. */
-  readonly policy?: PolicySource | undefined;
+  readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'> & ConfiguredApiServer;
+  /** Defaults to the policy `kube-default`. */
+  readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
   readonly disablesServiceLb?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -200,7 +202,7 @@ async function runComponents(
     identities,
     observeClient = (client) => client,
     openDecisionLog,
-    policy,
+    scheduler: configured,
     rootCa,
     tokenKeys,
   }: ControlPlaneAdapters,
@@ -219,7 +221,7 @@ async function runComponents(
   const onDecision = openDecisionLog();
   const scheduler = new Scheduler(metrics.platformOf('kube-scheduler', platform), {
     ...candidateOf('kube-scheduler'),
-    policy,
+    ...configured,
     ...(onDecision !== undefined && { onDecision }),
   });
   const controllerManager = new ControllerManager(metrics.platformOf('kube-controller-manager', platform), {

@@ -3,7 +3,11 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { runControlPlane, type ControlPlaneAdapters } from '../../cluster/server/control-plane.ts';
+import {
+  runControlPlane,
+  type ConfiguredApiServer,
+  type ControlPlaneAdapters,
+} from '../../cluster/server/control-plane.ts';
 import { osCiphers } from '../../platform/os/crypto/ciphers.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
@@ -21,11 +25,12 @@ const decisionLogMegabytesMax = 16;
 
 interface ControlPlaneHost extends Pick<
   ControlPlaneAdapters,
-  'identities' | 'tokenKeys' | 'policy' | 'serveBackups' | 'disablesServiceLb'
+  'identities' | 'tokenKeys' | 'scheduler' | 'serveBackups' | 'disablesServiceLb'
 > {
   readonly platform: Platform;
   readonly directory: string;
   readonly config: ServerConfig;
+  readonly apiServer: ConfiguredApiServer | undefined;
   /** The cluster CA. Undefined on a server without its key. */
   readonly clusterCa: ClusterCa | undefined;
   readonly purgeStore: () => Promise<void>;
@@ -41,11 +46,11 @@ export function prepareControlPlane(host: ControlPlaneHost): {
   const adapters: ControlPlaneAdapters = {
     identities: host.identities,
     tokenKeys: host.tokenKeys,
-    policy: host.policy,
+    scheduler: host.scheduler,
     disablesServiceLb: host.disablesServiceLb ?? false,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
-    apiServer: { files: consoleFiles(), compress: gzipIfLarge },
+    apiServer: { files: consoleFiles(), compress: gzipIfLarge, ...host.apiServer },
     secretsEncryption: {
       ciphers: osCiphers,
       keyEncryptionKey: clusterCa && deriveKeyEncryptionKey(clusterCa.key),

@@ -9,6 +9,7 @@ import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { runTogether } from '../../client/run-together.ts';
 import type { ServerCertificates } from '../../cluster/certificates/server-certificates.ts';
+import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/server/control-plane.ts';
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
 import { runContained } from '../../platform/containment.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -35,6 +36,10 @@ import { issueServerCertificates } from './server-files.ts';
 export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
+  /** Takes precedence over the policy in server.json. */
+  readonly scheduler?: ConfiguredScheduler;
+  /** Opens the audit log, if there is one. */
+  readonly openApiServerOptions?: () => ConfiguredApiServer;
   readonly snapshots: SnapshotSettings;
   /** The add-ons whose manifests the server applies. */
   readonly addons: readonly AddonName[];
@@ -140,7 +145,10 @@ async function prepareServer(
   };
   rejectLostLog(directory, name);
   requireKeyOfStore(directory, pkiDirectory, credentials.clusterCa?.key);
-  const policy = config.policy === undefined ? undefined : await loadStoredPolicy(config.policy, platform);
+  const scheduling =
+    options.scheduler ??
+    (config.policy === undefined ? undefined : { policy: await loadStoredPolicy(config.policy, platform) });
+  const apiServer = options.openApiServerOptions?.();
   let store: StoreWorker | undefined;
   return {
     async openStore(member) {
@@ -163,7 +171,8 @@ async function prepareServer(
         serveBackups: (request) => backups.handle(request),
         purgeStore: () => must(store).administration.purge(),
         onListening,
-        policy,
+        scheduler: scheduling,
+        apiServer,
         disablesServiceLb: options.disablesServiceLb,
         ...credentials,
       });
