@@ -26,12 +26,14 @@ describe('files written for the release', { ...requires('release'), timeout: 120
     expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
   });
 
-  it('a policy passes its check and produces the same results', async () => {
+  // The release retried and logged every waiting job at each event, in the order of their backoffs. So the
+  // decision logs differ, and so do the results of a trace in which waiting jobs compete for one place.
+  it('a policy passes its check and produces the same metrics', async () => {
     await workspace.run('released', 'policy', 'new', 'mine');
     await workspace.run('current', 'policy', 'check', './mine.ts');
     const flags = [
       '--trace',
-      'synthetic,nodes=10,jobs=200',
+      'synthetic,nodes=10,jobs=200,load=0.3',
       '--policies',
       './mine.ts',
       '--jobs',
@@ -42,6 +44,18 @@ describe('files written for the release', { ...requires('release'), timeout: 120
       JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
     const [released, current] = await Promise.all([replay('released'), replay('current')]);
     expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
-    expect(current).toMatchObject([{ ...released[0], decisionsPerSecond: expect.any(Number) }]);
+    const { policy, seed, metrics } = released[0];
+    expect(metrics.wait).toBeGreaterThan(0);
+    const close = Object.entries(metrics).map(([name, value]) => [name, expect.closeTo(value, 12)]);
+    expect(current).toMatchObject([
+      {
+        policy,
+        seed,
+        metrics: Object.fromEntries(close),
+        decisions: expect.any(Number),
+        decisionsPerSecond: expect.any(Number),
+        decisionHash: expect.any(String),
+      },
+    ]);
   });
 });
