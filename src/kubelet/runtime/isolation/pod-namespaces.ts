@@ -1,4 +1,5 @@
 import { fnv1a64 } from '../../../base/hash.ts';
+import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
@@ -74,17 +75,17 @@ export class PodNamespaces {
   }
 
   async remove({ uid }: PodSandboxConfig): Promise<void> {
-    const { disk, processes, logger } = this.#platform;
+    const { processes, logger } = this.#platform;
     const directory = this.#directoryOf(uid);
-    if (!(await disk.exists(directory))) return;
+    if (!(await this.#exists(directory))) return;
     const { exitCode, stderr } = await runScript(processes, this.#toolPath, removeScript, directory);
     if (exitCode !== 0) logger.warn('failed to remove the shared memory of a pod', { uid, problem: stderr });
   }
 
   async #create(pod: PodSandboxConfig, networkPath: string | undefined): Promise<PodResources> {
-    const { disk, processes } = this.#platform;
+    const { processes } = this.#platform;
     const directory = this.#directoryOf(pod.uid);
-    if (!(await disk.exists(`${directory}/ready`))) {
+    if (!(await this.#exists(`${directory}/ready`))) {
       const args = [directory, networkPath ?? '', ...sysctlArguments(pod, networkPath)];
       const { exitCode, stderr } = await runScript(processes, this.#toolPath, createScript, ...args);
       if (exitCode !== 0)
@@ -95,6 +96,16 @@ export class PodNamespaces {
       shmDirectory: `${directory}/shm`,
       rootMountPoint: `${directory}/root`,
     };
+  }
+
+  /** An agent without root may be unable to read the parent directory, if one with root has created it. */
+  async #exists(path: string): Promise<boolean> {
+    try {
+      return await this.#platform.disk.exists(path);
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'EACCES') return false;
+      throw error;
+    }
   }
 
   #directoryOf(uid: string): string {
