@@ -276,7 +276,7 @@ describe('a member of a drydock etcd cluster', () => {
         '--initial-cluster-token',
         'other',
       ],
-      { millisMax: 4000 },
+      { millisMax: 60_000, until: /cluster ID mismatch.*\n/ },
     );
     expect(stranger.output).toMatch(/rejected by peer: cluster ID mismatch: got \w+, expected \w+/);
     expect(stranger.output).not.toContain('ready to serve');

@@ -21,7 +21,11 @@ export interface CommandResult {
 export function run(
   command: string,
   args: readonly string[],
-  { millisMax = 30_000, env = process.env }: { millisMax?: number; env?: NodeJS.ProcessEnv } = {},
+  {
+    millisMax = 30_000,
+    env = process.env,
+    until,
+  }: { millisMax?: number; env?: NodeJS.ProcessEnv; until?: RegExp } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve_, reject) => {
     const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
@@ -32,6 +36,7 @@ export function run(
       output += chunk.toString();
     });
     child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    child.stderr.on('data', () => until?.test(output) && child.kill('SIGKILL'));
     const timer = setTimeout(() => child.kill('SIGKILL'), millisMax);
     child.once('error', reject);
     child.once('close', (code) => {

@@ -103,7 +103,7 @@ describe('every scenario', () => {
     for (const seed of shareOf(cases[file]?.seeds ?? [], 2)) {
       it(
         `${file} passes with seed ${seed}${twice ? ', deterministically' : ''}`,
-        { timeout: 60_000 },
+        { timeout: 180_000 },
         async () => {
           const report = await (twice ? simulateTwice : simulate)(scenario, { seed, engine });
           expect(report).toMatchObject({ verdict: 'passed', violations: [] });

@@ -160,6 +160,8 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
     await must(containerd).kill('SIGKILL');
     await expect(runtime.listContainers()).rejects.toMatchObject({ code: 'Unavailable' });
     await must(containerd).launch();
+    // containerd responds before its CRI service has loaded the containers.
+    await vi.waitFor(() => runtime.listContainers(), 20_000);
     expect(await runtime.containerStatus(id)).toMatchObject({ state: 'Running', attempt: 0 });
     await writeFile(join(directory, 'pipe'), 'go\n');
     await vi.waitFor(async () => expect(await read()).toMatch(/^line 0\n[^]*line 49\nafter\n$/), 20_000);
