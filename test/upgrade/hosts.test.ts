@@ -55,5 +55,16 @@ it(
     await cluster.startServer(server);
     expect(await vi.waitFor(() => readConfigMap('saved'), polling)).toEqual(saved);
     await expect(readConfigMap('unsaved')).rejects.toThrow('configmaps "unsaved" not found');
+
+    // The token that the release wrote unlocks new snapshots, even though it no longer lets servers join.
+    const token = cluster.token('server');
+    expect(await cluster.run(server, 'token', 'delete', token)).toMatchObject({ code: 0 });
+    expect(await cluster.run(server, 'snapshot', 'save', '/var/lib/new')).toMatchObject({ code: 0 });
+    const restoreOnEmptyHost = ['snapshot', 'restore', '/var/lib/new', '--data-dir', '/var/lib/empty'];
+    expect(await cluster.run(server, ...restoreOnEmptyHost, '--token', token)).toMatchObject({ code: 0 });
+    // The release still reads the objects in such a snapshot.
+    installed[1] = programs.released;
+    const restoreStore = ['etcd', 'snapshot', 'restore', '/var/lib/new', '--data-dir', '/var/lib/store'];
+    expect(await cluster.run(server, ...restoreStore)).toMatchObject({ code: 0 });
   },
 );
