@@ -3,6 +3,7 @@ import { failover } from './failover.ts';
 import { idle } from './idle.ts';
 import { install } from './install.ts';
 import { pods } from './pods.ts';
+import { restore } from './restore.ts';
 
 /** The cases of `npm run bench:hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
@@ -10,4 +11,5 @@ export const benchCases: Readonly<Record<string, BenchCase>> = {
   pods,
   idle,
   failover,
+  restore,
 };
