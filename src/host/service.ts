@@ -79,12 +79,21 @@ async function startService(role: ServiceRole, isComplete: () => Promise<boolean
     while (!(await isComplete())) await sleep(pollMillis, undefined, { signal: deadline });
   } catch (error) {
     const problem = deadline.aborted ? `is not ready after ${startMillisMax / 1000} s` : 'failed to start';
-    const journal = ['--unit', unit, '--since', since, '--lines', String(journalLines), '--output', 'cat'];
-    const { stdout } = await exec('journalctl', journal).catch(() => ({ stdout: '' }));
     throw new UserError(
-      `${unit} ${problem}. systemd keeps trying; follow it with \`journalctl -u ${unit} -f\`\n${stdout}`.trim(),
+      `${unit} ${problem}. systemd keeps trying; follow it with \`journalctl -u ${unit} -f\`\n${await readJournal(unit, since)}`.trim(),
       { cause: error },
     );
+  }
+}
+
+/** Returns the last lines that a unit's program has logged, without those of systemd. Empty if there is no journal. */
+async function readJournal(unit: string, since: string): Promise<string> {
+  const filter = ['--unit', unit, '--identifier', 'drydock', '--since', since];
+  try {
+    await exec('journalctl', ['--sync']);
+    return (await exec('journalctl', [...filter, '--lines', String(journalLines), '--output', 'cat'])).stdout;
+  } catch {
+    return '';
   }
 }
 

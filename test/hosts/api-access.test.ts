@@ -85,12 +85,15 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
 
     // The kernel takes the address from a server that hangs.
     const [holder] = await holders();
-    const pid = readFileSync(holder.pathOf(`${serverData}/pid`), 'utf8').trim();
-    await succeed(holder.run('kill', ['-STOP', pid]));
-    await eventually(async () =>
-      expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
-    );
-    await eventually(() => succeed(write('--request-timeout=5s')));
+    holder.signalAll('SIGSTOP');
+    try {
+      await eventually(async () =>
+        expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
+      );
+      await eventually(() => succeed(write('--request-timeout=5s')));
+    } finally {
+      holder.signalAll('SIGCONT');
+    }
   });
 
   it('survives the loss of a server through a name, which hosts can join by', async () => {

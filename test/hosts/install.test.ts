@@ -183,7 +183,7 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
       expect(await succeed(h1, `${install}; echo {} | CNI_COMMAND=VERSION cni/drydock`)).toContain(
         'supportedVersions',
       );
-      await succeed(h1, 'drydock sim scenarios/leader-crash.yaml --seed 7');
+      await succeed(h1, 'drydock sim leader-crash --seed 7');
       expect(await succeed(h1, 'ln -s /usr/local/bin/drydock etcd; ./etcd --help')).toContain(
         '--initial-cluster',
       );

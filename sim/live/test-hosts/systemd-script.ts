@@ -12,6 +12,8 @@ for place in /etc /usr/local; do
   mkdir -p "$disk/layers$place"/{upper,work}
   mount -t overlay -o "lowerdir=$place,upperdir=$disk/layers$place/upper,workdir=$disk/layers$place/work" overlay "$place"
 done
+rm -f /etc/hostname
+echo "$name" >/etc/hostname
 `;
 
 export const systemdScript = `

@@ -151,13 +151,15 @@ main() {
   # SELinux lets systemd run a program only if it has the label of its location.
   ! command -v restorecon >/dev/null || restorecon -R "$target" || :
 
-  status=0
-  [ -z "$role" ] || "$link" "$role" "$@" --systemd --now || status=$?
-  for unit in $running; do
-    [ "$unit" != "drydock-$role" ] || [ $status != 0 ] || continue
-    timeout 120 systemctl start "$unit" || fail "$unit did not start: see \"journalctl -u $unit\""
-  done
-  [ $status = 0 ] || exit $status
+  if [ -n "$role" ]; then
+    "$link" "$role" "$@" --systemd --now || {
+      status=$?
+      [ -z "$running" ] || systemctl start --no-block $running
+      exit $status
+    }
+  fi
+  [ -z "$running" ] || timeout 120 systemctl start $running ||
+    fail "installed $version, but ${running% } did not start: see \"journalctl -t drydock\""
   echo "Installed $version as $link${running:+, and restarted ${running% }}."
 }
 
