@@ -3,9 +3,8 @@
  *
  * - `exit=N`: the block must fail with that exit code.
  * - `hosts=h1,h2`: the block runs on those test hosts.
- * - `keep-running`: the block starts a server or an agent, which stays in the foreground.
  *
- * The HTML comment `<!-- power-off HOST -->` marks a step that the reader performs by hand.
+ * The HTML comments `<!-- power-off HOST -->` and `<!-- power-on HOST -->` mark steps that the reader performs by hand.
  */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -15,15 +14,14 @@ export const root = resolve(import.meta.dirname, '../..');
 export const readPage = (page) => readFileSync(join(root, page), 'utf8');
 
 export function readSteps(page) {
-  const matches = readPage(page).matchAll(/^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- power-off (\w+) -->$/gm);
-  return [...matches].map(([, words = '', script, powerOff]) => {
+  const matches = readPage(page).matchAll(/^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- power-(off|on) (\w+) -->$/gm);
+  return [...matches].map(([, words = '', script, power, host]) => {
     const options = Object.fromEntries(words.split(' ').map((word) => word.split('=')));
     return {
       script,
-      powerOff,
+      power: power && { isOn: power === 'on', host },
       exitCode: Number(options.exit ?? 0),
       hosts: options.hosts?.split(','),
-      keepsRunning: 'keep-running' in options,
     };
   });
 }

@@ -1,11 +1,13 @@
 /** Runs the commands of the manual as they are written, with the installed package. */
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
+import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
+import { buildRelease } from '../../src/tools/release/archive.js';
 import { installPackage } from '../package/install.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
@@ -74,43 +76,48 @@ describe('the manual', { timeout }, () => {
     ).toEqual([expect.stringMatching(/^passed \w{16}\n$/), expect.stringMatching(/^\S*[\d.]+\S* \w{64}\n$/)]);
   });
 
-  it('builds and operates a cluster on three hosts', requires('test-hosts', 'kubectl'), async () => {
-    await using hosts = await TestHosts.create(3);
-    const [first] = hosts.all;
+  it('builds and operates a cluster on three hosts', requires('systemd-hosts', 'kubectl'), async () => {
+    const release = join(directory, 'release');
+    buildRelease(release, { gzipLevel: 1 });
+    await using hosts = await TestHosts.create(3, { init: 'systemd' });
+    const [h1, , h3] = hosts.all;
     const hostNamed = (name) => hosts.all.find((host) => host.name === name);
-    let exports = '';
-
-    for (const step of [
-      ...readSteps('docs/guides/three-hosts.md'),
-      ...readSteps('docs/guides/operations.md'),
-    ]) {
-      if (step.powerOff !== undefined) {
-        await hostNamed(step.powerOff).crash({ silently: true });
-        continue;
-      }
-      const script = exports + joinSteps([step]).replaceAll('10.0.0.1', first.address);
-      for (const host of (step.hosts ?? ['h1']).map(hostNamed)) {
-        if (step.keepsRunning) await startOn(host, script);
-        else await runOn(host, script);
-      }
-      exports += step.script.match(/^export .*\n/m) ?? '';
+    for (const host of hosts.all) {
+      copyRelease(host, release);
+      expectSuccess(await host.run('ln', ['-sf', findTool('kubectl'), '/usr/local/bin/kubectl']));
     }
+    const tokenFile = h1.pathOf(`${serverDirectory}/server-token`);
+    // The hosts use the program that install.sh installs, not the npm package.
+    let exports = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+    const run = (host, script) => runOn(host, exports + script);
 
-    async function startOn(host, script) {
-      const started = host.start('bash', shellArguments(script));
-      const readyLine = script.includes('drydock agent')
-        ? /kubelet started/
-        : /ready to serve client requests/;
-      await vi.waitFor(() => expect(started.output).toMatch(readyLine), 60_000);
-      for (const role of ['server', 'agent']) {
-        const path = first.pathOf(`${serverDirectory}/${role}-token`);
-        const token = await vi.waitFor(() => readFileSync(path, 'utf8').trim(), 60_000);
-        exports += `${role.toUpperCase()}_TOKEN=${token}\n`;
+    async function follow(page) {
+      for (const step of readSteps(page)) {
+        if (step.power !== undefined) {
+          const host = hostNamed(step.power.host);
+          await (step.power.isOn ? host.boot() : host.crash({ silently: true }));
+          continue;
+        }
+        const token = existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : '';
+        const script = `SERVER_TOKEN=${token}\n${joinSteps([step]).replaceAll('10.0.0.100', '10.77.0.100').replaceAll('10.0.0.1', h1.address)}`;
+        await Promise.all((step.hosts ?? ['h1']).map((name) => run(hostNamed(name), script)));
+        exports += step.script.match(/^export .*\n/m) ?? '';
       }
     }
 
-    const nodeNames = `kubectl get pods -o jsonpath='{.items[?(@.status.containerStatuses[0].ready==true)].spec.nodeName}'`;
-    expect((await runOn(first, exports + nodeNames)).match(/h[12]/g)).toHaveLength(3);
+    await follow('docs/guides/three-hosts.md');
+    const ready = `kubectl get pods -o jsonpath='{.items[?(@.status.containerStatuses[0].ready==true)].spec.nodeName}'`;
+    expect((await run(h1, ready)).match(/h[23]/g)).toHaveLength(3);
+    expect(await run(h1, 'kubectl config view --minify')).toContain('server: https://10.77.0.100:6443');
+    expect(await run(h1, 'systemd-analyze verify /etc/systemd/system/drydock-server.service 2>&1')).toBe('');
+    const podProcesses = `pgrep -f '^sh -c while dat[e]'`;
+    const before = await run(h3, podProcesses);
+    expect(await run(h3, `sh install.sh >&2 && ${podProcesses}`)).toBe(before);
+
+    // The guide to operations replaces this server.
+    await h3.crash({ silently: true });
+    await vi.waitFor(() => run(h1, 'kubectl label --overwrite --request-timeout 2s node h1 a=b'), 60_000);
+    await follow('docs/guides/operations.md');
   });
 
   // These pages use the default ports, so they need a network of their own.
