@@ -2,14 +2,21 @@ import type { Command } from 'commander';
 
 import { listenAddressesOf } from '../../cluster/server/server.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import { agentDirectoryOf } from '../../host/data-directory.ts';
+import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
 import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
-import { openServer, readServerConfig } from '../../host/server/open-server.ts';
+import {
+  checkNewServerPorts,
+  checkServerOptions,
+  openServer,
+  readServerConfig,
+  type ServerOptions,
+} from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
 import { notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
-import { nodeTable, serverTable } from '../settings/tables.ts';
+import type { GivenSettings } from '../settings/setting.ts';
+import { nodeOnlySettings, nodeTable, serverTable } from '../settings/tables.ts';
 import { addServerRecoverCommand } from './server-recover.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 
@@ -40,32 +47,57 @@ Examples:
   Restart a server of \`drydock up\` that was killed:
     drydock server --data-dir .drydock/server-2`,
     );
-  configureHostCommand(command, serverTable, async (settings, { given, unit }) => {
-    const directory = settings.dataDir;
-    const hasAgent = runsAgent(directory, settings.agent);
-    if (hasAgent) {
-      const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
-      checkServerAgent(agentDirectoryOf(directory), readServerConfig(directory));
-    }
-    const { config } = await openServer(directory, settings);
-    recordRunsAgent(directory, hasAgent);
-    if (unit !== undefined) {
-      const { installServerService } = await import('../../host/server/server-service.ts');
-      process.stdout.write(await installServerService(unit, directory, config, settings.token !== undefined));
-      return;
-    }
-    const printInstructions = lacksInitialTokens(directory, config)
-      ? (text: string) => void process.stdout.write(text)
-      : undefined;
-    const run = (signal: AbortSignal): Promise<void> =>
-      runServer(directory, config, { ...settings, printInstructions }, signal);
-    const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
-    await runUntilSignal(async (signal) => {
-      await notifyWhenListening(listenAddressesOf(config).api, signal);
-      await (hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal));
-    });
-  });
+  configureHostCommand(
+    command,
+    serverTable,
+    async (settings, { given, unit }) => {
+      const directory = settings.dataDir;
+      const hasAgent = runsAgent(directory, settings.agent);
+      if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
+      const { config } = await openServer(directory, settings);
+      recordRunsAgent(directory, hasAgent);
+      if (unit !== undefined) {
+        const { installServerService } = await import('../../host/server/server-service.ts');
+        process.stdout.write(
+          await installServerService(unit, directory, config, settings.token !== undefined),
+        );
+        return;
+      }
+      const printInstructions = lacksInitialTokens(directory, config)
+        ? (text: string) => void process.stdout.write(text)
+        : undefined;
+      const run = (signal: AbortSignal): Promise<void> =>
+        runServer(directory, config, { ...settings, printInstructions }, signal);
+      const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
+      await runUntilSignal(async (signal) => {
+        await notifyWhenListening(listenAddressesOf(config).api, signal);
+        await (hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal));
+      });
+    },
+    checkHost,
+  );
   command.enablePositionalOptions();
   addServerRemoveCommand(command);
   addServerRecoverCommand(command);
+}
+
+async function checkHost(
+  settings: ServerOptions & { readonly dataDir: string; readonly agent?: boolean },
+  given: GivenSettings,
+  warn: (warning: string) => void,
+): Promise<void> {
+  const { dataDir, agent } = settings;
+  const agentDirectory = agentDirectoryOf(dataDir);
+  checkServerOptions(dataDir, settings);
+  if (runsAgent(dataDir, agent)) {
+    const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
+    checkServerAgent(agentDirectory, readServerConfig(dataDir));
+    return;
+  }
+  const unused = nodeOnlySettings.filter((name) => given.has(name));
+  // In k3s, a server is a node by default.
+  if (unused.length > 0 && !holds('agent', agentDirectory))
+    warn(
+      `this server runs no agent, so it ignores ${unused.join(', ')}: add --agent, or \`agent: true\` to the file`,
+    );
 }

@@ -27,13 +27,17 @@ interface Invocation {
 
 type HostFlags = Partial<Readonly<Record<'checkConfig' | 'systemd' | 'now', boolean>>>;
 
-/** Adds the flags of `table`, and an action that calls `run` once all settings are known to be valid. */
+/**
+ * Adds the flags of `table`, and an action that calls `run` once all settings are known to be valid. `check` compares
+ * them with what is on this host, and must change nothing.
+ */
 export function configureHostCommand<Settings extends { readonly logging: Logging }>(
   command: Command,
   table: Omit<SettingTable<readonly SettingGroup[]>, 'load'> & {
     load(given: GivenSettings, warn: (warning: string) => void): Promise<Settings>;
   },
   run: (settings: Settings, invocation: Invocation) => Promise<void>,
+  check?: (settings: Settings, given: GivenSettings, warn: (warning: string) => void) => Promise<void>,
 ): void {
   const role = command.name() as ServiceRole;
   command.option(
@@ -58,6 +62,7 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     if (file !== undefined) rejectUnknownKeys(file, [...new Set([...serverTable.keys, ...agentTable.keys])]);
     const given = table.merge(flags, file);
     const settings = await table.load(given, warn);
+    await withLocation(given, async () => check?.(settings, given, warn));
     configureProcessLogging(settings.logging);
     for (const warning of warnings) new ConsoleLogger().warn('check the configuration', { problem: warning });
     const explicit = explicitConfigurationFile();

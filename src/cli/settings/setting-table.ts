@@ -108,7 +108,10 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
     const parsed = this.#groups.map((group) => ({ group, values: parseGroup(group, given) }));
     const result = {};
     for (const { group, values } of parsed) {
-      Object.assign(result, await withLocation(given, async () => group.load(values, { sourceOf, warn })));
+      Object.assign(
+        result,
+        await withLocation(given, () => asUsage(async () => group.load(values, { sourceOf, warn }))),
+      );
     }
     return result as ResultOf<Groups>;
   }
@@ -147,6 +150,15 @@ export async function withLocation<T>(given: GivenSettings, action: () => Promis
       .find((each) => each !== undefined);
     if (location === undefined) throw error;
     throw new UserError(`${location}: ${error.message}`, { exitCode: error.exitCode, cause: error });
+  }
+}
+
+/** The readers that groups reuse report some invalid files with exit code 1. An invalid setting always has 2. */
+async function asUsage<T>(action: () => Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    throw error instanceof UserError ? new UserError(error.message, { exitCode: 2, cause: error }) : error;
   }
 }
 

@@ -53,3 +53,5 @@ export const serverTable = new SettingTable([
 export const agentTable = new SettingTable([agentIdentity, ...commonGroups, ...nodeGroups]);
 /** The settings that `drydock server --agent` passes to its agent. */
 export const nodeTable = new SettingTable([...commonGroups, ...nodeGroups]);
+/** The names of the settings that have no effect on a server without an agent. */
+export const nodeOnlySettings = nodeGroups.flatMap(({ settings }) => Object.keys(settings));

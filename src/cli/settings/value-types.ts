@@ -44,7 +44,7 @@ export function choice<const T extends string>(placeholder: string, choices: rea
     placeholder,
     choices,
     expected: `one of ${choices.join(', ')}`,
-    parse: (value) => choices.find((each) => each === value),
+    parse: (value) => choices.find((each) => each.toLowerCase() === value.toLowerCase()),
   };
 }
 

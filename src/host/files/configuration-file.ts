@@ -124,6 +124,13 @@ const syntaxErrors: Partial<Record<ErrorCode, string>> = {
   MISSING_CHAR: `check that each quote and bracket is closed; ${checkLayout}`,
 };
 
+/** What copying from a web page leaves in a line, before any quotes or comment. YAML would misread some of it. */
+const pastedText = [
+  [/^[^#'"]*[\u00A0\u200B]/, 'found a no-break or zero-width space: replace it with an ordinary space'],
+  [/^[^#'"]*[\u2018\u2019\u201C\u201D]/, 'found a typographic quotation mark: replace it with " or \''],
+  [/^```/, 'found a Markdown code fence: remove the line'],
+] as const;
+
 /** Mappings and lists nest no deeper in any setting. The limit also stops aliases that refer to themselves. */
 const depthMax = 3;
 
@@ -131,6 +138,10 @@ const depthMax = 3;
 export function parseConfigurationFile(path: string, text: string): ConfigurationFile {
   const lineCounter = new LineCounter();
   const at = (offset = 0): string => `${path}:${Math.max(1, lineCounter.linePos(offset).line)}`;
+  for (const [pattern, remedy] of pastedText) {
+    const line = text.split('\n').findIndex((each) => pattern.test(each));
+    if (line >= 0) throw usageError(`${path}:${line + 1}: ${remedy}`);
+  }
   const documents = parseAllDocuments(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
   for (const document of documents) {
     const { errors, warnings } = document;

@@ -20,6 +20,7 @@ import { deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
 import { completeToken, isJoinToken } from '../pki/shared-secret.ts';
 import { usageError } from '../options.ts';
+import { checkPortsFree } from '../ports.ts';
 import { saveChosenToken } from './chosen-token.ts';
 
 /**
@@ -66,9 +67,9 @@ export async function openServer(
 ): Promise<{ readonly config: ServerConfig; readonly isNew: boolean }> {
   const { policy } = options;
   await finishReplacement(directory);
+  checkServerOptions(directory, options);
   const stored = readServerConfig(directory);
   if (stored !== undefined) {
-    rejectConflictingFlags(directory, stored, options);
     const joinServer = options.join === undefined ? undefined : parseServerUrl('--join', options.join);
     let config = await moveServer(directory, stored, options);
     if (policy !== undefined && policy !== config.policy) {
@@ -94,11 +95,6 @@ export async function openServer(
   const { self, local } = await localIdentity(directory, options);
   if (options.join !== undefined)
     return { config: await joinCluster(directory, options, self, local), isNew: true };
-  if (options.token !== undefined && isJoinToken(options.token)) {
-    throw usageError(
-      '--token requires --join https://HOST:6443 with the address of an existing server, because it is a join token',
-    );
-  }
   saveChosenToken(directory, options.token);
   const config: ServerConfig = {
     ...local,
@@ -112,7 +108,32 @@ export async function openServer(
   return { config, isNew: true };
 }
 
-type LocalConfig = Pick<ServerConfig, 'name' | 'mode' | 'apiListen' | 'apiServers' | 'pkiDirectory'>;
+/** Checks that `options` suit the server in `directory`, or a new one. Changes nothing. @throws UserError */
+export function checkServerOptions(directory: string, options: ServerOptions): void {
+  const stored = readServerConfig(directory);
+  if (stored !== undefined) return rejectConflictingFlags(directory, stored, options);
+  if (options.join === undefined && options.token !== undefined && isJoinToken(options.token)) {
+    throw usageError(
+      '--token requires --join https://HOST:6443 with the address of an existing server, because it is a join token',
+    );
+  }
+}
+
+/** Checks that a new server could listen, because its ports are fixed once it is set up. @throws UserError */
+export async function checkNewServerPorts(directory: string, options: ServerOptions): Promise<void> {
+  const { self, local } = await localIdentity(directory, options);
+  const ports = [local.apiListen.port, self.peerAddress.port];
+  if (ports[0] === ports[1])
+    throw usageError(`--port and --peer-port are both ${ports[0]}: change one of them`);
+  const host = must(local.bindHost);
+  await checkPortsFree([{ host, port: local.apiListen.port }], 'change --port or --bind-address');
+  await checkPortsFree([{ host, port: self.peerAddress.port }], 'change --peer-port');
+}
+
+type LocalConfig = Pick<
+  ServerConfig,
+  'name' | 'mode' | 'apiListen' | 'apiServers' | 'bindHost' | 'pkiDirectory'
+>;
 
 /** Returns the member record of a new server, and the part of its configuration that no other server shares. */
 export async function localIdentity(
@@ -196,7 +217,7 @@ function rejectConflictingFlags(directory: string, stored: ServerConfig, options
   for (const [flag, requested, current] of settings) {
     if (requested === undefined || requested === current) continue;
     throw new UserError(
-      `the server in ${directory} was created with ${flag} ${current}, not ${requested}: omit the flag, or choose another --data-dir`,
+      `the server in ${directory} was created with ${flag} ${current}, not ${requested}: remove the setting, or choose another --data-dir`,
     );
   }
 }

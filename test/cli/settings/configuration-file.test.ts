@@ -1,0 +1,267 @@
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+
+import { Command } from 'commander';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+
+import { addConfigOption } from '../../../src/cli/flags/config-option.ts';
+import { configureHostCommand } from '../../../src/cli/settings/host-command.ts';
+import { agentTable, serverTable } from '../../../src/cli/settings/tables.ts';
+import { defaultDataDirectory } from '../../../src/host/data-directory.ts';
+import { selectConfigurationFile } from '../../../src/host/files/configuration-file.ts';
+import { resolveToken } from '../../../src/host/pki/shared-secret.ts';
+import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
+
+const secret = 'correct-horse-battery-staple';
+const auditPolicy = 'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- level: Metadata\n';
+const schedulerType = 'apiVersion: kubescheduler.config.k8s.io/v1\nkind: KubeSchedulerConfiguration\n';
+
+let directory: string;
+let file: string;
+
+beforeEach(() => {
+  directory = mkdtempSync(join(tmpdir(), 'drydock-configuration-'));
+  file = join(directory, 'config.yaml');
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  rmSync(directory, { recursive: true });
+});
+
+function write(name: string, text: string | Uint8Array): void {
+  mkdirSync(dirname(join(directory, name)), { recursive: true });
+  writeFileSync(join(directory, name), text);
+}
+
+/** Returns what the command would run with. */
+async function start(role: 'server' | 'agent', text: string | Uint8Array, ...flags: string[]) {
+  write('config.yaml', text);
+  const command = new Command().exitOverride();
+  let result;
+  configureHostCommand(
+    command,
+    role === 'server' ? serverTable : agentTable,
+    async (settings, invocation) => {
+      result = { ...settings, ...invocation };
+    },
+  );
+  addConfigOption(command);
+  const dataDir = String(text).includes('data-dir') ? [] : ['--data-dir', join(directory, role)];
+  await command.parseAsync(['--config', file, ...dataDir, ...flags], { from: 'user' });
+  return result;
+}
+
+const errorOf = (...args: Parameters<typeof start>): Promise<string> =>
+  start(...args).then(
+    () => 'accepted',
+    (error) => `${error.exitCode} ${error.message.replaceAll(`${directory}/`, '')}`,
+  );
+
+describe('the configuration file', () => {
+  const sample = 'node-label:\n  - version=1.10\n  - a=b\nmax-pods: 50\nlog-format: json\n';
+  it.each([
+    ['as it is', sample],
+    ['with a byte order mark and CRLF', `\uFEFF${sample.replaceAll('\n', '\r\n')}`],
+    ['with CR', sample.replaceAll('\n', '\r')],
+    ['in UTF-16', Buffer.from(`\uFEFF${sample}`, 'utf16le')],
+    ['with comments and document markers', `# one\n---\n${sample}---\n# two\n`],
+    ['with a mapping for a list', 'node-label: {version: 1.10, a: b}\nmax-pods: "50"\nlog-format:\tjson'],
+    ['with a scalar for a list', 'node-label: version=1.10, a=b\nmax-pods: 50\nlogging-format: json'],
+    ['as JSON', '{"node-label": ["version=1.10", "a=b"], "max-pods": 50, "log-format": "json"}'],
+    ['in the style of k3s', 'kubelet-arg: ["node-labels=version=1.10,a=b", --max-pods=50]\nlog-format: json'],
+  ])('is read %s', async (_, text) => {
+    expect(await start('agent', text)).toMatchObject({
+      nodeMetadata: { labels: { version: '1.10', a: 'b' } },
+      maxPods: 50,
+      logging: { format: 'json' },
+    });
+  });
+
+  it('is overridden by flags, which replace whole lists and exclude alternatives', async () => {
+    const text = 'node-label: [a=b]\nlog-level: warn\ntoken-file: gone\nagent: true\nmax-pods: 9';
+    const settings = await start(
+      'server',
+      text,
+      '--node-label=c=d',
+      '--debug',
+      '--token',
+      secret,
+      '--agent=false',
+    );
+    expect(settings).toMatchObject({ logging: { level: 'debug' }, token: secret, agent: false, maxPods: 9 });
+    expect(settings.nodeMetadata.labels).toEqual({ c: 'd' });
+  });
+
+  it.each([
+    ['\nnode-lable: a=b', '2: unknown key "node-lable"; did you mean node-label?'],
+    ['colour: red', '1: unknown key "colour": expected one of advertise-address, '],
+    ['systemd: true', '1: unknown key "systemd": pass --systemd on the command line'],
+    ['disable-agent: true', '1: unknown key "disable-agent": this k3s setting is not supported; '],
+    ['log-level: verbose', '1: invalid log-level "verbose": expected one of debug, info, warn, error'],
+    ['https-listen-port: 0', '1: invalid https-listen-port "0": expected an integer from 1 to 65535'],
+    ['port: [1]', '1: invalid port: expected an integer from 1 to 65535, but found a list'],
+    ['token:', '1: invalid token: expected a value that is not empty, but found no value'],
+    ['name: a\nnode-name: b', '2: node-name is already set at config.yaml:1'],
+    ['node-label:\n\t- a=b', '2: invalid YAML: indent with spaces, not tabs'],
+    ['name: "a\nport: 1\ndebug: true\n', '1: invalid YAML: check that each quote'],
+    ['debug: true\nport:\u00A01', '2: found a no-break or zero-width space'],
+    ['oidc-client-id: \u201Ca\u201D', '1: found a typographic quotation mark'],
+    ['port: 1\n---\nport: 2', '2: expected one YAML document'],
+    ['node-label: &a [*a]', '1: the value is nested too deeply'],
+    ['advertise-address: 10.0.0.300', '1: invalid advertise-address "10.0.0.300": expected an IP address'],
+    ['join: http://10.0.0.1', '1: invalid join "http://10.0.0.1": expected a URL'],
+    ['join: https://10.0.0.1', '1: --join requires --token or --token-file'],
+    ['\ntoken-file: gone', '2: failed to read --token-file gone: it does not exist'],
+    [`token: ${secret}\ntoken-file: a`, '1: token-file and token are mutually exclusive'],
+    ['node-label:\n- a=b\n- a b', '3: invalid node-label "a b": expected KEY=VALUE'],
+    [
+      'node-label: node-role.kubernetes.io/db=',
+      '1: invalid node-label "node-role.kubernetes.io/db=": a node may not',
+    ],
+    [
+      'node-taint: a=b:Never',
+      '1: invalid node-taint "a=b:Never": expected KEY=VALUE:EFFECT or KEY:EFFECT, where EFFECT is one of NoSchedule, ',
+    ],
+    ['node-taint: [a=b:NoSchedule, a=c:NoSchedule]', '1: --node-taint has a:NoSchedule twice'],
+    [
+      'system-reserved:\n  cpu: 1\n  memory: 1GB',
+      '3: invalid system-reserved "memory=1GB": expected NAME=VALUE',
+    ],
+    ['eviction-hard: nodefs.available<101%', '1: invalid eviction-hard "nodefs.available<101%": expected'],
+    [
+      'kubelet-arg: [max-pod=3]',
+      '1: invalid kubelet-arg "max-pod": expected NAME=VALUE, where NAME is one of',
+    ],
+    ['audit-log-path: a.log', '1: --audit-log-path requires --audit-policy-file'],
+    ['audit-log-path: a.log\naudit-policy-file: config.yaml', '2: invalid --audit-policy-file config.yaml: '],
+    ['audit-log-path: .\naudit-policy-file: a', '1: invalid --audit-log-path '],
+    [
+      'oidc-issuer-url: https://a.test',
+      '1: --oidc-issuer-url and --oidc-client-id must be specified together',
+    ],
+    [
+      'oidc-issuer-url: https://a.test\noidc-client-id: a\noidc-ca-file: config.yaml',
+      '3: invalid --oidc-ca-file',
+    ],
+    ['scheduler-config: config.yaml', '1: invalid --scheduler-config: config.yaml: '],
+    ['policy: best-fat', '1: invalid --policy: unknown scheduling policy "best-fat"'],
+  ])('reports the mistake in %j, and changes nothing', async (text, message) => {
+    expect(await errorOf('server', text)).toContain(`2 config.yaml:${message}`);
+    expect(readdirSync(directory)).toEqual(['config.yaml']);
+    expect(readFileSync(file, 'utf8')).toBe(text);
+  });
+
+  it.each([
+    'token: hunter2',
+    'token:hunter2',
+    'token:hunter2: a',
+    'token=hunter2\nport: 1',
+    'token: "hunter2',
+    'token: "\\qhunter2"',
+    'token: !hunter2',
+    'token: *hunter2',
+    'token: @hunter2',
+    'token: |hunter2',
+    'token: {hunter2}',
+    'token: {{ hunter2 }}',
+    'token: [hunter2]',
+    'token: a: hunter2',
+    'tokn: hunter2',
+    'token: abcdef.hunter2hunter2hu.12',
+    'token-file: abcdef.hunter2hunter2hu.12',
+    'kubelet-arg: [token=hunter2]',
+    'hunter2',
+  ])('does not quote the secret in %j', async (text) => {
+    const error = await errorOf('server', text);
+    expect(error).toMatch(/^2 config.yaml:1: /);
+    expect(error).not.toContain('hunter2');
+  });
+
+  it('has paths relative to itself, and opens no log while it is validated', async () => {
+    write('audit.yaml', auditPolicy);
+    write(
+      'scheduler.yaml',
+      `${schedulerType}profiles: [{schedulerName: default-scheduler}, {schedulerName: b}]`,
+    );
+    write('token', `\uFEFF${secret}\r\n`);
+    const text = `token-file: token
+kube-apiserver-arg: [audit-policy-file=audit.yaml, audit-log-path=logs/audit.log]
+kube-scheduler-arg: config=scheduler.yaml`;
+    const settings = await start('server', text);
+    expect(settings.token).toBe(secret);
+    expect([...settings.scheduler.profiles.keys()]).toEqual(['default-scheduler', 'b']);
+    expect(existsSync(join(directory, 'logs'))).toBe(false);
+  });
+
+  it('only reports its validity with --check-config', async () => {
+    const print = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+    expect(await start('server', '', '--check-config')).toBeUndefined();
+    expect(print).toHaveBeenCalledWith(`${file} is valid\n`);
+  });
+
+  it('has a policy that server.json does not retain', async () => {
+    expect(await start('server', 'policy: easy')).not.toHaveProperty('policy');
+    expect(await start('server', '', '--policy', 'easy')).toHaveProperty('policy', 'easy');
+  });
+
+  it('needs no token at a later start', async () => {
+    write('agent/agent.json', '{}');
+    expect(await start('agent', 'server: https://10.0.0.1\ntoken-file: gone')).not.toHaveProperty('token');
+  });
+
+  it('can be the same on all servers', async () => {
+    const text = `server: https://10.0.0.1:6443\ntoken: ${secret}`;
+    expect(await start('server', text, '--node-ip', '10.0.0.1')).not.toHaveProperty('join');
+    expect(await start('server', text, '--node-ip', '10.0.0.2')).toHaveProperty(
+      'join',
+      'https://10.0.0.1:6443',
+    );
+  });
+
+  it('adds reservations, and subtracts them and the hard thresholds from the capacity', async () => {
+    const text = `system-reserved: {cpu: 0.5, memory: 1Gi}
+kube-reserved: cpu=250m
+eviction-hard: {memory.available: 512Mi, imagefs.available: 5%}`;
+    const capacity = { cpu: '4', memory: '8Gi', 'ephemeral-storage': '100G' };
+    expect(allocatableOf({ ...(await start('agent', text)), capacity })).toEqual({
+      cpu: '3250m',
+      memory: '6656Mi',
+      'ephemeral-storage': '95G',
+    });
+  });
+});
+
+describe('a file that a server and an agent share', () => {
+  it.each([
+    [[], 'data', 'data'],
+    [['data/server.json'], 'data', 'data/agent'],
+    [['data/agent.json'], 'data/server', 'data'],
+    [['data/server/server.json'], 'data/server', 'data/agent'],
+  ])('gives each its own directory, with %j', async (existing, server, agent) => {
+    for (const name of existing) write(name, '{}');
+    const text = 'data-dir: data\nfailover: fast\nproxy: userspace';
+    const expected = [server, agent].map((name) => join(directory, name));
+    expect([(await start('server', text)).dataDir, (await start('agent', text)).dataDir]).toEqual(expected);
+    selectConfigurationFile(file);
+    expect([defaultDataDirectory('server'), defaultDataDirectory('agent')]).toEqual(expected);
+  });
+});
+
+it('derives the same token from a shared secret in every release', () => {
+  expect(resolveToken(secret)).toMatchInlineSnapshot(`
+    {
+      "id": "3dujle",
+      "secret": "q819n21sho50drgn",
+    }
+  `);
+  expect(resolveToken(`${secret}2`).secret).not.toBe(resolveToken(secret).secret);
+});
