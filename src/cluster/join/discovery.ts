@@ -130,7 +130,10 @@ async function fetchClusterInfo(
       const text = decodeUtf8(await readAll(response));
       if (response.status === 200) return mapOf(mapOf(JSON.parse(text))['data']);
       problem = `status ${response.status}`;
-      if (response.status === 401 || response.status === 403) throw notJoinableError(server, problem);
+      // A new cluster responds with 403 until it has created the role that makes cluster-info public.
+      const isLate = platform.clock.monotonicMillis() > deadlineMillis;
+      if (response.status === 401 || (response.status === 403 && isLate))
+        throw notJoinableError(server, problem);
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
