@@ -54,6 +54,13 @@ describe('the certificate of a server', () => {
     expect(certificate().checkIP('192.0.2.1')).toBeDefined();
   });
 
+  it('stays as it is on a server without the CA key', async () => {
+    const { directory, start, certificate } = await createServer();
+    rmSync(join(directory, 'pki/ca.key'));
+    await start('api.example.com');
+    expect(certificate().checkHost('api.example.com')).toBeUndefined();
+  });
+
   it('has the names of other servers before the store is available', async () => {
     const { directory, start, certificate } = await createServer();
     writeApiAccess(directory, { members, entries: { h2: { port: 6443, tlsSan: ['api.example.com'] } } });

@@ -17,6 +17,7 @@ import { tlsFiles } from '../../../platform/os/net/tls.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
 import { loadCertificate } from '../../pki/certificates.ts';
+import { readClusterCa } from '../../pki/derived-cas.ts';
 import { isDue } from '../../pki/node-certificate-files.ts';
 import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
 import { ensureServerCertificates, writeServerKubeconfig } from '../server-files.ts';
@@ -77,6 +78,8 @@ export class AccessSync {
     // Report a damaged certificate before anything is derived from it.
     await loadCertificate(config.name, config.pkiDirectory);
     await this.#save(this.#access);
+    // A server without the CA key keeps working with the certificates that it has. `run` logs what it lacks.
+    if (readClusterCa(config.pkiDirectory) === undefined) return;
     await ensureServerCertificates(this.#directory, config, isDue(config.pkiDirectory, 'client', Date.now()));
   }
 
