@@ -91,7 +91,7 @@ async function checkHost(
   checkServerOptions(dataDir, settings);
   if (runsAgent(dataDir, agent)) {
     const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
-    checkServerAgent(agentDirectory, readServerConfig(dataDir));
+    await checkServerAgent(agentDirectory, readServerConfig(dataDir), settings);
     return;
   }
   const unused = nodeOnlySettings.filter((name) => given.has(name));

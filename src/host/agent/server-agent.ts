@@ -8,6 +8,7 @@ import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { nodes } from '../../client/resources.ts';
 import { httpsUrl } from '../../cluster/address.ts';
+import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { formatJoinToken } from '../../cluster/join/join-token.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { tlsFiles } from '../../platform/os/net/tls.ts';
@@ -18,22 +19,36 @@ import { readTextIfExists } from '../files/config-file.ts';
 import { newJoinToken, pinOf } from '../pki/ca-pin.ts';
 import { finishRenewals } from '../pki/certificates.ts';
 import { isDue, saveNodeCertificate } from '../pki/node-certificate-files.ts';
+import { completeToken } from '../pki/shared-secret.ts';
 import { tryBind } from '../ports.ts';
+import type { ServerOptions } from '../server/open-server.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, type AgentOptions } from './open-agent.ts';
 
 const controlPlaneLabel = 'node-role.kubernetes.io/control-plane';
 const retryMillis = 2000;
 
-/** Checks that the server, which is undefined before its first start, can run an agent in `directory`. @throws UserError */
-export function checkServerAgent(directory: string, server: ServerConfig | undefined): void {
+/**
+ * Checks that the server, which is undefined before its first start, can run an agent in `directory`. A server that
+ * joins may keep an agent of the same cluster, as after a recovery.
+ *
+ * @throws UserError
+ */
+export async function checkServerAgent(
+  directory: string,
+  server: ServerConfig | undefined,
+  { join: url, token }: Pick<ServerOptions, 'join' | 'token'>,
+): Promise<void> {
   if (server !== undefined && server.bindHost === undefined)
     throw new UserError('--agent cannot be used with a server of `drydock up`: use its --agents instead');
   if (!holds('agent', directory)) return;
   const agentCa = readTextIfExists(join(directory, 'pki', tlsFiles.ca));
-  if (server !== undefined && agentCa !== undefined && pinOf(agentCa) === pinOf(caOf(server))) return;
+  let pin = server && pinOf(caOf(server));
+  if (server === undefined && url !== undefined && token !== undefined)
+    ({ pin } = await completeToken(token, parseServerUrl('--join', url)));
+  if (agentCa !== undefined && pinOf(agentCa) === pin) return;
   throw new UserError(
-    `cannot use --agent: ${directory} holds an agent of another cluster: remove it with \`drydock uninstall\``,
+    `cannot use --agent: ${directory} holds an agent of another cluster: ${server === undefined ? 'remove it with `drydock uninstall`' : 'move that directory away'}`,
   );
 }
 
