@@ -180,6 +180,7 @@ describe('a cluster', { timeout: 240_000 }, () => {
     const status = await b.run('status');
     expect(status.code).toBe(1);
     expect(status.output).toMatch(/quorum is lost: 1 of 3 servers.*drydock server recover/s);
+    expect((await b.run('server', 'remove', 'a')).output).toContain('drydock server recover');
     await b.kill();
     expect(await b.succeed('server', 'recover')).toContain('b is now the only server');
     await b.start();

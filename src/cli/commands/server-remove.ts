@@ -1,12 +1,15 @@
 import type { Command } from 'commander';
 
+import { UserError } from '../../base/user-error.ts';
 import {
   connectAsAdministrator,
   requestJson,
   type AdministratorOptions,
 } from '../../host/admin/administrator.ts';
+import { queryMembership } from '../../host/admin/backup-status.ts';
 import { membersPath } from '../../cluster/join/join-service.ts';
 import { addAdministratorOption } from '../flags/administrator-option.ts';
+import { lostQuorumText } from '../output/backup-text.ts';
 
 /** Adds `drydock server remove`, which permanently removes a server from the cluster. */
 export function addServerRemoveCommand(server: Command): void {
@@ -25,11 +28,11 @@ and two tolerate none. Remove a lost server before adding its replacement:
   drydock token create --server`,
     )
     .action(async (name: string, options: AdministratorOptions) => {
-      await requestJson(
-        connectAsAdministrator(options),
-        'DELETE',
-        `${membersPath}/${encodeURIComponent(name)}`,
-      );
+      const admin = connectAsAdministrator(options);
+      const { lostQuorum } = await queryMembership(admin);
+      if (lostQuorum !== undefined)
+        throw new UserError(`cannot remove ${name}. ${lostQuorumText(lostQuorum)}`);
+      await requestJson(admin, 'DELETE', `${membersPath}/${encodeURIComponent(name)}`);
       process.stdout.write(
         `removed server ${name} from the cluster; run \`drydock uninstall\` on it to delete its data\n`,
       );

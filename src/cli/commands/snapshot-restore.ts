@@ -8,6 +8,7 @@ import { readConfigurationFile } from '../../host/files/configuration-file.ts';
 import { resolveToken, validateToken } from '../../host/pki/shared-secret.ts';
 import { serverIdentitySettings } from '../settings/groups/server-identity.ts';
 import { snapshotLocation } from '../settings/groups/snapshots.ts';
+import { ignoreFileForLocalCluster } from '../settings/host-command.ts';
 import { loadIdentity, readTokenFile } from '../settings/identity.ts';
 import { SettingTable } from '../settings/setting-table.ts';
 import { group } from '../settings/setting.ts';
@@ -77,6 +78,7 @@ automatically. The previous store is retained in the data directory as etcd-repl
     );
   const flags = table.addTo(command);
   command.action(async (file: string, { force }: { readonly force?: boolean }) => {
+    ignoreFileForLocalCluster(flags());
     const { dataDir, location, ...options } = await table.load(table.merge(flags(), readConfigurationFile()));
     const { restoreServer } = await import('../../host/backup/restore.ts');
     const restored = await withSnapshotFile(file, dataDir, location, (path, label) =>

@@ -54,7 +54,7 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const starts = options.now === true;
     if (starts && options.systemd !== true) throw usageError('--now requires --systemd');
     const flags = parsedFlags();
-    if (explicitConfigurationFile() === undefined && isOfLocalCluster(flags)) selectConfigurationFile(false);
+    ignoreFileForLocalCluster(flags);
     const warnings: string[] = [];
     const warn = (warning: string): void => void warnings.push(warning);
     const file = readConfigurationFile(warn);
@@ -83,7 +83,8 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
 }
 
 /** The servers and agents of `drydock up` do not belong to the host, so its configuration file does not apply. */
-function isOfLocalCluster(flags: GivenSettings): boolean {
+export function ignoreFileForLocalCluster(flags: GivenSettings): void {
   const directory = flags.get('data-dir')?.[0]?.text;
-  return directory !== undefined && existsSync(join(resolve(directory), '../cluster.json'));
+  const isLocal = directory !== undefined && existsSync(join(resolve(directory), '../cluster.json'));
+  if (isLocal && explicitConfigurationFile() === undefined) selectConfigurationFile(false);
 }

@@ -92,6 +92,8 @@ export async function restoreServer(
   const pins = snapshot.trailer === undefined ? facts.publishedPins() : [snapshot.trailer.pin];
   const isForeign = existing?.pin !== undefined && !pins.includes(existing.pin);
   if (isForeign && options.force !== true) throw foreignError(directory, label, pins, snapshot);
+  if (snapshot.trailer === undefined && options.token?.pin !== undefined && !pins.includes(options.token.pin))
+    throw new UserError(`wrong token: ${options.token.id} belongs to another cluster than ${label}`);
   const { sealed, token } = await unlock(snapshot, isForeign ? undefined : existing?.keys, {
     ...options,
     label,

@@ -60,7 +60,7 @@ export async function takeSnapshot(
   let seal: Seal | undefined;
   if (own !== undefined) {
     const pin = pinOf(own.keys.ca);
-    const serverToken = await (isCurrent ? own.serverToken.synchronize() : own.serverToken.readLocally());
+    const serverToken = await own.serverToken.readLocally();
     const others = (isCurrent ? await listServerJoinTokens(source, pin) : []).filter(
       ({ id }) => id !== serverToken?.id,
     );

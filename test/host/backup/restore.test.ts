@@ -16,6 +16,7 @@ import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { encodeKeyring, keyringKey } from '../../../src/cluster/encryption/keyring.ts';
 import { formatJoinToken } from '../../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../../src/cluster/join/token-secret.ts';
 import { isReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
@@ -27,6 +28,7 @@ import { createSeal } from '../../../src/host/backup/sealed-keys.ts';
 import { encodeServerToken, serverTokenKey } from '../../../src/host/backup/server-token.ts';
 import { writeSnapshot } from '../../../src/host/backup/snapshot-writer.ts';
 import { newJoinToken, pinOf } from '../../../src/host/pki/ca-pin.ts';
+import { deriveKeyEncryptionKey } from '../../../src/host/pki/key-encryption-key.ts';
 import { openServer } from '../../../src/host/server/open-server.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import { Store } from '../../../src/mvcc/store.ts';
@@ -55,6 +57,8 @@ async function createCluster(name) {
   put('/registry/configmaps/kube-system/kube-root-ca.crt', { data: { 'ca.crt': keys.ca } });
   put(tokenKey(token), joinTokenSecret(token, 'server'));
   store.put({ key: serverTokenKey, value: encodeServerToken(keys, token) });
+  const keyId = deriveKeyEncryptionKey(keys.authorityKey).id;
+  store.put({ key: keyringKey, value: encodeKeyring({ version: 1, keyId, keys: [] }) });
   // Several chunks, with the records of the tokens before, among and after the others.
   for (let i = 0; i < 600; i++) {
     put(`/registry/configmaps/default/${i}`, name + 'x'.repeat(1000));
@@ -215,6 +219,7 @@ describe('a restore on an existing server', () => {
       [theirs.sealed, theirs.token, 'is a snapshot of another cluster'],
       [theirs.bare, undefined, 'is a snapshot of another cluster'],
       [emptyStore, undefined, 'is not a snapshot of a `drydock server`'],
+      [ours.bare, theirs.token, 'wrong token'],
       [ours.sealed, theirs.token, `wrong token: ${theirs.token.id} belongs to another cluster`],
       [
         ours.sealed,
@@ -227,6 +232,19 @@ describe('a restore on an existing server', () => {
         message: expect.stringContaining(message),
       });
     }
+    expect(fingerprint(directory)).toEqual(before);
+  });
+
+  it('rejects a snapshot without keys if the key of its Secrets is missing', async () => {
+    const directory = existingServer();
+    await expect(restoreServer(directory, theirs.bare, { force: true, server: {} })).rejects.toThrow(
+      'are encrypted for another ca.key',
+    );
+    rmSync(join(directory, 'pki/ca.key'));
+    const before = fingerprint(directory);
+    await expect(restoreServer(directory, ours.bare, { server: {} })).rejects.toThrow(
+      'its Secrets are encrypted',
+    );
     expect(fingerprint(directory)).toEqual(before);
   });
 

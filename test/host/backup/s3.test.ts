@@ -70,7 +70,7 @@ describe('the snapshot settings', () => {
 
   it('read the secret key from a file that Windows saved', async () => {
     const file = join(scratch(), 'key');
-    writeFileSync(file, '\uFEFFkey\r\n');
+    writeFileSync(file, '\uFEFFkey\r\n', 'utf16le');
     const { s3 } = await load({
       ...required,
       'etcd-s3-secret-key': undefined,

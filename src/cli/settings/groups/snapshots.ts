@@ -1,12 +1,14 @@
 import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
 
 import { nextRun } from '../../../api/jobs/next-run.ts';
 import { scheduleProblem } from '../../../api/jobs/schedule.ts';
 import { parseIp } from '../../../base/ip.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { S3Settings, SnapshotSettings } from '../../../host/backup/snapshot-settings.ts';
-import { readTextFile } from '../../../host/files/input-file.ts';
+import { decodeText } from '../../../host/files/configuration-file.ts';
 import { usageError } from '../../../host/options.ts';
+import { messageOf } from '../../../platform/os/system-errors.ts';
 import { group, optional, toggle, withDefault, type SettingGroup } from '../setting.ts';
 import { choice, duration, integer, path, secret, text, type ValueType } from '../value-types.ts';
 
@@ -187,7 +189,7 @@ function credentialsOf(values: LocationValues): S3Settings['credentials'] {
   const { etcdS3AccessKey: id, etcdS3SecretKeyFile: file } = values;
   const { AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_SESSION_TOKEN } = process.env;
   const accessKeyId = (id ?? AWS_ACCESS_KEY_ID ?? '').trim();
-  const inFile = file === undefined ? undefined : readTextFile('etcd-s3-secret-key-file', file);
+  const inFile = file === undefined ? undefined : readText('etcd-s3-secret-key-file', file);
   const secretAccessKey = (values.etcdS3SecretKey ?? inFile ?? AWS_SECRET_ACCESS_KEY ?? '').trim();
   // The session token of the environment belongs to the access key of the environment.
   const sessionToken = (
@@ -211,8 +213,16 @@ function credentialsOf(values: LocationValues): S3Settings['credentials'] {
   return { accessKeyId, secretAccessKey, ...(sessionToken !== '' && { sessionToken }) };
 }
 
+function readText(flag: string, file: string): string {
+  try {
+    return decodeText(readFileSync(file));
+  } catch (error) {
+    throw usageError(`failed to read --${flag} ${file}: ${messageOf(error)}`);
+  }
+}
+
 function readCa(file: string): string {
-  const found = readTextFile('etcd-s3-endpoint-ca', file).match(
+  const found = readText('etcd-s3-endpoint-ca', file).match(
     /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
   );
   try {
