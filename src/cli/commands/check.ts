@@ -2,7 +2,8 @@ import type { Command } from 'commander';
 
 import { stdoutColors } from '../../host/terminal/colors.ts';
 import { UserError } from '../../base/user-error.ts';
-import { checkHost, type Finding } from '../../host/admin/host-checks.ts';
+import type { Finding } from '../../host/admin/finding.ts';
+import { checkHost } from '../../host/admin/host-checks.ts';
 
 /** Adds `drydock check`, which runs preflight checks on a host before installation. */
 export function addCheckCommand(program: Command): void {

@@ -4,7 +4,7 @@ import { readAgentConfig } from '../agent/open-agent.ts';
 import { findBlockingFirewalls, type PodRanges } from '../firewall/find-firewalls.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
-import type { Finding } from './host-checks.ts';
+import type { Finding } from './finding.ts';
 
 /** Returns a finding for each firewall that drops the traffic of pods, or one that says there is none. */
 export async function checkFirewalls(): Promise<readonly Finding[]> {

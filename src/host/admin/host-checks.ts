@@ -25,22 +25,9 @@ import { tryBind } from '../ports.ts';
 import { hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
+import type { CheckStatus, Finding } from './finding.ts';
 import { checkFirewalls } from './firewall-check.ts';
 import { findVxlanProblem } from './vxlan-check.ts';
-
-/**
- * The result of a check. `lacking` means that drydock runs with a fallback or without the feature, and
- * `failed` that it cannot run on this host.
- */
-type CheckStatus = 'good' | 'lacking' | 'failed';
-
-export interface Finding {
-  readonly what: string;
-  readonly verdict: CheckStatus;
-  readonly found: string;
-  /** How to fix the problem. Absent if the check passed. */
-  readonly remedy?: string;
-}
 
 const megabyte = 1024 * 1024;
 /** Maximum acceptable fsync latency. With slower fsyncs, the store has spurious leader elections. */
