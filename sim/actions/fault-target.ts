@@ -1,3 +1,4 @@
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 import type { PathFaults, RecurringFault } from '../network/path.ts';
 import type { Release } from '../cluster/releases.ts';
@@ -41,6 +42,18 @@ export interface TargetHost {
   setDiskFull(full: boolean): void;
   /** Renews the host's certificates, if it has any, without a restart. */
   renewCertificates(): void;
+  readonly commands?: HostFaultCommands;
+}
+
+export const networkParts = ['nftables', 'routes', 'link', 'forwarding'] as const;
+export type NetworkPart = (typeof networkParts)[number];
+
+/** The faults that only some hosts support. */
+export interface HostFaultCommands {
+  changeAddress?(): void;
+  /** Restarts an agent with expired certificates and this token. */
+  expireCertificates?(token: JoinToken): void;
+  flushNetwork?(what: NetworkPart): void;
 }
 
 /** One direction of the network between two hosts. */

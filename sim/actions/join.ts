@@ -1,9 +1,10 @@
 import { isApiError } from '../../src/api/meta/status.ts';
 import { secrets } from '../../src/client/resources.ts';
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../src/cluster/join/token-secret.ts';
 import { joinTokenFor } from '../cluster/credentials/join-command.ts';
 import { must } from '../../src/base/assert.ts';
-import type { SimulatedAction } from './action.ts';
+import type { OperatorContext, SimulatedAction } from './action.ts';
 import { retry } from './retry.ts';
 
 /**
@@ -21,17 +22,22 @@ export const join: SimulatedAction = {
   roles: () => [],
   async perform(value, context) {
     const host = context.world.host(value as string);
-    const token = joinTokenFor(host.name);
-    const secret = joinTokenSecret(token, host.name.startsWith('server-') ? 'server' : 'agent');
-    await retry(`creating the join token of ${host.name}`, context, async () => {
-      try {
-        await context.api.resource(secrets).create(secret);
-      } catch (error) {
-        // An earlier attempt may have succeeded although its response was lost.
-        if (!isApiError(error, 'AlreadyExists')) throw error;
-      }
-    });
-    must(host.commands.join)(token);
+    must(host.commands.join)(await createJoinToken(host.name, context));
     return [host];
   },
 };
+
+/** Creates the token for the host `name`, unless it exists. */
+export async function createJoinToken(name: string, context: OperatorContext): Promise<JoinToken> {
+  const token = joinTokenFor(name);
+  const secret = joinTokenSecret(token, name.startsWith('server-') ? 'server' : 'agent');
+  await retry(`creating the join token of ${name}`, context, async () => {
+    try {
+      await context.api.resource(secrets).create(secret);
+    } catch (error) {
+      // An earlier attempt may have succeeded although its response was lost.
+      if (!isApiError(error, 'AlreadyExists')) throw error;
+    }
+  });
+  return token;
+}

@@ -2,6 +2,7 @@ import type { Action } from './action.ts';
 import { atPoint } from './at-point.ts';
 import { apply } from './apply.ts';
 import { atlas } from './atlas.ts';
+import { changeAddress } from './change-address.ts';
 import { clock } from './clock.ts';
 import { clog } from './clog.ts';
 import { crashPoint } from './crash-point.ts';
@@ -10,9 +11,11 @@ import { cut } from './cut.ts';
 import { deleteAction } from './delete.ts';
 import { cordon, drain, uncordon } from './drain.ts';
 import { evict } from './evict.ts';
+import { expireCertificates } from './expire-certificates.ts';
 import { disk } from './disk.ts';
 import { copyDisk, oldDisk, swapDisks, wipe } from './disks.ts';
 import { flap } from './flap.ts';
+import { flushNetwork } from './flush-network.ts';
 import { halfOpen } from './half-open.ts';
 import { heal } from './heal.ts';
 import { join } from './join.ts';
@@ -48,6 +51,9 @@ export const actions: readonly Action[] = [
   upgrade,
   rollBack,
   renew,
+  expireCertificates,
+  changeAddress,
+  flushNetwork,
   join,
   pause,
   cut,

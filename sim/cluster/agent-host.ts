@@ -1,5 +1,6 @@
 /** The settings and adapters with which a simulated host calls `startAgent`. */
 
+import { followNodeAddress, type AddressAdapters } from '../../src/cluster/agent/address-change.ts';
 import { startAgent, type AgentAdapters } from '../../src/cluster/agent/agent.ts';
 import { mustParseQuantity, quantityValue } from '../../src/api/formats/quantity.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
@@ -7,6 +8,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import { nodes } from '../../src/client/resources.ts';
 import { nodeCertificates, obtainCertificate } from '../../src/cluster/certificates/node-certificates.ts';
 import { joinAsAgent } from '../../src/cluster/join/agent-join.ts';
+import { rejoinAsAgent } from '../../src/cluster/join/agent-rejoin.ts';
 import type { DiscoveredCluster } from '../../src/cluster/join/discovery.ts';
 import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import {
@@ -28,6 +30,7 @@ import { overrideResource } from './containers/override-resource.ts';
 import { SimulatedImages } from './containers/simulated-images.ts';
 import { isRequestFailure, JoinCommand } from './credentials/join-command.ts';
 import { SimulatedCertificates } from './credentials/simulated-certificates.ts';
+import { createSimulatedProof } from './credentials/simulated-pki.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import { releases, type Release } from './releases.ts';
@@ -59,6 +62,10 @@ export class AgentHost {
   readonly #certificates: SimulatedCertificates;
   /** Undefined once the agent has joined. */
   #join: JoinCommand | undefined;
+  /** Set while the agent's certificates have expired. */
+  #rejoin: JoinCommand | undefined;
+  /** The address that the host has now. */
+  #address: string;
   /** What agent.json holds on a real host. It survives restarts. */
   #settings: AgentSettings;
 
@@ -68,7 +75,8 @@ export class AgentHost {
     { release, failover, apiServers, observeClient, template, containers }: AgentHostOptions,
   ) {
     const nodeName = `agent-${index + 1}`;
-    const address = `172.16.${index >> 8}.${index & 255}`;
+    const address = agentAddressOf(index, 0);
+    this.#address = address;
     const podCidr = `10.${244 + (index >> 8)}.${index & 255}.0/24`;
     this.host = world.addHost(nodeName, {
       identity: { user: `system:node:${nodeName}`, groups: ['system:nodes'] },
@@ -78,12 +86,18 @@ export class AgentHost {
     this.#world = world;
     this.#observeClient = observeClient;
     this.#template = template;
-    this.#containers = new NodeContainers(world, this.host, containers, address);
+    this.#containers = new NodeContainers(world, this.host, containers, () => this.#address);
     this.#images = new SimulatedImages(this.#containers, () => world.now);
     this.#certificates = new SimulatedCertificates(template?.joined !== false, address);
     if (template?.joined === false) this.#join = new JoinCommand(() => apiServers);
     this.host.commands.join = (token) => this.#join?.start(token);
     this.host.commands.renewCertificates = () => this.#renewCertificates();
+    this.host.commands.expireCertificates = (token) => this.#expireCertificates(token);
+    this.host.commands.changeAddress = () => {
+      const next = agentAddressOf(index, ++this.host.moves);
+      world.replaceAddress(this.host, this.#address, next);
+      this.#address = next;
+    };
     this.#settings = {
       nodeName,
       mode: 'multi-host',
@@ -101,7 +115,19 @@ export class AgentHost {
   /** Runs the agent until `signal` aborts. */
   async run(platform: Platform, signal: AbortSignal): Promise<void> {
     await this.#join?.run(platform, signal, (cluster, token) => this.#joinCluster(cluster, token));
-    if (this.#join !== undefined) return;
+    await this.#rejoin?.run(platform, signal, (cluster, token) => this.#rejoinCluster(cluster, token));
+    if (this.#join !== undefined || this.#rejoin !== undefined) return;
+    const addresses: AddressAdapters = {
+      detectAddress: () => Promise.resolve(this.#address),
+      saveAddress: (host) => {
+        this.#settings = { ...this.#settings, kubeletListen: { host, port: kubeletPort } };
+      },
+    };
+    const start = (_address: string, each: AbortSignal): Promise<void> => this.#start(platform, each);
+    await followNodeAddress(platform, this.#settings.kubeletListen.host, addresses, start, signal);
+  }
+
+  async #start(platform: Platform, signal: AbortSignal): Promise<void> {
     const { host } = this;
     const capacity = { ...capacityDefault, ...this.#template?.capacity };
     const memoryBytes = quantityValue(mustParseQuantity(capacity.memory));
@@ -161,8 +187,7 @@ export class AgentHost {
     const { apiServers, podCidr } = await joinAsAgent(cluster, token, node, {
       certificates,
       hasClientCertificate: () => Promise.resolve(certificates.has('client')),
-      platformWith: (kind) =>
-        Promise.resolve(kind === 'proxy' ? host.platformAs(proxyIdentity) : host.platform),
+      platformWith: (kind) => this.#platformWith(kind),
       discardCertificates: () => certificates.discard(),
       agentId: () => host.name,
       observeClient: (client) => this.#withTemplate(client),
@@ -170,6 +195,35 @@ export class AgentHost {
     this.#changePodCidr(podCidr);
     this.#settings = { ...this.#settings, apiServers };
     this.#join = undefined;
+  }
+
+  #platformWith(kind: 'client' | 'proxy'): Promise<Platform> {
+    return Promise.resolve(kind === 'proxy' ? this.host.platformAs(proxyIdentity) : this.host.platform);
+  }
+
+  #expireCertificates(token: JoinToken): void {
+    if (this.#join !== undefined) return;
+    this.host.kill();
+    this.#certificates.expire();
+    this.#rejoin = new JoinCommand(() => this.#settings.apiServers);
+    this.#rejoin.start(token);
+    this.host.restart();
+  }
+
+  async #rejoinCluster(cluster: DiscoveredCluster, token: JoinToken): Promise<void> {
+    const nodeName = this.host.name;
+    await rejoinAsAgent(
+      cluster,
+      token,
+      { nodeName, address: this.#address },
+      {
+        certificates: this.#certificates,
+        platformWith: (kind) => this.#platformWith(kind),
+        agentId: () => nodeName,
+        prove: (request) => createSimulatedProof(`system:node:${nodeName}`, request),
+      },
+    );
+    this.#rejoin = undefined;
   }
 
   /** Requests new certificates now. Those that it fails to obtain stay due, so the agent retries them. */
@@ -228,6 +282,11 @@ export class AgentHost {
     }
     this.#settings = { ...this.#settings, podCidr };
   }
+}
+
+/** Returns an agent's address after `moves` changes. 172.17.0.0/16 belongs to the servers. */
+function agentAddressOf(index: number, moves: number): string {
+  return `172.${moves === 0 ? 16 : 18 + ((moves - 1) % 14)}.${index >> 8}.${index & 255}`;
 }
 
 function podAddressesOf(podCidr: string): readonly string[] {

@@ -20,7 +20,13 @@ import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import type { FactSink } from './observations.ts';
 import { helloServer } from './programs.ts';
-import { apiAddressesFrom, runServer, serverAddressOf, type ServerObservers } from './server-host.ts';
+import {
+  apiAddressesFrom,
+  moveServer,
+  runServer,
+  serverAddressOf,
+  type ServerObservers,
+} from './server-host.ts';
 import { StoreHosts, type StoreHostsOptions } from './store-hosts.ts';
 
 export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, Partial<ServerObservers> {
@@ -59,7 +65,10 @@ export class Cluster {
       isStoreOnly,
       settings: { ...defaults, ...options.settings },
     });
-    for (const host of this.store.all) world.addAddress(host, serverAddressOf(host));
+    for (const host of this.store.all) {
+      world.addAddress(host, serverAddressOf(host));
+      if (!isStoreOnly) host.commands.changeAddress = () => moveServer(world, host);
+    }
     this.#isStoreOnly = isStoreOnly;
     this.#failover = options.timing ?? differences.failover.value;
     this.#policy = options.policy;
@@ -112,8 +121,9 @@ export class Cluster {
    * identity.
    */
   apiClient(platform: Platform, userAgent: string, first = 0): ApiClient {
+    const { servers } = this;
     return createApiClient(platform, {
-      servers: apiAddressesFrom(this.servers, first % this.servers.length),
+      servers: () => apiAddressesFrom(servers, first % servers.length),
       tls: 'mutual',
       userAgent,
       requestTimeoutMillis: 3000,

@@ -5,7 +5,12 @@ import { requestJoin } from '../../src/cluster/join/join-request.ts';
 import { runControlPlane, type ControlPlaneAdapters } from '../../src/cluster/server/control-plane.ts';
 import { startServer, type ServerAdapters } from '../../src/cluster/server/server.ts';
 import { membershipOf, type ServerMemberOptions, type ServerStore } from '../../src/cluster/server/store.ts';
-import { serviceCidrDefault, type ServerComponent, type ServerSettings } from '../../src/cluster/settings.ts';
+import {
+  serviceCidrDefault,
+  type ServerComponent,
+  type ServerMember,
+  type ServerSettings,
+} from '../../src/cluster/settings.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { connectEtcd } from '../../src/etcd/client/link-client.ts';
@@ -14,6 +19,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { PolicySource } from '../../src/scheduler/framework.ts';
 import type { Host } from '../core/host.ts';
+import type { World } from '../core/world.ts';
 import type { ClientUser } from './cluster-observations.ts';
 import type { JoinCommand } from './credentials/join-command.ts';
 import { verifySimulatedProof } from './credentials/simulated-pki.ts';
@@ -43,8 +49,27 @@ interface SimulatedServer {
 }
 
 /** Returns a server's IP address. The endpoints of the `kubernetes` Service cannot be host names. */
-export function serverAddressOf({ index }: Host): string {
-  return `172.17.0.${index + 1}`;
+export function serverAddressOf({ index, moves }: Host): string {
+  return `172.17.${moves % 256}.${index + 1}`;
+}
+
+/** Gives a server a new address, and restarts it if it is running. */
+export function moveServer(world: World, host: Host): void {
+  const { isUp } = host;
+  const previous = serverAddressOf(host);
+  host.kill();
+  host.moves++;
+  world.replaceAddress(host, previous, serverAddressOf(host));
+  if (isUp) host.restart();
+}
+
+/** A server's first peer address is its name, which stays valid. One that has moved therefore also takes another port. */
+function withOwnAddress(member: ServerMember, host: Host): ServerMember {
+  if (member.name !== host.name || host.moves === 0) return member;
+  return {
+    ...member,
+    peerAddress: { host: serverAddressOf(host), port: member.peerAddress.port + host.moves },
+  };
 }
 
 /** Returns the API addresses of `servers`, rotated to start at index `first`. */
@@ -52,8 +77,15 @@ export function apiAddressesFrom(servers: readonly Host[], first: number): reado
   return [...servers.slice(first), ...servers.slice(0, first)].map(apiAddressOf);
 }
 
+/** API clients identify a server by the identity of its address. */
+const apiAddresses = new WeakMap<Host, Address>();
+
 function apiAddressOf(host: Host): Address {
-  return { host: serverAddressOf(host), port: apiPort };
+  const known = apiAddresses.get(host);
+  const address =
+    known?.host === serverAddressOf(host) ? known : { host: serverAddressOf(host), port: apiPort };
+  apiAddresses.set(host, address);
+  return address;
 }
 
 /** Runs the server until `signal` aborts. A spare host first waits for a token and joins. */
@@ -73,6 +105,7 @@ export async function runServer(
   if (membership === undefined) return;
   const settings: ServerSettings = {
     ...membership,
+    members: membership.members.map((member) => withOwnAddress(member, host)),
     name: host.name,
     mode: 'multi-host',
     apiListen: apiAddressOf(host),

@@ -3,6 +3,7 @@ import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import { noContainment } from '../../src/platform/containment.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import type { HostFaultCommands } from '../actions/fault-target.ts';
 import { HostClock, SimulatedClock, type ClockSettings } from './clock.ts';
 import { HostDisk, type DiskOptions } from '../disk/host-disk.ts';
 import { SimulatedDisk } from '../disk/simulated-disk.ts';
@@ -42,7 +43,7 @@ export interface HostWorld {
 }
 
 /** The commands that an operator can run on a host, if it supports them. */
-interface HostCommands {
+interface HostCommands extends HostFaultCommands {
   join?(token: JoinToken): void;
   renewCertificates?(): void;
 }
@@ -66,6 +67,8 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   readonly points: HostFaultPoints;
   readonly commands: HostCommands = {};
   crashCountdown = 0;
+  /** How often the host's address has changed. */
+  moves = 0;
   /** The release that the next boot starts. */
   release: Release = 'newer';
   readonly processes: ProcessTable;

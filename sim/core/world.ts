@@ -155,6 +155,16 @@ export class World {
     host.addresses.delete(address);
   }
 
+  /** Gives the host another address in place of `previous`, which ends all its connections. */
+  replaceAddress(host: Host, previous: string, next: string): void {
+    this.removeAddress(host, previous);
+    this.addAddress(host, next);
+    for (const other of this.hosts) {
+      this.path(host, other).resetConnections();
+      this.path(other, host).resetConnections();
+    }
+  }
+
   /** Returns the path from one host to another, for injecting faults in one direction. */
   path(from: Host, to: Host): Path {
     return this.fabric.path(from, to);

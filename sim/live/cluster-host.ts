@@ -1,17 +1,25 @@
-import type { TargetHost } from '../actions/fault-target.ts';
+import type { HostFaultCommands, TargetHost } from '../actions/fault-target.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
+import { flushAndAwaitRepair } from './test-hosts/host-faults.ts';
 import type { HostProcess } from './test-hosts/host-process.ts';
 import type { Launched } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 
 /** The time allowed for a graceful shutdown. */
 const stopMillisMax = 20_000;
+/** The time that an agent has to restore its rules and routes. */
+const repairMillisMax = 10_000;
 
 export interface ClusterHostOptions {
   readonly machine: TestHost;
   /** Starts the host's server or agent. */
-  readonly launch: () => Launched;
+  readonly launch: (token?: JoinToken) => Launched;
+  /** Gives the host another address. */
+  readonly changeAddress: () => Promise<void>;
+  /** Makes the certificates of the stopped agent expire. Undefined for a server. */
+  readonly expireCertificates?: () => Promise<void>;
   /** Rotates the host's certificates. Rejects on failure. */
   readonly renew: () => Promise<void>;
   readonly hits: FaultHits;
@@ -23,6 +31,7 @@ export interface ClusterHostOptions {
 export class ClusterHost implements TargetHost {
   readonly name: string;
   readonly machine: TestHost;
+  readonly commands: HostFaultCommands;
   readonly #options: ClusterHostOptions;
   /** The processes whose exit is expected. */
   readonly #expectedExits = new WeakSet<HostProcess>();
@@ -36,6 +45,25 @@ export class ClusterHost implements TargetHost {
     this.#options = options;
     this.machine = options.machine;
     this.name = options.machine.name;
+    const { machine, changeAddress, expireCertificates } = options;
+    this.commands =
+      expireCertificates === undefined
+        ? {
+            changeAddress: () => {
+              if (this.#isUp) this.#restartAround('change its address', changeAddress);
+              else this.#enqueue('change its address', changeAddress);
+            },
+          }
+        : {
+            changeAddress: () => this.#enqueue('change its address', changeAddress),
+            expireCertificates: (token) => this.#restartAround('rejoin', expireCertificates, token),
+            flushNetwork: (what) => {
+              if (this.#isUp)
+                this.#enqueue(`restore its ${what}`, () =>
+                  flushAndAwaitRepair(machine, what, repairMillisMax),
+                );
+            },
+          };
   }
 
   get isUp(): boolean {
@@ -83,13 +111,7 @@ export class ClusterHost implements TargetHost {
    * the same.
    */
   install(): void {
-    this.#isUp = true;
-    this.#enqueue('upgrade', async () => {
-      const leaving = this.#expectExit();
-      if (leaving !== undefined) await this.#stop(leaving);
-      if (!this.machine.isUp) await this.machine.boot();
-      await this.#start();
-    });
+    this.#restartAround('upgrade', async () => {});
   }
 
   pause(forMillis: number): void {
@@ -118,9 +140,21 @@ export class ClusterHost implements TargetHost {
     this.#isClosed = true;
   }
 
-  async #start(): Promise<void> {
+  /** Stops the process gracefully, calls `between`, and starts it again. */
+  #restartAround(what: string, between: () => Promise<void>, token?: JoinToken): void {
+    this.#isUp = true;
+    this.#enqueue(what, async () => {
+      const leaving = this.#expectExit();
+      if (leaving !== undefined) await this.#stop(leaving);
+      if (!this.machine.isUp) await this.machine.boot();
+      await between();
+      await this.#start(token);
+    });
+  }
+
+  async #start(token?: JoinToken): Promise<void> {
     this.#isFull = false;
-    const { process, ready } = this.#options.launch();
+    const { process, ready } = this.#options.launch(token);
     this.#process = process;
     void process.exited.then((code) => {
       if (this.#expectedExits.has(process) || this.#isClosed) return;

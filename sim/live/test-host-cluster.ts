@@ -9,6 +9,8 @@ import type { Address } from '../../src/platform/network.ts';
 import { GrpcError } from '../../src/grpc/status.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { noMember, type MemberId } from '../../src/raft/types.ts';
+import { formatJoinToken, parseJoinToken, type JoinToken } from '../../src/cluster/join/join-token.ts';
+import { expireAgentCertificates } from './test-hosts/host-faults.ts';
 import { apiPort, HostedCluster } from './test-hosts/hosted-cluster.ts';
 import type { TestHost } from './test-hosts/test-host.ts';
 import { TestHosts } from './test-hosts/test-hosts.ts';
@@ -97,22 +99,36 @@ export class TestHostCluster extends RealTimeTarget<HostPath> implements LiveClu
       machine,
       launch,
       hits,
+      changeAddress: async () => {
+        const previous = machine.address;
+        await machine.changeAddress();
+        await must(machines.all.at(-1)).redirectForwards(previous, machine.address);
+      },
       renew: async () => {
         const { code, stderr } = await cluster.run(machine, 'certs', 'rotate');
         assert(code === 0, stderr);
       },
       onFailed: (what) => onEnded(machine.name, what),
     });
+    // A scenario's tokens have the pin of the simulated CA.
+    const tokenFlags = (token: JoinToken | undefined): readonly string[] =>
+      token === undefined
+        ? []
+        : ['--token', formatJoinToken({ ...token, pin: parseJoinToken(cluster.token('agent')).pin })];
     this.members = machines.all.slice(0, servers).map(
       (host) =>
         new ServerHost(
           platform,
-          optionsOf(host, () => cluster.launchServer(host)),
+          optionsOf(host, () => cluster.launchServer(host, ['--advertise-address', host.address])),
         ),
     );
-    this.agents = machines.all
-      .slice(servers, -1)
-      .map((host) => new ClusterHost(optionsOf(host, () => cluster.launchAgent(host))));
+    this.agents = machines.all.slice(servers, -1).map(
+      (host) =>
+        new ClusterHost({
+          ...optionsOf(host, (token) => cluster.launchAgent(host, undefined, tokenFlags(token))),
+          expireCertificates: () => expireAgentCertificates(host, must(machines.all[0])),
+        }),
+    );
     this.view = new StoreView(this.members);
     this.store = {
       hosts: this.members,

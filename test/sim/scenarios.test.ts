@@ -17,7 +17,9 @@ import { changed, losePuts, repeatReads, skipEvents } from './faulty-clients.ts'
  * of the trace makes a run miss its situation, choose another seed or retune the scenario.
  */
 const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readonly string[] }>> = {
+  'address-changes.yaml': { seeds: [1], reaches: ['crash', 'kill'] },
   'agent-loss.yaml': { seeds: [1], reaches: ['packet-cut', 'connection-timed-out', 'crash', 'kill'] },
+  'agent-repairs.yaml': { seeds: [1], reaches: ['kill'] },
   'api-races.yaml': { seeds: [1], reaches: ['crash', 'kill', 'pause', 'leader-stepped-down'] },
   'asymmetric-flap.yaml': { seeds: [1], reaches: ['packet-cut'] },
   'bad-disk.yaml': { seeds: [1], reaches: ['sync-slow', 'disk-full'] },

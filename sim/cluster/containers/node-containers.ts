@@ -38,14 +38,14 @@ export class NodeContainers implements ProcessSupervisor {
   readonly #world: World;
   readonly #host: Host;
   readonly #cluster: ClusterContainers;
-  readonly #address: string;
+  readonly #address: () => string;
   /** The node's pods as its kubelet last received them, by UID. */
   readonly #pods = new Map<string, Pod>();
   /** The Services as the kubelet last received them, by namespace and name. */
   readonly #services = new Map<string, Service>();
   readonly #containers = new Map<string, NodeContainer>();
 
-  constructor(world: World, host: Host, cluster: ClusterContainers, address: string) {
+  constructor(world: World, host: Host, cluster: ClusterContainers, address: () => string) {
     this.random = world.random.stream(`containers/${host.name}`);
     this.#world = world;
     this.#host = host;
@@ -128,7 +128,7 @@ export class NodeContainers implements ProcessSupervisor {
     entry.running = {
       pod,
       container,
-      ip: pod.spec.hostNetwork === true ? this.#address : plan.ip,
+      ip: pod.spec.hostNetwork === true ? this.#address() : plan.ip,
       behaviour: findBehaviour(this.#cluster.behaviours, pod, container),
       facts: { node: this.#host.name, pid, podUid, namespace, pod: name, container: container.name, ready },
     };
@@ -204,7 +204,7 @@ export class NodeContainers implements ProcessSupervisor {
       this.#services.values(),
     );
     const hostPorts = (container.ports ?? []).flatMap(({ containerPort, hostPort = 0 }) =>
-      hostPort > 0 && ports.includes(containerPort) ? [{ host: this.#address, port: hostPort }] : [],
+      hostPort > 0 && ports.includes(containerPort) ? [{ host: this.#address(), port: hostPort }] : [],
     );
     return [...ports.map((port) => ({ host: ip, port })), ...hostPorts];
   }

@@ -1,3 +1,4 @@
+import { networkParts } from '../../actions/fault-target.ts';
 import { RandomStreams, type RandomStream } from '../../core/random-streams.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
@@ -38,6 +39,24 @@ const events: Readonly<Record<string, EventGenerator>> = {
     { crash: { host: random.pick([...servers, ...agents]), silently: random.chance(0.5) }, as: name },
     { at: `+${4 + random.integer(12)}s`, restart: name },
   ],
+  'network flushed': (random) => {
+    const host = random.pick(agents);
+    return [
+      { 'flush-network': { host, what: 'nftables' } },
+      ...networkParts.slice(1).map((what) => ({ at: '+3s', 'flush-network': { host, what } })),
+    ];
+  },
+  'agent address': (random, name) => {
+    const host = random.pick(agents);
+    if (random.chance(0.5)) return [{ 'change-address': host }];
+    return [
+      { crash: host, as: name },
+      { at: '+1s', 'change-address': name },
+      { at: '+4s', restart: name },
+    ];
+  },
+  'server address': (random) => [{ 'change-address': random.pick(servers) }],
+  'certificates expired': (random) => [{ 'expire-certificates': random.pick(agents) }],
   'leader cut off': () => [{ cut: 'leader' }, { at: '+8s', heal: 'all' }],
 };
 
@@ -63,7 +82,8 @@ export function generateWeek(seed: number, minutes: number): RawScenario {
   }
   return {
     name: 'week',
-    about: 'Upgrades, drains, crashes, full disks and certificate renewals in sequence, while clients write.',
+    about:
+      'Upgrades, drains, crashes, full disks, certificate renewals and expiry, address changes and flushed rules in sequence, while clients write.',
     modes: ['sim', 'real'],
     cluster: { servers: servers.length, agents: agents.length },
     objects: [{ file: 'manifests/hello.yaml' }],

@@ -23,7 +23,7 @@ export function addWeekCommand(program: Command): void {
   program
     .command('week')
     .description(
-      'run upgrades, drains, crashes, full disks and certificate renewals on three servers and two agents while clients write',
+      'run upgrades, drains, crashes, full disks, certificate renewals and expiry, address changes and flushed rules on three servers and two agents while clients write',
     )
     .option('--minutes <n>', 'duration in minutes', positive, 60)
     .option('--seed <n>', 'seed for the events and their targets (default: a new one for each run)', positive)
@@ -33,8 +33,8 @@ export function addWeekCommand(program: Command): void {
       'after',
       `
 Requires Linux, root, nftables and iproute2. It checks that no acknowledged write is lost, that histories are
-linearizable, that watches have no gaps, that API lists are consistent, that no pod is bound twice, and that all
-pods run again within three minutes of each event.
+linearizable, that watches have no gaps, that API lists are consistent, that no pod is bound twice, that agents
+restore flushed rules and routes within 10 s, and that all pods run again within three minutes of each event.
 
 Exit codes: 0 all checks passed; 1 a check failed, and the logs are kept; 2 usage error, or no test hosts available.
 

@@ -24,6 +24,8 @@ createServer((outside) => {
  * retried.
  */
 const fillAttemptsMax = 20;
+/** Hosts start at .11 to .16 and move in steps, so that no two ever have the same address. */
+const [addressStep, addressesMax] = [20, 240];
 const waitForSystemd = 'until systemctl -q is-active basic.target; do sleep 0.02; done';
 const systemdSecondsMax = 60;
 
@@ -68,7 +70,7 @@ interface PortForward {
  */
 export class TestHost {
   readonly name: string;
-  readonly address: string;
+  address: string;
   readonly #options: TestHostOptions;
   /** Keyed by the Unix socket that joins the two sides. */
   readonly #forwards = new Map<string, PortForward>();
@@ -223,6 +225,31 @@ export class TestHost {
     this.#forwards.set(socket, forward);
     await this.#openForward(socket, forward);
     return (server.address() as { port: number }).port;
+  }
+
+  /** Makes the forwards to `previous` connect to `next`. */
+  async redirectForwards(previous: string, next: string): Promise<void> {
+    for (const [socket, forward] of this.#forwards) {
+      if (forward.host !== previous) continue;
+      const redirected = { ...forward, host: next };
+      this.#forwards.set(socket, redirected);
+      if (this.isUp) await this.#openForward(socket, redirected);
+    }
+  }
+
+  /** Replaces the host's address with another one of its subnet, as DHCP does. A host that is down boots with it. */
+  async changeAddress(): Promise<void> {
+    const previous = this.address;
+    this.address = previous.replace(/\d+$/, (last) => String((Number(last) + addressStep) % addressesMax));
+    if (this.isUp) {
+      const { gateway } = this.#options;
+      const route = gateway === undefined ? '' : `route add default via ${gateway}\n`;
+      const { code, stderr } = await this.run('ip', ['-batch', '-'], {
+        input: `address delete ${previous}/24 dev eth0\naddress add ${this.address}/24 dev eth0\n${route}`,
+      });
+      assert(code === 0, () => `failed to change the address of ${this.name}: ${stderr}`);
+    }
+    await this.redirectForwards(previous, this.address);
   }
 
   /** Shuts the host down permanently. */

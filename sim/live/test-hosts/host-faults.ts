@@ -1,0 +1,67 @@
+/** The faults of a test host from which its agent must recover. */
+
+import { requestBytes } from '../../../src/api/certificates/request.ts';
+import { assert, must } from '../../../src/base/assert.ts';
+import { proxyComponent } from '../../../src/cluster/settings.ts';
+import { saveNodeCertificate } from '../../../src/host/pki/node-certificate-files.ts';
+import type { NetworkPart } from '../../actions/fault-target.ts';
+import type { TestHost } from './test-host.ts';
+
+const dayMillis = 24 * 60 * 60 * 1000;
+const pollMillis = 100;
+
+const flushScripts: Readonly<Record<NetworkPart, string>> = {
+  nftables: 'nft flush ruleset',
+  routes: 'ip route flush proto 220 && ip route flush dev drydock0',
+  link: 'ip link set eth0 down && ip link set eth0 up',
+  forwarding: 'echo 0 >/proc/sys/net/ipv4/ip_forward',
+};
+
+/** Prints the state that `flushScripts` remove, without what changes with pods and Services. */
+const stateScript =
+  "nft list tables | sort; { ip route show proto 220; ip route show dev drydock0; } | cut -d' ' -f1; cat /proc/sys/net/ipv4/ip_forward";
+
+/** Removes a part of the host's network state. Rejects unless it is back within `millisMax`. */
+export async function flushAndAwaitRepair(
+  host: TestHost,
+  what: NetworkPart,
+  millisMax: number,
+): Promise<void> {
+  const readState = async (): Promise<readonly string[]> =>
+    (await host.run('sh', ['-c', stateScript])).stdout.split('\n');
+  const before = await readState();
+  const { code, stderr } = await host.run('sh', ['-c', flushScripts[what]]);
+  assert(code === 0, stderr);
+  const until = performance.now() + millisMax;
+  for (;;) {
+    const state = new Set(await readState());
+    const missing = before.filter((line) => !state.has(line));
+    if (missing.length === 0) return;
+    if (performance.now() > until)
+      throw new Error(`still missing after ${millisMax} ms: ${missing.join(', ')}`);
+    await new Promise((resume) => setTimeout(resume, pollMillis));
+  }
+}
+
+/**
+ * Replaces the client certificates of the stopped agent on `host` with ones that expired yesterday, signed with the CA
+ * key of `server`. Test hosts share one clock, so they cannot wait for that.
+ */
+export async function expireAgentCertificates(host: TestHost, server: TestHost): Promise<void> {
+  const { loadAuthority, requestCertificate } = await import('../../../src/platform/os/crypto/pki.ts');
+  const { certificateSignerOf } = await import('../../../src/platform/os/crypto/certificate-signer.ts');
+  const sign = certificateSignerOf(await loadAuthority(server.pathOf('/var/lib/drydock/server/pki')));
+  for (const [kind, commonName, organizations] of [
+    ['client', `system:node:${host.name}`, ['system:nodes']],
+    ['proxy', `system:${proxyComponent}`, []],
+  ] as const) {
+    const { request, key } = await requestCertificate({ commonName, organizations, hosts: [] });
+    const cert = await sign(must(requestBytes(Buffer.from(request).toString('base64'))), {
+      signerName: 'kubernetes.io/kube-apiserver-client',
+      usages: ['digital signature', 'client auth'],
+      notBeforeMillis: Date.now() - 366 * dayMillis,
+      notAfterMillis: Date.now() - dayMillis,
+    });
+    saveNodeCertificate(host.pathOf('/var/lib/drydock/agent/pki'), kind, { cert, key });
+  }
+}
