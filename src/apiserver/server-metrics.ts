@@ -31,7 +31,10 @@ export class ServerMetrics {
   readonly #storeErrors: CounterFamily;
   readonly #storeDurations: HistogramFamily;
 
-  constructor({ clock, containment }: Platform, { version, isServed, counts, apiServices }: Sources) {
+  constructor({ clock, containment }: Platform, { version, isServed, counts: all, apiServices }: Sources) {
+    // Every version of a resource reports the same objects.
+    const counts = () =>
+      new Map(Array.from(all(), (each) => [`${each[0].group}/${each[0].resource}`, each])).values();
     const metrics = this.#metrics;
     this.#clock = clock;
     this.requests = new RequestMetrics(metrics, clock, isServed);

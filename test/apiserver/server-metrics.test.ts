@@ -21,6 +21,8 @@ describe('/metrics', () => {
       /etcd_request_duration_seconds_count\{group="",operation="create",resource="configmaps"\} 1/,
     );
     expect(text).not.toContain('resource="one"');
+    const series = text.match(/^[^#].*(?= )/gm);
+    expect(new Set(series).size).toBe(series.length);
     expect(text).toMatch(/apiserver_request_total\{code="404",.*resource="",.*\} 2/);
   });
 

@@ -79,6 +79,8 @@ async function admitDeletion(context: AdmissionContext, request: AdmissionReques
 
 /** Calls validating webhooks concurrently. */
 export function validatingAdmissionWebhook(context: AdmissionContext): AdmissionPlugin {
+  // The metrics are listed before the first call.
+  context.platform.metrics?.group(WebhookMetrics);
   return {
     handles: (request) => context.objects.mayHave(configurations.validating) && !isExempt(request),
     async validate(request) {
