@@ -83,17 +83,14 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
       await start(holder, ...(holder === servers[0] ? ['--virtual-ip', virtualIp] : []));
     }
 
-    // The kernel takes the address from a server that hangs.
+    // The kernel takes the address from a server that was killed.
     const [holder] = await holders();
-    holder.signalAll('SIGSTOP');
-    try {
-      await eventually(async () =>
-        expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
-      );
-      await eventually(() => succeed(write('--request-timeout=5s')));
-    } finally {
-      holder.signalAll('SIGCONT');
-    }
+    const pid = readFileSync(holder.pathOf(`${serverData}/pid`), 'utf8').trim();
+    await succeed(holder.run('kill', ['-KILL', pid]));
+    await eventually(async () =>
+      expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
+    );
+    await eventually(() => succeed(write('--request-timeout=5s')));
   });
 
   it('survives the loss of a server through a name, which hosts can join by', async () => {

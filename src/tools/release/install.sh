@@ -160,6 +160,10 @@ main() {
   fi
   [ -z "$running" ] || timeout 120 systemctl start $running ||
     fail "installed $version, but ${running% } did not start: see \"journalctl -t drydock\""
+  for each in server agent; do
+    [ ! -e "$units/drydock-$each.service" ] || grep -q "^ExecStart=.*/lib/drydock/bin/node" "$units/drydock-$each.service" ||
+      echo "install.sh: warning: drydock-$each still runs another installation: run this script with \"$each\" and its flags" >&2
+  done
   echo "Installed $version as $link${running:+, and restarted ${running% }}."
 }
 
