@@ -19,15 +19,20 @@ const queueNames: ReadonlyMap<string, string> = new Map([
   ['ephemeral-volume', 'ephemeral_volume'],
   ['garbage-collector', 'garbage_collector_attempt_to_delete'],
   ['horizontal-pod-autoscaler', 'horizontalpodautoscaler'],
+  ['persistentvolume-attach-detach', 'pvcs'],
+  ['persistentvolume-binder', 'claims'],
   ['persistentvolume-protection', 'pvprotection'],
   ['persistentvolumeclaim-protection', 'pvcprotection'],
   ['replicationcontroller', 'replicationmanager'],
   ['resourceclaim', 'resource_claim'],
-  ['resourcequota', 'resource_quota_controller_primary'],
+  ['resourcequota', 'resourcequota_primary'],
   ['root-ca-certificate-publisher', 'root_ca_cert_publisher'],
+  ['service-cidr', 'ipaddresses'],
+  ['taint-eviction', 'noexec_taint_pod'],
   ['token-cleaner', 'token_cleaner'],
   ['ttl', 'ttlcontroller'],
   ['ttl-after-finished', 'ttl_jobs_to_delete'],
+  ['volumeattributesclass-protection', 'vacprotection'],
 ]);
 
 /** Creates the controller's queue, which reports the `workqueue_*` metrics. */
