@@ -1,96 +1,67 @@
-import { isApiError } from '../api/meta/status.ts';
-import type { ReplicaSet } from '../api/types/apps.ts';
-import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient } from '../client/api-client.ts';
-import { keyOf } from '../client/informer.ts';
-import { element, type Child } from '../page/element.ts';
-import { NetworkError } from '../platform/errors.ts';
+import { element, update } from '../page/element.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Cluster } from './cluster.ts';
-import { ClusterMap } from './cluster-map.ts';
-import { Details, ownsPod, listRevisions } from './details.ts';
-import {
-  attentionRows,
-  eventRows,
-  renderSummary,
-  isSameRollout,
-  renderLegend,
-  memberRows,
-  rolloutRows,
-  type Select,
-} from './panels.ts';
-import type { Rollout } from './rollout.ts';
+import { Details } from './details.ts';
+import { DetailsPanel } from './details-panel.ts';
+import { listViews, renderList } from './list-views.ts';
+import { LogView, type OpenStream } from './log-view.ts';
+import { Overview } from './overview.ts';
+import { renderSummary, type Selection } from './panels.ts';
 
 /** The redraw interval, which batches up to thousands of changes per second. */
 const drawEveryMillis = 150;
 
-type Selected = Parameters<Select>[0];
+const viewNames = ['Overview', 'Pods', 'Nodes', 'Services', 'Volumes'] as const;
+const hashOf = (view: string): string => `#${view.toLowerCase()}`;
 
-/** The console after login: an overview of the cluster, and details of the selected object. */
+/** The user who has logged in. */
+export interface Session {
+  readonly user: string;
+  readonly client: ApiClient;
+  readonly openStream: OpenStream;
+  readonly logout: () => void;
+}
+
+/** The console after login: the view that the URL's fragment names, and details of the selected object. */
 export class App {
   readonly #platform: Platform;
   readonly #cluster: Cluster;
   readonly #details: Details;
-  readonly #map: ClusterMap;
+  readonly #panel: DetailsPanel;
+  readonly #overview: Overview;
   readonly #filter = element('input', {
     id: 'filter',
     type: 'search',
-    placeholder: 'Filter pods and nodes',
-    'aria-label': 'filter pods and nodes by name or namespace',
+    placeholder: 'Filter by name',
+    'aria-label': 'filter by name, namespace or node',
     'aria-keyshortcuts': '/',
     oninput: () => this.#changed(),
   });
   readonly #summary = element('div', { className: 'facts', role: 'status' });
-  readonly #legend = element('p', { className: 'legend' });
-  readonly #attention = element('tbody');
-  readonly #rollouts = element('tbody');
-  readonly #members = element('tbody');
-  readonly #events = element('tbody');
-  readonly #aside = element('aside', { hidden: true });
+  readonly #tabs = viewNames.map((name) => element('a', { href: hashOf(name) }, name));
+  readonly #lists = element('div', { className: 'lists' });
+  readonly #notice = element('p', { className: 'problem', role: 'alert' });
   readonly #main: HTMLElement;
-  readonly #forbiddenNotice = element('p', { className: 'problem', role: 'alert' });
-  #selected: Selected | undefined;
-  #revisions: readonly ReplicaSet[] = [];
+  #selected: Selection | undefined;
   #isDirty = false;
 
-  constructor(platform: Platform, client: ApiClient, user: string, logout: () => void) {
+  constructor(platform: Platform, { user, client, openStream, logout }: Session) {
     this.#platform = platform;
     const changed = (): void => this.#changed();
-    this.#cluster = new Cluster(platform, client, changed);
-    this.#details = new Details(platform, this.#cluster, changed);
     document.body.replaceChildren();
-    this.#map = new ClusterMap((choice) => this.#select(choice));
-    this.#main = element(
-      'main',
-      {},
-      element(
-        'div',
-        {},
-        section('Nodes and pods', this.#legend, this.#map.canvas, this.#forbiddenNotice),
-        element(
-          'div',
-          { className: 'below' },
-          element(
-            'div',
-            {},
-            section('Needs attention', list('pods that need attention', [], this.#attention)),
-            section('Events', list('events', [], this.#events)),
-          ),
-          element(
-            'div',
-            {},
-            section('Rollouts', list('workloads', [], this.#rollouts)),
-            section('Store', list('members', ['Member', '', 'Term', 'Revision', 'Lag'], this.#members)),
-          ),
-        ),
-      ),
-      this.#aside,
-    );
+    this.#cluster = new Cluster(platform, client, changed);
+    this.#details = new Details(platform, this.#cluster, this.#select, changed);
+    this.#panel = new DetailsPanel(new LogView(platform, openStream, changed), () => this.#select(undefined));
+    this.#overview = new Overview(this.#cluster, this.#select);
+    const content = element('div', {}, this.#notice, this.#lists);
+    this.#main = element('main', {}, content, this.#panel.element);
     document.body.prepend(
       element(
         'header',
         {},
         element('h1', {}, 'drydock'),
+        element('nav', { 'aria-label': 'views' }, ...this.#tabs),
         this.#summary,
         this.#filter,
         element('button', { type: 'button', id: 'logout', onclick: logout, title: user }, 'Log out'),
@@ -99,6 +70,7 @@ export class App {
     );
     document.addEventListener('keydown', (event) => this.#onKeyDown(event));
     addEventListener('resize', changed);
+    addEventListener('hashchange', () => this.#select(undefined));
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', changed);
   }
 
@@ -115,156 +87,47 @@ export class App {
     this.#platform.clock.setTimer(drawEveryMillis, () => requestAnimationFrame(() => this.#draw()));
   }
 
-  #select(selected: Selected | undefined): void {
+  readonly #select = (selected: Selection | undefined): void => {
     this.#selected = selected;
-    this.#revisions = [];
-    this.#changed();
-  }
+    this.#draw();
+  };
 
   #draw(): void {
     this.#isDirty = false;
-    const { nodes, pods, members, rollouts, forbidden } = this.#cluster;
-    const now = this.#platform.clock.wallMillis();
+    const cluster = this.#cluster;
+    const view = viewNames.find((name) => hashOf(name) === location.hash) ?? 'Overview';
+    for (const [i, tab] of this.#tabs.entries()) tab.ariaCurrent = viewNames[i] === view ? 'page' : null;
+    cluster.mergeNewEvents();
+    update(this.#summary, renderSummary(cluster.nodes, cluster.pods, cluster.members));
+
+    // The panel comes first, because it changes the width of the map.
+    const details = this.#selected && this.#details.of(this.#selected);
+    this.#main.classList.toggle('detailed', details !== undefined);
+    this.#panel.show(details);
+
     const filter = this.#filter.value.trim().toLowerCase();
-    const matchesFilter = (pod: Pod): boolean =>
-      filter === '' || keyOf(pod).includes(filter) || pod.spec.nodeName?.includes(filter) === true;
-    const selected = this.#selected;
-    const rollout =
-      selected?.kind === 'rollout'
-        ? rollouts.find((each) => isSameRollout(each, selected.rollout))
-        : undefined;
-    const isHighlighted = (pod: Pod): boolean =>
-      matchesFilter(pod) && (rollout === undefined || ownsPod(rollout, pod));
-    const choose: Select = (choice) => this.#select(choice);
-    this.#renderDetails(rollout);
-    this.#cluster.mergeNewEvents();
-    const matchingPods = filter === '' ? pods : pods.filter(matchesFilter);
-    const matchesName = (name = ''): boolean => filter === '' || name.includes(filter);
-    this.#summary.replaceChildren(...renderSummary(nodes, pods, members));
-    this.#legend.replaceChildren(...renderLegend(matchingPods));
-    this.#map.draw(nodes, pods, isHighlighted, selected?.kind === 'rollout' ? undefined : selected);
-    fill(
-      this.#attention,
-      attentionRows(matchingPods, choose),
-      this.#cluster.synced ? 'All pods are healthy.' : 'Loading …',
-    );
-    const matchingRollouts = rollouts.filter(({ namespace, name }) => matchesName(`${namespace}/${name}`));
-    fill(this.#rollouts, rolloutRows(matchingRollouts, rollout, choose), 'No workloads.');
-    fill(this.#members, memberRows(members), 'No store members are visible with this token.');
-    const events = this.#cluster.recentEvents.filter(({ involvedObject: { namespace, name } }) =>
-      matchesName(`${namespace}/${name}`),
-    );
-    fill(this.#events, eventRows(events, now, choose), 'No recent events.');
-    this.#forbiddenNotice.hidden = forbidden.size === 0;
-    this.#forbiddenNotice.textContent =
-      forbidden.size === 0 ? '' : `This token is not allowed to read: ${[...forbidden].join(', ')}.`;
-  }
+    const nowMillis = this.#platform.clock.wallMillis();
+    if (view !== 'Overview') this.#overview.element.remove();
+    else if (!this.#overview.element.isConnected) this.#lists.before(this.#overview.element);
+    if (view === 'Overview') this.#overview.draw(filter, this.#selected, nowMillis);
+    const lists =
+      view === 'Overview' ? [] : listViews[view]({ cluster, filter, nowMillis, select: this.#select });
+    update(this.#lists, lists.map(renderList));
 
-  /** Renders the details panel next to the map. */
-  #renderDetails(rollout: Rollout | undefined): void {
-    const parts = this.#detailsOf(rollout);
-    this.#aside.hidden = parts === undefined;
-    this.#main.classList.toggle('detailed', parts !== undefined);
-    if (parts === undefined) return;
-    const [kind, name, ...rest] = parts;
-    const before = this.#aside.querySelector('section')?.scrollTop ?? 0;
-    const hadFocus = this.#aside.contains(document.activeElement);
-    const close = element(
-      'button',
-      { type: 'button', onclick: () => this.#select(undefined), 'aria-label': 'close' },
-      '✕',
-    );
-    const panel = element(
-      'section',
-      { 'aria-label': `${kind} ${name}` },
-      element(
-        'div',
-        { className: 'head' },
-        element('div', {}, element('h3', {}, name), element('span', { className: 'note' }, kind)),
-        close,
-      ),
-      ...rest,
-    );
-    this.#aside.replaceChildren(panel);
-    panel.scrollTop = before;
-    if (hadFocus) close.focus();
-  }
-
-  #detailsOf(rollout: Rollout | undefined): readonly [string, string, ...Child[]] | undefined {
-    const selected = this.#selected;
-    if (rollout !== undefined) {
-      if (rollout.kind === 'Deployment') void this.#readRevisions(rollout);
-      return [
-        rollout.kind,
-        `${rollout.namespace}/${rollout.name}`,
-        ...this.#details.rollout(rollout, this.#revisions),
-      ];
-    }
-    if (selected?.kind === 'pod') {
-      const pod = this.#cluster.pod(selected.key);
-      return pod === undefined
-        ? ['Pod', selected.key, 'This pod no longer exists.']
-        : ['Pod', selected.key, ...this.#details.pod(pod)];
-    }
-    if (selected?.kind === 'node') {
-      const node = this.#cluster.node(selected.name);
-      return node === undefined
-        ? ['Node', selected.name, 'This node no longer exists.']
-        : ['Node', selected.name, ...this.#details.node(node)];
-    }
-    return undefined;
-  }
-
-  async #readRevisions(rollout: Rollout): Promise<void> {
-    try {
-      const revisions = await listRevisions(this.#cluster, rollout);
-      if (JSON.stringify(revisions) === JSON.stringify(this.#revisions)) return;
-      this.#revisions = revisions;
-      this.#changed();
-    } catch (error) {
-      // The revisions are optional, so omit them if they are deleted, forbidden or unreachable.
-      if (
-        !(error instanceof NetworkError) &&
-        !isApiError(error, 'Forbidden') &&
-        !isApiError(error, 'NotFound')
-      )
-        throw error;
-    }
+    const forbidden = [...cluster.forbidden].join(', ');
+    const notice =
+      cluster.problem ?? (forbidden === '' ? '' : `This token is not allowed to read: ${forbidden}.`);
+    this.#notice.hidden = notice === '';
+    update(this.#notice, [notice]);
   }
 
   #onKeyDown(event: KeyboardEvent): void {
     if (event.key === 'Escape' && this.#selected !== undefined) {
       this.#select(undefined);
-      this.#map.canvas.focus();
+      this.#overview.focus();
     } else if (event.key === '/' && document.activeElement !== this.#filter) {
       event.preventDefault();
       this.#filter.focus();
     }
   }
-}
-
-function section(title: string, ...parts: readonly Child[]): HTMLElement {
-  return element('section', { 'aria-label': title }, element('h2', {}, title), ...parts);
-}
-
-function list(caption: string, head: readonly string[], body: HTMLElement): HTMLElement {
-  const columns = head.map((text, i) =>
-    element('th', { scope: 'col', className: i > 1 ? 'number' : '' }, text),
-  );
-  return element(
-    'div',
-    { className: 'scroll' },
-    element(
-      'table',
-      {},
-      element('caption', {}, caption),
-      element('thead', {}, element('tr', {}, ...columns)),
-      body,
-    ),
-  );
-}
-
-function fill(body: HTMLElement, rows: readonly Child[], emptyText: string): void {
-  if (rows.length > 0) body.replaceChildren(...rows);
-  else body.replaceChildren(element('tr', {}, element('td', { className: 'note', colSpan: 5 }, emptyText)));
 }

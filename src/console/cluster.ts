@@ -1,5 +1,6 @@
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { isApiError } from '../api/meta/status.ts';
+import type { PodMetrics } from '../api/types/autoscaling.ts';
 import type { CoreEvent } from '../api/types/core.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { Node } from '../api/types/node.ts';
@@ -9,15 +10,28 @@ import type { Informer } from '../client/informer.ts';
 import * as resources from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { createInformer } from '../client/shared-informer.ts';
+import { NetworkError } from '../platform/errors.ts';
 import type { LogFields, Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
+import { PolledValues } from './polled-values.ts';
 import { daemonSetRollout, deploymentRollout, statefulSetRollout, type Rollout } from './rollout.ts';
+import type { NodeMetrics } from './usage.ts';
 
 /**
  * The poll interval. Without HTTP/2 a page has only six connections, so only nodes, pods and events are
  * watched, and small resources are polled.
  */
 const pollMillis = 2000;
+/** Kubelets measure usage less often than that. */
+const usagePollMillis = 5000;
+
+const nodeMetrics: ResourceRef<NodeMetrics> = {
+  group: 'metrics.k8s.io',
+  version: 'v1beta1',
+  resource: 'nodes',
+  kind: 'NodeMetrics',
+  namespaced: false,
+};
 
 /** Maximum number of recent events to keep, out of possibly thousands. */
 const recentEventsMax = 200;
@@ -32,6 +46,9 @@ export class Cluster {
   readonly #pods: Informer<Pod>;
   readonly #events: Informer<CoreEvent>;
   readonly #changed: () => void;
+  readonly #polled: PolledValues;
+  /** Why the view is not being updated, if it is not. */
+  problem: string | undefined;
   rollouts: readonly Rollout[] = [];
   members: readonly StoreMember[] = [];
   /** The recent events, newest first. */
@@ -44,6 +61,7 @@ export class Cluster {
     this.#platform = platform;
     this.client = client;
     this.#changed = changed;
+    this.#polled = new PolledValues(platform.clock, changed);
     const follow = <T extends ApiObject>(ref: ResourceRef<T>): Informer<T> => {
       const informer = createInformer(
         client,
@@ -91,6 +109,26 @@ export class Cluster {
 
   node(name: string): Node | undefined {
     return this.#nodes.lister.get(name);
+  }
+
+  /** Returns the objects of a resource, or undefined until they are loaded. Call it on every redraw. */
+  list<T extends ApiObject>(
+    ref: ResourceRef<T>,
+    namespace?: string,
+    intervalMillis = pollMillis,
+  ): readonly T[] | undefined {
+    const what = ref.group === nodeMetrics.group ? 'resource usage' : ref.resource;
+    const request = () => this.client.resource(ref).list(namespace === undefined ? {} : { namespace });
+    const load = async () => (await this.#tryRequest(what, request))?.items ?? [];
+    return this.#polled.read(`${ref.kind} ${namespace}`, intervalMillis, load);
+  }
+
+  podUsage(namespace?: string): readonly PodMetrics[] | undefined {
+    return this.list(resources.podMetrics, namespace, usagePollMillis);
+  }
+
+  nodeUsage(): readonly NodeMetrics[] | undefined {
+    return this.list(nodeMetrics, undefined, usagePollMillis);
   }
 
   /** Returns the events about an object, newest first. */
@@ -144,17 +182,19 @@ export class Cluster {
     return list?.items.map(rolloutOf) ?? [];
   }
 
-  /**
-   * Runs a request. Returns undefined if it is forbidden or the server is unreachable, which the watches also
-   * detect.
-   */
+  /** Runs a request. Returns undefined if it fails, and records a cause that the user must see. */
   async #tryRequest<T>(what: string, request: () => Promise<T>): Promise<T | undefined> {
     try {
       const result = await request();
       this.forbidden.delete(what);
+      this.problem = undefined;
       return result;
     } catch (error) {
       if (isApiError(error, 'Forbidden')) this.forbidden.add(what);
+      else if (isApiError(error, 'Unauthorized'))
+        this.problem = 'This token has expired or was revoked. Log out and use a new one.';
+      else if (error instanceof NetworkError)
+        this.problem = 'The server does not respond, so this page is out of date.';
       else if (!(error instanceof Error)) throw error;
       return undefined;
     }

@@ -2,12 +2,14 @@ import { isNodeReady } from '../api/nodes/node-state.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { humanDuration } from '../api/formats/duration.ts';
 import type { CoreEvent } from '../api/types/core.ts';
+import type { ApiObject } from '../api/types/meta.ts';
 import type { Node } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import { keyOf } from '../client/informer.ts';
 import { element, type Child } from '../page/element.ts';
 import { timeOf } from './cluster.ts';
 import type { MapSelection } from './cluster-map.ts';
+import { exitText, lastExitOfPod } from './containers.ts';
 import {
   countPodStates,
   podStateOf,
@@ -20,11 +22,15 @@ import {
 import type { Rollout } from './rollout.ts';
 
 /** Maximum number of rows per list. The user can filter to see the rest. */
-const rowsMax = 100;
+export const rowsMax = 100;
 
-export type Select = (
-  selection: MapSelection | { readonly kind: 'rollout'; readonly rollout: Rollout },
-) => void;
+/** An object whose details are shown. */
+export type Selection =
+  | MapSelection
+  | { readonly kind: 'service' | 'claim'; readonly key: string }
+  | { readonly kind: 'rollout'; readonly rollout: Rollout };
+
+export type Select = (selection: Selection) => void;
 
 /** Renders the cluster summary for the header. */
 export function renderSummary(
@@ -57,7 +63,7 @@ export function renderLegend(pods: readonly Pod[]): Child[] {
     .map((podState) => element('span', {}, dot(podState), `${counts[podState]} ${podStateLabels[podState]}`));
 }
 
-function dot(podState: PodState): HTMLElement {
+export function dot(podState: PodState): HTMLElement {
   return element('span', { className: `dot ${podState}` });
 }
 
@@ -65,14 +71,15 @@ function dot(podState: PodState): HTMLElement {
 export function attentionRows(pods: readonly Pod[], select: Select): Child[] {
   const needing = pods.filter(needsAttention);
   const rows = needing.slice(0, rowsMax).map((pod) => {
-    const key = keyOf(pod);
+    const exit = lastExitOfPod(pod);
     return row(
       false,
       element('td', { className: 'dots' }, dot(podStateOf(pod))),
       element(
         'td',
         {},
-        objectLink(pod.metadata.namespace, pod.metadata.name, () => select({ kind: 'pod', key })),
+        linkTo('pod', pod, select),
+        exit === undefined ? '' : element('span', { className: 'badge' }, exitText(exit)),
         element('div', { className: 'note' }, notRunningReason(pod)),
       ),
     );
@@ -99,7 +106,7 @@ export function rolloutRows(
       element(
         'td',
         {},
-        objectLink(namespace, name, () => select({ kind: 'rollout', rollout })),
+        objectLink(namespace, name, () => select({ kind: 'rollout', rollout }), kind),
         element('div', { className: 'note' }, kind),
       ),
       element('td', {}, bar(wanted, updated, ready)),
@@ -147,7 +154,9 @@ export function eventRows(events: readonly CoreEvent[], nowMillis: number, selec
     const selection: MapSelection | undefined =
       kind === 'Pod' ? { kind: 'pod', key } : kind === 'Node' ? { kind: 'node', name } : undefined;
     const what =
-      selection === undefined || select === undefined ? name : objectLink('', name, () => select(selection));
+      selection === undefined || select === undefined
+        ? name
+        : objectLink('', name, () => select(selection), `${kind} ${key}`);
     const times = count > 1 ? ` (${count} times)` : '';
     return row(
       false,
@@ -176,8 +185,41 @@ function row(isSelected: boolean, ...cells: readonly Child[]): HTMLElement {
   return element('tr', { className: isSelected ? 'chosen' : '' }, ...cells);
 }
 
-/** Renders a link that selects an object, with its namespace dimmed. */
-function objectLink(namespace: string | undefined, name: string, onclick: () => void): HTMLElement {
+/**
+ * Renders a link that selects an object, with its namespace dimmed. Links with the same text and `title` must
+ * select the same object, because a redraw keeps equal elements.
+ */
+export function objectLink(
+  namespace: string | undefined,
+  name: string,
+  onclick: () => void,
+  title: string,
+): HTMLElement {
   const place = (namespace ?? '') === '' ? [] : [element('span', { className: 'note' }, `${namespace}/`)];
-  return element('button', { type: 'button', className: 'link', onclick }, ...place, name);
+  return element('button', { type: 'button', className: 'link', onclick, title }, ...place, name);
+}
+
+export function linkTo(
+  kind: 'pod' | 'node' | 'service' | 'claim',
+  object: ApiObject,
+  select: Select,
+): HTMLElement {
+  const { namespace, name } = object.metadata;
+  const key = keyOf(object);
+  return objectLink(
+    namespace,
+    name,
+    () => select(kind === 'node' ? { kind, name } : { kind, key }),
+    `${kind} ${key}`,
+  );
+}
+
+/** Renders names and values in two columns. Rows without a value are omitted. */
+export function propertyTable(rows: readonly (readonly [Child, Child])[]): HTMLElement {
+  const cells = rows
+    .filter(([, value]) => value !== '' && value !== '<none>')
+    .map(([what, value]) =>
+      element('tr', {}, element('th', { scope: 'row' }, what), element('td', {}, value)),
+    );
+  return element('table', { className: 'properties' }, element('tbody', {}, ...cells));
 }

@@ -29,7 +29,10 @@ function classify(pod: Pod): PodState {
   if ((spec.nodeName ?? '') === '') return 'waiting';
   if (isPodReady(pod)) return 'ready';
   const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
-  const isStuck = containers.some(({ state }) => !startupReasons.has(state?.waiting?.reason ?? ''));
+  const isStuck = containers.some(
+    ({ state }) =>
+      !startupReasons.has(state?.waiting?.reason ?? '') || (state?.terminated?.exitCode ?? 0) !== 0,
+  );
   return isStuck ? 'failing' : 'starting';
 }
 
@@ -64,5 +67,7 @@ export function notRunningReason({ status = {} }: Pod): string {
   const reported = [stuck?.message, stuck?.reason, status.message, status.reason].find(
     (text = '') => text !== '',
   );
-  return reported ?? (status.phase === 'Failed' ? 'a container failed' : 'no scheduler has processed it yet');
+  const hasFailed =
+    status.phase === 'Failed' || containers.some(({ state }) => (state?.terminated?.exitCode ?? 0) !== 0);
+  return reported ?? (hasFailed ? 'a container failed' : 'no scheduler has processed it yet');
 }

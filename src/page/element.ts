@@ -36,3 +36,23 @@ export function table(
     ),
   );
 }
+
+/** The elements that `update` keeps, if only their content differs. They have no event handlers. */
+const containerTags: ReadonlySet<string> = new Set(['SECTION', 'DIV', 'TABLE', 'TBODY', 'TR', 'TD']);
+
+/**
+ * Makes `children` the content of `parent`, but keeps the nodes that are equal already, so that a redraw does
+ * not interrupt a click, the focus or a selection of text. Equal nodes must have equivalent event handlers.
+ */
+export function update(parent: Element, children: readonly Child[]): void {
+  for (const [i, child] of children.entries()) {
+    const next = typeof child === 'string' ? document.createTextNode(child) : child;
+    const current = parent.childNodes[i];
+    if (current === undefined) parent.append(next);
+    else if (current.isEqualNode(next)) continue;
+    else if (containerTags.has(current.nodeName) && current.cloneNode().isEqualNode(next.cloneNode()))
+      update(current as Element, [...next.childNodes]);
+    else current.replaceWith(next);
+  }
+  while (parent.childNodes.length > children.length) parent.lastChild!.remove();
+}

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import type { Condition } from '../../src/api/types/meta.ts';
 import type { Node } from '../../src/api/types/node.ts';
@@ -14,17 +14,22 @@ import { requires } from '../requirements.ts';
 import { findChromium } from '../tools.ts';
 import { ApiServerProcess } from './apiserver-process.ts';
 import { saveScreenshot } from './browser.ts';
+import { startFakeKubelet, type FakeKubelet } from './fake-kubelet.ts';
 import { drydock } from './live-cluster.ts';
 
 const executablePath = findChromium();
 
 const ready = (status: 'True' | 'False'): readonly Condition[] => [{ type: 'Ready', status }];
 
-/** Uses a real API server without a scheduler or kubelets, so the test controls every object. */
+const markup = '<img src=x onerror=alert(1)>';
+const phone = { width: 375, height: 740 };
+
+/** Uses a real API server without a scheduler, and a fake kubelet, so the test controls every object. */
 describe('the console', requires('chromium'), () => {
   let server: ApiServerProcess;
   let browser: Browser;
   let client: ApiClient;
+  let kubelet: FakeKubelet;
   let token = '';
 
   async function pod(name: string, spec: Partial<Pod['spec']>, status?: Pod['status']): Promise<void> {
@@ -85,6 +90,72 @@ describe('the console', requires('chromium'), () => {
     }
   }
 
+  /** Creates a pod whose second container crashes, with a Service and a volume. */
+  async function createDatabase(): Promise<void> {
+    const [name, namespace] = ['db', 'default'];
+    const ago = (minutes: number) => new Date(Date.now() - minutes * 60_000).toISOString();
+    const main = {
+      name: 'main',
+      image: 'postgres:17',
+      resources: { requests: { cpu: '500m' }, limits: { memory: '256Mi' } },
+      volumeMounts: [{ name: 'data', mountPath: '/var/lib/postgresql' }],
+    };
+    const common = { image: 'x', imageID: '' };
+    const terminated = { exitCode: 137, reason: 'OOMKilled', finishedAt: ago(1) };
+    const waiting = { reason: 'CrashLoopBackOff', message: `back-off 40s restarting ${markup}` };
+    await pod(
+      name,
+      {
+        nodeName: 'node-b',
+        containers: [main, { name: 'backup', image: `registry.example.com/${'very-long-'.repeat(6)}name:1` }],
+        volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data-db' } }],
+      },
+      {
+        phase: 'Running',
+        containerStatuses: [
+          {
+            ...common,
+            name: 'main',
+            ready: true,
+            restartCount: 0,
+            state: { running: { startedAt: ago(90) } },
+          },
+          {
+            ...common,
+            name: 'backup',
+            ready: false,
+            restartCount: 3,
+            state: { waiting },
+            lastState: { terminated },
+          },
+        ],
+      },
+    );
+    const create = (path: string, object: object) => server.requestOk('POST', path, object);
+    await create(`/api/v1/namespaces/${namespace}/services`, {
+      metadata: { name: 'web' },
+      spec: { type: 'LoadBalancer', selector: { app: 'web' }, ports: [{ port: 80, nodePort: 30_080 }] },
+    });
+    await create(`/apis/discovery.k8s.io/v1/namespaces/${namespace}/endpointslices`, {
+      metadata: { name: 'web', labels: { 'kubernetes.io/service-name': 'web' } },
+      addressType: 'IPv4',
+      endpoints: ['web-1', name].map((target, i) => ({
+        addresses: [`10.244.0.${i + 2}`],
+        conditions: { ready: i === 0 },
+        targetRef: { kind: 'Pod', name: target },
+      })),
+    });
+    const storage = { accessModes: ['ReadWriteOnce'], storageClassName: 'local-path' };
+    await create(`/api/v1/namespaces/${namespace}/persistentvolumeclaims`, {
+      metadata: { name: 'data-db' },
+      spec: { ...storage, volumeName: 'disk', resources: { requests: { storage: '5Gi' } } },
+    });
+    await create('/api/v1/persistentvolumes', {
+      metadata: { name: 'disk' },
+      spec: { ...storage, capacity: { storage: '5Gi' }, hostPath: { path: `/srv/${'x'.repeat(70)}` } },
+    });
+  }
+
   beforeAll(async () => {
     server = await ApiServerProcess.start({
       flags: ['--disable-admission-plugins=ServiceAccount,TaintNodesByCondition'],
@@ -99,17 +170,32 @@ describe('the console', requires('chromium'), () => {
       tls: 'mutual',
       userAgent: 'test',
     });
+    kubelet = await startFakeKubelet(server, ['db', 'web-1'], (container, isPrevious) =>
+      isPrevious
+        ? `out of memory ${markup}\n`
+        : `starting ${container}\n\u001b[32mlistening on port 5432\u001b[0m\n`,
+    );
+    const endpoint = {
+      addresses: [{ type: 'InternalIP', address: '127.0.0.1' }],
+      daemonEndpoints: { kubeletEndpoint: { Port: kubelet.port } },
+    };
     for (const name of ['node-a', 'node-b', 'node-c']) {
       const nodes = client.resource(resources.nodes);
       await nodes.create({ apiVersion: 'v1', kind: 'Node', metadata: { name }, spec: {} });
       const allocatable = { cpu: '2', memory: '8Gi', pods: '110' };
-      const status = { allocatable, conditions: ready(name === 'node-c' ? 'False' : 'True') };
+      const status = { ...endpoint, allocatable, conditions: ready(name === 'node-c' ? 'False' : 'True') };
       await nodes.patch(name, { status }, { type: 'merge', subresource: 'status' });
     }
     await pod('web-1', { nodeName: 'node-a' }, { phase: 'Running', conditions: ready('True') });
     await pod('web-2', { nodeName: 'node-b' }, { phase: 'Running', conditions: ready('True') });
     await pod('picky', { nodeSelector: { disk: 'ssd' } });
     await rollOut();
+    await createDatabase();
+    // An earlier release created the console's role with fewer permissions.
+    await server.requestOk('POST', '/apis/rbac.authorization.k8s.io/v1/clusterroles', {
+      metadata: { name: 'drydock-console' },
+      rules: [{ apiGroups: [''], resources: ['pods'], verbs: ['list'] }],
+    });
     const kubeconfig = server.path('admin.json');
     writeFileSync(kubeconfig, server.kubeconfig());
     const printed = execFileSync(process.execPath, [drydock, 'console', '--kubeconfig', kubeconfig]);
@@ -121,14 +207,15 @@ describe('the console', requires('chromium'), () => {
 
   afterAll(async () => {
     await browser?.close();
+    kubelet?.close();
     await server?.close();
   });
 
   /** Opens the console. Fails the test if the page throws or sends a request to another server. */
-  async function open(): Promise<Page> {
+  async function open(viewport = { width: 1440, height: 900 }): Promise<Page> {
     const context = await browser.newContext({
       ignoreHTTPSErrors: true,
-      viewport: { width: 1440, height: 900 },
+      viewport,
     });
     const page = await context.newPage();
     page.on('pageerror', (error) => expect.unreachable(String(error)));
@@ -177,6 +264,92 @@ describe('the console', requires('chromium'), () => {
     await page.waitForSelector('#token');
     await page.reload();
     await page.waitForSelector('#token');
+  });
+
+  it(
+    'shows exit codes, usage and logs as text, and bounds a followed log',
+    { timeout: 120_000 },
+    async () => {
+      const page = await open();
+      await enter(page, token);
+      await page.click('nav >> text=Pods');
+      await page.waitForSelector(
+        'tr:has-text("default/db"):has-text("exit code 137 (OOMKilled, SIGKILL)"):has-text("250m")',
+      );
+      await page.click('button:has-text("default/db")');
+      await page.waitForSelector('[data-container=backup] >> text=exit code 137');
+      await page.waitForSelector('[data-container=main] >> text=96 MiB of 256 MiB limit');
+      // The failing container is chosen first.
+      await page.waitForSelector('#log >> text=starting db/backup');
+      await saveScreenshot(page, 'console-logs');
+      await page.check('#log-previous');
+      await page.waitForSelector('#log >> text=out of memory');
+      expect(await page.textContent('#log')).toBe(`out of memory ${markup}\n`);
+      expect(await page.locator('img').count()).toBe(0);
+
+      await page.selectOption('#log-container', 'main');
+      await page.waitForSelector('#log >> text=starting db/main');
+      await vi.waitFor(() => expect(kubelet.followers.size).toBe(1), { timeout: 30_000 });
+      for (const follower of kubelet.followers)
+        follower.write(Array.from({ length: 5000 }, (_, i) => `line ${i}\n`).join(''));
+      await page.waitForSelector('#log >> text=line 4999');
+      expect((await page.textContent('#log'))!.split('\n', 1)).toEqual(['line 3000']);
+      await page.keyboard.press('Escape');
+      await vi.waitFor(() => expect(kubelet.followers.size).toBe(0), { timeout: 30_000 });
+      expect(await page.isVisible('[role=alert]')).toBe(false);
+    },
+  );
+
+  it("fits every view on a phone's screen", { timeout: 120_000 }, async () => {
+    const page = await open(phone);
+    await enter(page, token);
+    const steps = [
+      ['nav >> text=Overview', 'section[aria-label="Needs attention"] >> text=exit code 137'],
+      ['nav >> text=Nodes', 'tr:has-text("node-a"):has-text("500m of 2"):has-text("2 GiB of 8 GiB")'],
+      ['nav >> text=Services', 'tr:has-text("80:30080/TCP"):has-text("pending"):has-text("1 of 2 ready")'],
+      ['.lists button:has-text("default/web")', 'aside tr:has-text("10.244.0.2"):has-text("web-1")'],
+      ['[aria-label=close]', 'nav'],
+      [
+        'nav >> text=Volumes',
+        '.lists:has-text("/srv/xxx") tr:has-text("data-db"):has-text("5Gi"):has-text("default/db")',
+      ],
+      ['nav >> text=Pods', 'tr:has-text("default/db"):has-text("96 MiB")'],
+      ['.lists button:has-text("default/db")', 'aside:has-text("claim data-db") #log >> text=starting'],
+    ] as const;
+    for (const [target, result] of steps) {
+      await page.click(target);
+      await page.waitForSelector(result);
+      const tooWide = await page.$$eval(
+        'body *:not(caption)',
+        (all, width) =>
+          all
+            .filter((one) => one.getBoundingClientRect().right > width)
+            .map((one) => one.outerHTML.slice(0, 80)),
+        phone.width,
+      );
+      expect(tooWide, target).toEqual([]);
+    }
+    await saveScreenshot(page, 'console-phone');
+  });
+
+  it('has a token that cannot write, run commands, or read Secrets', async () => {
+    const spec = { user: 'system:serviceaccount:kube-system:drydock-console' };
+    for (const [verb, resource, subresource, allowed] of [
+      ['get', 'pods', 'log', true],
+      ['get', 'pods', 'exec', false],
+      ['get', 'nodes', 'proxy', false],
+      ['delete', 'pods', '', false],
+      ['get', 'secrets', '', false],
+      ['list', 'configmaps', '', false],
+    ] as const) {
+      const review = { spec: { ...spec, resourceAttributes: { verb, resource, subresource } } };
+      const { status } = await server.requestOk(
+        'POST',
+        '/apis/authorization.k8s.io/v1/subjectaccessreviews',
+        review,
+      );
+      expect(status, `${verb} ${resource}/${subresource}`).toMatchObject({ allowed });
+    }
   });
 
   it('displays 1,000 nodes and 10,000 pods', { timeout: 120_000 }, async () => {

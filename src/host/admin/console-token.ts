@@ -26,9 +26,11 @@ const bindings: ResourceRef<ApiObject> = {
 const rules = [
   [
     '',
-    'nodes,pods,events,namespaces,services,replicationcontrollers,persistentvolumes,persistentvolumeclaims',
+    'nodes,pods,pods/log,events,namespaces,services,replicationcontrollers,persistentvolumes,persistentvolumeclaims',
   ],
   ['apps', 'deployments,replicasets,statefulsets,daemonsets'],
+  ['discovery.k8s.io', 'endpointslices'],
+  ['metrics.k8s.io', 'nodes,pods'],
   ['policy', 'poddisruptionbudgets'],
   ['storage.k8s.io', 'storageclasses,csinodes'],
 ].map(([apiGroup, resources]) => ({
@@ -55,7 +57,8 @@ export async function createConsoleToken(client: ApiClient, expirationSeconds: n
   };
   const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name, namespace } };
   await createIfAbsent(client, serviceAccounts, account);
-  await createIfAbsent(client, roles, role);
+  // The role of an earlier release lacks permissions that this console needs.
+  await client.resource(roles).patch(name, role, { type: 'apply', fieldManager: name });
   await createIfAbsent(client, bindings, binding);
   const body = {
     apiVersion: 'authentication.k8s.io/v1',

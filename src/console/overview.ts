@@ -1,0 +1,108 @@
+import type { Pod } from '../api/types/pod.ts';
+import { element, update, type Child } from '../page/element.ts';
+import type { Cluster } from './cluster.ts';
+import { ClusterMap } from './cluster-map.ts';
+import { ownsPod } from './details.ts';
+import { podMatches } from './list-views.ts';
+import {
+  attentionRows,
+  eventRows,
+  memberRows,
+  renderLegend,
+  rolloutRows,
+  type Select,
+  type Selection,
+} from './panels.ts';
+
+/** The first view: the map, the pods that need attention, events, rollouts and store members. */
+export class Overview {
+  readonly element: HTMLElement;
+  readonly #cluster: Cluster;
+  readonly #select: Select;
+  readonly #map: ClusterMap;
+  readonly #legend = element('p', { className: 'legend' });
+  readonly #attention = element('tbody');
+  readonly #rollouts = element('tbody');
+  readonly #members = element('tbody');
+  readonly #events = element('tbody', { className: 'events' });
+
+  constructor(cluster: Cluster, select: Select) {
+    this.#cluster = cluster;
+    this.#select = select;
+    this.#map = new ClusterMap(select);
+    this.element = element(
+      'div',
+      {},
+      section('Nodes and pods', this.#legend, this.#map.canvas),
+      element(
+        'div',
+        { className: 'below' },
+        element(
+          'div',
+          {},
+          section('Needs attention', list('pods that need attention', [], this.#attention)),
+          section('Events', list('events', [], this.#events)),
+        ),
+        element(
+          'div',
+          {},
+          section('Rollouts', list('workloads', [], this.#rollouts)),
+          section('Store', list('members', ['Member', '', 'Term', 'Revision', 'Lag'], this.#members)),
+        ),
+      ),
+    );
+  }
+
+  focus(): void {
+    this.#map.canvas.focus();
+  }
+
+  /** `filter` is the lowercase text that names must contain. */
+  draw(filter: string, selected: Selection | undefined, nowMillis: number): void {
+    const { nodes, pods, members, rollouts, recentEvents, synced } = this.#cluster;
+    const select = this.#select;
+    const rollout = selected?.kind === 'rollout' ? selected.rollout : undefined;
+    const isHighlighted = (pod: Pod): boolean =>
+      podMatches(pod, filter) && (rollout === undefined || ownsPod(rollout, pod));
+    const matchingPods = pods.filter((pod) => podMatches(pod, filter));
+    const matches = ({ namespace = '', name = '' }): boolean => `${namespace}/${name}`.includes(filter);
+    update(this.#legend, renderLegend(matchingPods));
+    const onMap = selected?.kind === 'pod' || selected?.kind === 'node' ? selected : undefined;
+    this.#map.draw(nodes, pods, isHighlighted, onMap);
+    fill(
+      this.#attention,
+      attentionRows(matchingPods, select),
+      synced ? 'All pods are healthy.' : 'Loading …',
+    );
+    fill(this.#rollouts, rolloutRows(rollouts.filter(matches), rollout, select), 'No workloads.');
+    fill(this.#members, memberRows(members), 'No store members are visible with this token.');
+    const events = recentEvents.filter(({ involvedObject }) => matches(involvedObject));
+    fill(this.#events, eventRows(events, nowMillis, select), 'No recent events.');
+  }
+}
+
+function section(title: string, ...parts: readonly Child[]): HTMLElement {
+  return element('section', { 'aria-label': title }, element('h2', {}, title), ...parts);
+}
+
+function list(caption: string, head: readonly string[], body: HTMLElement): HTMLElement {
+  const columns = head.map((text, i) =>
+    element('th', { scope: 'col', className: i > 1 ? 'number' : '' }, text),
+  );
+  return element(
+    'div',
+    { className: 'scroll' },
+    element(
+      'table',
+      {},
+      element('caption', {}, caption),
+      element('thead', {}, element('tr', {}, ...columns)),
+      body,
+    ),
+  );
+}
+
+function fill(body: HTMLElement, rows: readonly Child[], emptyText: string): void {
+  const empty = element('tr', {}, element('td', { className: 'note', colSpan: 5 }, emptyText));
+  update(body, rows.length > 0 ? rows : [empty]);
+}
