@@ -55,6 +55,12 @@ export const differences = {
       'A server that joins needs no keys. Only the hosts of `join` steps join with a token. The others boot with the ' +
       'settings that a join writes.',
   },
+  secretsEncryption: {
+    value: undefined,
+    reason:
+      'Checkers and recordings read objects from the store as JSON, so Secrets stay unencrypted. Key rotation has its own ' +
+      'simulated tests, on a store without the other components.',
+  },
   tokenKeys: {
     value: simulatedKeyRing,
     reason:

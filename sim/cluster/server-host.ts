@@ -155,6 +155,7 @@ function controlPlaneAdapters({ host, observers, policy }: SimulatedServer): Con
       'kube-controller-manager': identityOf('kube-controller-manager'),
     },
     tokenKeys: differences.tokenKeys.value,
+    secretsEncryption: differences.secretsEncryption.value,
     rootCa: differences.rootCa.value,
     openTrust: () =>
       Promise.resolve({
