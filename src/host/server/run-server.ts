@@ -12,6 +12,7 @@ import type { ServerCertificates } from '../../cluster/certificates/server-certi
 import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/server/control-plane.ts';
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
 import { runContained } from '../../platform/containment.ts';
+import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { BackupService } from '../backup/backup-service.ts';
@@ -65,6 +66,7 @@ export async function runServer(
   // Check the ports first, so that a second process does not change the files of the running one.
   await checkPortsFree(Object.values(listenAddressesOf(config)), 'change it in server.json');
   const access = await prepareAccess(directory, config, options);
+  excludeFromProxy([config.serviceCidr, config.clusterCidr]);
   const platform = await createComponentPlatform(config.name, config.pkiDirectory);
   const listening = deferred<void>();
   addCertificateMetrics(platform, config.pkiDirectory);
