@@ -159,6 +159,11 @@ export const requirements = {
     description: 'containerd and runc',
     remedy: 'run .ci/fetch-containerd',
   },
+  registry: {
+    probe: () => areCached('registry/docker-registry', 'registry/tinyproxy'),
+    description: 'docker-registry and tinyproxy',
+    remedy: 'run .ci/fetch-registry',
+  },
   workloads: {
     probe: () => areCached('workloads'),
     description: 'nginx, PostgreSQL and Traefik',
