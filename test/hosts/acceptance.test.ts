@@ -1,12 +1,14 @@
 /**
- * The packed tarball on five hosts, running nginx, PostgreSQL and Traefik (acceptance.yaml), before and after
- * the leader's host loses power. The tests of one runtime are consecutive steps on one cluster.
+ * The packed tarball on five hosts, running nginx and PostgreSQL (acceptance.yaml) and the package's manifest
+ * for Traefik, before and after the leader's host loses power. The tests of one runtime are consecutive steps
+ * on one cluster.
  */
 
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
+import { get as getTls } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -16,6 +18,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
+import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
@@ -26,22 +29,30 @@ import { TestCluster } from './test-cluster.ts';
 const what = 'the installed package with real workloads';
 const workloads = resolve(import.meta.dirname, '../../node_modules/.cache/drydock/workloads');
 const imagesByNode = { h4: ['traefik', 'postgres'], h5: ['nginx', 'postgres'] };
-const imageOf = (name) => `drydock.test/${name}:1`;
+const traefikLabel = 'app.kubernetes.io/name=traefik';
+const selectors = ['app=nginx', 'app=postgres', traefikLabel];
 const searchPath = '/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin';
-const traefikNodePort = 30_080;
 /** A bound for one step on a busy machine, not an expected duration. */
 const millisMax = 180_000;
 
 describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 * millisMax }, () => {
   let directory;
   let drydock;
+  /** The path of the manifest that `drydock addon traefik` prints, and the image that it names. */
+  let traefikManifest, traefikImage;
+  const imageOf = (name) => (name === 'traefik' ? traefikImage : `drydock.test/${name}:1`);
 
   beforeAll(async () => {
     directory = await mkdtemp(join(tmpdir(), 'drydock-acceptance-'));
     drydock = await installPackage(directory);
+    const { stdout: manifest } = await promisify(execFile)(drydock, ['addon', 'traefik']);
+    traefikManifest = join(directory, 'traefik.yaml');
+    await writeFile(traefikManifest, manifest);
+    [, traefikImage] = /image: (\S+)/.exec(manifest);
     await Promise.all(
       ['nginx', 'postgres', 'traefik'].map((name) => {
         const flags = ['--tag', imageOf(name), '--env', `PATH=${searchPath}`, '--output', `${name}.tar`];
+        if (name === 'traefik') flags.push('--entrypoint', '/traefik');
         return promisify(execFile)(drydock, ['image', 'build', join(workloads, name), ...flags], {
           cwd: directory,
         });
@@ -86,9 +97,7 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
         const client = cluster.client(...servers);
         let pod;
         await eventually(`a pod with ${labelSelector}`, millisMax, async () => {
-          pod = (await client.resource(pods).list({ namespace: 'default', labelSelector })).items.find(
-            isWanted,
-          );
+          pod = (await client.resource(pods).list({ labelSelector })).items.find(isWanted);
           return pod !== undefined;
         });
         return pod;
@@ -151,6 +160,7 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
       async function printDiagnostics() {
         for (const args of [
           ['get', 'pods,endpointslices,events'],
+          ['logs', '--namespace=kube-system', 'deployment/traefik', '--tail=20'],
           ['logs', '--selector=app', '--prefix', '--tail=20'],
         ]) {
           const { stdout, stderr } = await tryKubectl(...args);
@@ -184,17 +194,23 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
         const agents = hosts.all.slice(3);
         await Promise.all(agents.map(runtime === 'embedded' ? startEmbeddedAgent : startContainerdAgent));
         await kubectl('apply', '--filename', join(import.meta.dirname, 'acceptance.yaml'));
+        // Only h4 has the image.
+        await kubectl('cordon', 'h5');
+        await kubectl('apply', '--filename', traefikManifest);
+        await waitForPod(traefikLabel, ({ spec }) => spec.nodeName === 'h4');
+        await kubectl('uncordon', 'h5');
         // The controller catches up on a missed run at once, which saves waiting for the next full minute.
         const lastScheduleTime = new Date(Date.now() - 90_000).toISOString().replace(/\.\d+/, '');
         const patch = JSON.stringify({ status: { lastScheduleTime } });
         await kubectl('patch', 'cronjob', 'visit', '--subresource=status', '--type=merge', '--patch', patch);
-        for (const app of ['nginx', 'postgres', 'traefik']) {
-          const { status } = await waitForPod(`app=${app}`, isPodReady);
+        for (const selector of selectors) {
+          const { status } = await waitForPod(selector, isPodReady);
           expect(status.containerStatuses[0].containerID.startsWith('containerd:')).toBe(
             runtime === 'containerd',
           );
         }
-        traefikPort = await agents[1].forwardPort(traefikNodePort, agents[0].address);
+        // The client is outside the pod network, and calls the node that does not run Traefik.
+        traefikPort = await hosts.all[2].forwardPort(80, agents[1].address);
         await eventually('Traefik responds', millisMax, async () =>
           (await request('none')).startsWith('404 '),
         );
@@ -212,6 +228,25 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
         );
       });
 
+      it("terminates TLS with an Ingress's Secret, and reports the nodes' addresses in its status", async () => {
+        const authority = await createAuthority(join(directory, `ca-${runtime}`));
+        const host = 'secure.test';
+        const tls = await issueCertificate(authority, { commonName: host, organizations: [], hosts: [host] });
+        const data = [`--from-literal=tls.crt=${tls.cert}`, `--from-literal=tls.key=${tls.key}`];
+        await kubectl('create', 'secret', 'generic', 'secure', '--type=kubernetes.io/tls', ...data);
+        await kubectl('create', 'ingress', 'secure', `--rule=${host}/*=nginx:80,tls=secure`);
+        const port = await hosts.all[2].forwardPort(443, hosts.all[3].address);
+        await eventually('Traefik serves the certificate', millisMax, async () => {
+          const options = { port, host: '127.0.0.1', headers: { host }, ca: tls.ca, agent: false };
+          const [response] = await once(getTls(options), 'response');
+          return (await text(response)) === `nginx serves ${host}`;
+        });
+        const fields = '--output=jsonpath={.spec.ingressClassName} {.status.loadBalancer.ingress[*].ip}';
+        await expect
+          .poll(() => kubectl('get', 'ingress', 'secure', fields), { timeout: millisMax })
+          .toBe(`traefik ${hosts.all[3].address} ${hosts.all[4].address}`);
+      });
+
       it("applies a loopback host port, and a pod's own sysctl over the default", async () => {
         const port = await hosts.all[4].forwardPort(8080, '127.0.0.1');
         expect(await request('loopback', '/', port)).toBe('200 nginx serves loopback');
@@ -222,11 +257,15 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
       });
 
       // They join this late so that Traefik is connected to the first server, which is the leader.
-      it('joins two more servers', async () => {
+      it('joins two more servers, which apply the manifest with --enable traefik', async () => {
+        await kubectl('delete', 'ingressclass', 'traefik');
         for (const host of hosts.all.slice(1, 3)) {
-          await cluster.startServer(host);
+          await cluster.startServer(host, ['--enable', 'traefik']);
           servers.push(host);
         }
+        await eventually('the IngressClass is back', millisMax, () =>
+          kubectl('get', 'ingressclass', 'traefik'),
+        );
         // A node that knows only the first server could not fail over.
         for (const agent of hosts.all.slice(3)) {
           await eventually(`${agent.name} knows all servers`, millisMax, async () => {
@@ -264,8 +303,8 @@ describe(what, { ...requires('test-hosts', 'workloads', 'kubectl'), timeout: 3 *
         expect(await request('after.test', '/by-name')).toBe(
           '200 nginx serves nginx.default.svc.cluster.local',
         );
-        for (const app of ['nginx', 'postgres', 'traefik']) {
-          expect((await waitForPod(`app=${app}`, isPodReady)).status.containerStatuses).toMatchObject([
+        for (const selector of selectors) {
+          expect((await waitForPod(selector, isPodReady)).status.containerStatuses).toMatchObject([
             { restartCount: 0 },
           ]);
         }

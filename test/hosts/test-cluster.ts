@@ -15,8 +15,8 @@ export class TestCluster extends HostedCluster {
   }
 
   /** Starts or joins a server and waits until it is ready. On a host that already had one, restarts it. */
-  async startServer(host: TestHost): Promise<void> {
-    await this.launchServer(host).ready;
+  async startServer(host: TestHost, flags: readonly string[] = []): Promise<void> {
+    await this.launchServer(host, flags).ready;
     if (!this.#apiPorts.has(host)) this.#apiPorts.set(host, await host.forwardPort(apiPort));
   }
 

@@ -52,6 +52,26 @@ function resolve(host, name) {
 }
 
 describe('a simulated cluster', { timeout: 60_000 }, () => {
+  it("gives a LoadBalancer Service the node's address, unless it wants the store's port", () =>
+    withCluster(async ({ clock, client }) => {
+      const services = client.resource(resources.services);
+      for (const port of [80, 2380]) {
+        const spec = { type: 'LoadBalancer', ports: [{ port }] };
+        await services.create(
+          { apiVersion: 'v1', kind: 'Service', metadata: { name: `p${port}` }, spec },
+          'default',
+        );
+      }
+      await clock.sleep(5000);
+      const [{ status: node }] = (await client.resource(resources.nodes).list()).items;
+      const [served, pending] = [
+        await services.get('p80', 'default'),
+        await services.get('p2380', 'default'),
+      ];
+      expect(served.status.loadBalancer.ingress).toMatchObject([{ ip: node.addresses[0].address }]);
+      expect(pending.status).toMatchObject({ conditions: [{ reason: 'PortUnavailable' }] });
+    }));
+
   it('has the bootstrap objects, leases, endpoints, admission and DNS of a real one', () =>
     withCluster(async ({ cluster, clock, client }) => {
       const info = await client.resource(resources.configMaps).get('cluster-info', 'kube-public');
