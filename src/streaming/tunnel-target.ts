@@ -38,7 +38,7 @@ export function openToTarget(
   return stream;
 }
 
-/** Tells the server whether the agent has connected a stream to its target. */
+/** Reports to the server whether the agent has connected a stream to its target. */
 export function replyToTarget(stream: ByteStream, problem: string | undefined): void {
   stream.write(encodeUtf8(`${(problem ?? '').replaceAll('\n', ' ').slice(0, lineBytesMax / 4)}\n`));
 }
