@@ -3,7 +3,7 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import { prefixEnd } from '../../etcd/client/client.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 
-const leasesPrefix = '/registry/masterleases/';
+export const leasesPrefix = '/registry/masterleases/';
 /** A server that does not renew its lease for this long stops being an endpoint. */
 const ttlSeconds = 15;
 

@@ -3,8 +3,11 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 
+import { leasesPrefix } from '../../apiserver/registration/endpoint-addresses.ts';
 import { restoreDataDirectory, type RestoreSource } from '../../etcd/storage/restore.ts';
 import { httpsUrl } from '../../cluster/address.ts';
+import type { Store } from '../../mvcc/store.ts';
+import { prefixEnd } from '../../mvcc/types.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { writeConfig } from '../files/config-file.ts';
@@ -38,10 +41,15 @@ export async function writeNewStore(
   const members = server.members.filter((member) => member.name === name);
   // A new cluster token gives a new cluster ID, so that no server can rejoin with its old data.
   const config: ServerConfig = { ...rest, clusterToken: randomBytes(16).toString('hex'), members };
+  const edit = (store: Store): void => {
+    source.edit?.(store);
+    // Otherwise the former servers would stay endpoints of the `kubernetes` Service until their leases expire.
+    store.deleteRange({ key: leasesPrefix, rangeEnd: prefixEnd(leasesPrefix) });
+  };
   const restored = await restoreDataDirectory(
     createOsPlatform({ hostname: name }),
     new LmdbBackends(),
-    source,
+    { ...source, edit },
     {
       directory: join(staging, storeDirectory),
       name,

@@ -54,6 +54,7 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
     const entries = [
       { type: 'normal', data: new Uint8Array() },
       put('logged'),
+      put('/registry/masterleases/10.0.0.2'),
       { type: 'conf-change', data: encodeUtf8('ignored') },
       proposal({ type: 'alarm', action: 'activate', alarm: 'nospace', memberId: identity.memberId }),
       put('rejected'),
