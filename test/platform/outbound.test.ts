@@ -75,6 +75,16 @@ describe('TLS to an external server', () => {
       });
   });
 
+  it('accepts a trusted certificate that is not a root, as Go does', async () => {
+    const tls = { ca: other.cert, serverName: name };
+    expect(await get('127.0.0.1', await serve(echo, { cert: other.cert, key: other.key }), { tls })).toBe(
+      '/a?b',
+    );
+    await expect(get('127.0.0.1', await serve(echo, own), { tls })).rejects.toMatchObject({
+      code: 'EUNTRUSTED',
+    });
+  });
+
   it('reports a server without TLS as such', async () => {
     await expect(get('127.0.0.1', await serve(echo), { tls: system })).rejects.toMatchObject({
       code: 'ENOTLS',

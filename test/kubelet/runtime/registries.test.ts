@@ -213,7 +213,7 @@ describe('credentials', () => {
 
   it('may be an identity token', async () => {
     const { host } = await start(async (request, response) => {
-      if (request.method !== 'POST') return withTokens(content, 'nobody:p')(request, response);
+      if (request.method !== 'POST') return withTokens(content, 'other:p')(request, response);
       const form = new URLSearchParams(await text(request));
       response.end(form.get('refresh_token') === 'a+b' ? '{"access_token":"token"}' : '{}');
     });
@@ -257,6 +257,15 @@ describe('a download that breaks off', () => {
   it('completes if the registry ignores ranges', async () => {
     const limits = [20_000, Infinity];
     expect(await pull(`${(await start(breaking(() => limits.shift(), false))).host}/a`)).toBe(imageId);
+  });
+
+  it('completes if the registry rejects ranges', async () => {
+    const limits = [20_000, Infinity];
+    const whole = breaking(() => limits.shift());
+    const { host } = await start((request, response) =>
+      (request.headers.range ? failing(416) : whole)(request, response),
+    );
+    expect(await pull(`${host}/a`)).toBe(imageId);
   });
 
   it.each([

@@ -62,8 +62,7 @@ export class RegistryClient implements ImageSource {
       for (let resumes = 0, fruitless = 0; ; resumes++) {
         const before = offset;
         try {
-          const headers = { accept: '*/*', ...(offset > 0 && { range: `bytes=${offset}-` }) };
-          const response = await endpoint.get(`blobs/${digest}`, headers);
+          const response = await requestBlob(endpoint, digest, offset);
           if (!hasBegun) this.#prefer(endpoint, failures);
           hasBegun = true;
           for await (const chunk of bytesFrom(response, offset)) {
@@ -115,6 +114,21 @@ function describe(endpoint: EndpointClient, error: unknown): string {
   if (error instanceof RegistryError || error instanceof RuntimeError)
     return `${endpoint.name}: ${error.message}`;
   throw error;
+}
+
+/** Requests the whole blob if a range is rejected, because otherwise every later attempt would fail too. */
+async function requestBlob(
+  endpoint: EndpointClient,
+  digest: string,
+  offset: number,
+): Promise<RegistryResponse> {
+  const [path, accept] = [`blobs/${digest}`, '*/*'];
+  try {
+    if (offset > 0) return await endpoint.get(path, { accept, range: `bytes=${offset}-` });
+  } catch (error) {
+    if (!(error instanceof RegistryError)) throw error;
+  }
+  return await endpoint.get(path, { accept });
 }
 
 /** Yields a blob from `offset` on. A server may ignore the requested range and send the whole blob. */

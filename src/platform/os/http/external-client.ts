@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect as connectTls, createSecureContext } from 'node:tls';
-import type { ConnectionOptions } from 'node:tls';
+import type { ConnectionOptions, SecureContext } from 'node:tls';
 
 import type { ExternalTls } from '../../http.ts';
 import type { Address } from '../../network.ts';
@@ -122,7 +122,7 @@ export class ExternalClient {
     return {
       ...(usesSystemTrust(tls) && ca === '' && client === undefined
         ? this.#systemTrust()
-        : { secureContext: createSecureContext({ ca: authorities(), ...client }) }),
+        : { secureContext: secureContextOf(authorities(), client) }),
       // SNI does not allow IP addresses.
       servername: isIP(serverName) === 0 ? serverName : '',
       rejectUnauthorized: tls.isUnchecked !== true,
@@ -135,10 +135,15 @@ export class ExternalClient {
     if (this.#system?.version !== version)
       this.#system = {
         version,
-        trust: { secureContext: createSecureContext({ ca: [...readSystemTrust()] }) },
+        trust: { secureContext: secureContextOf(readSystemTrust()) },
       };
     return this.#system.trust;
   }
+}
+
+/** As in Go, a trusted certificate need not be a root, because operators often supply an intermediate CA. */
+function secureContextOf(authorities: readonly string[], client?: ExternalTls['client']): SecureContext {
+  return createSecureContext({ ca: [...authorities], allowPartialTrustChain: true, ...client });
 }
 
 function usesSystemTrust({ ca, trustsSystem, isUnchecked }: ExternalTls): boolean {
