@@ -16,7 +16,8 @@ import { runServer } from '../../host/server/run-server.ts';
 import { notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import type { GivenSettings } from '../settings/setting.ts';
-import { nodeOnlySettings, nodeTable, serverTable } from '../settings/tables.ts';
+import { nodeOnlySettings, serverTable } from '../settings/server-table.ts';
+import { nodeTable } from '../settings/tables.ts';
 import { addServerRecoverCommand } from './server-recover.ts';
 import { addServerRemoveCommand } from './server-remove.ts';
 

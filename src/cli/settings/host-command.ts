@@ -16,7 +16,7 @@ import { configureProcessLogging, ConsoleLogger, type Logging } from '../../plat
 import { rejectUnknownKeys } from './file-settings.ts';
 import { withLocation, type SettingTable } from './setting-table.ts';
 import type { GivenSettings, SettingGroup } from './setting.ts';
-import { agentTable, serverTable } from './tables.ts';
+import { agentTable } from './tables.ts';
 
 interface Invocation {
   /** The values of the flags and the file. */
@@ -58,8 +58,12 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const warnings: string[] = [];
     const warn = (warning: string): void => void warnings.push(warning);
     const file = readConfigurationFile(warn);
-    // A server and an agent may share the file, so each accepts the keys of the other.
-    if (file !== undefined) rejectUnknownKeys(file, [...new Set([...serverTable.keys, ...agentTable.keys])]);
+    const { keys } = table;
+    if (file?.entries.some(({ key }) => !keys.includes(key)) === true) {
+      // A server and an agent may share the file, so each accepts the keys of the other.
+      const { serverTable } = await import('./server-table.ts');
+      rejectUnknownKeys(file, [...new Set([...serverTable.keys, ...agentTable.keys])]);
+    }
     const given = table.merge(flags, file);
     const settings = await table.load(given, warn);
     await withLocation(given, async () => check?.(settings, given, warn));

@@ -1,7 +1,7 @@
 /**
  * src/cli/settings declares the settings of `drydock server` and `drydock agent`. One entry defines a flag, its
  * key in the configuration file, its allowed values and its help. To add a setting, add an entry to a file in
- * groups/, and list a new group in tables.ts.
+ * groups/, and list a new group in server-table.ts or tables.ts.
  */
 
 import { boolean, type ValueType } from './value-types.ts';

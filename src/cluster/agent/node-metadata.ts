@@ -12,7 +12,7 @@ export interface NodeMetadata {
   readonly taints: readonly Taint[];
 }
 
-/** List what the configuration had at the last start, so that removals can be told from an administrator's additions. */
+/** These record the configuration of the last start, which distinguishes its entries from an administrator's. */
 const labelsAnnotation = 'drydock.dev/configured-labels';
 const taintsAnnotation = 'drydock.dev/configured-taints';
 const retryMillis = 2000;

@@ -15,7 +15,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 
 import { addConfigOption } from '../../../src/cli/flags/config-option.ts';
 import { configureHostCommand } from '../../../src/cli/settings/host-command.ts';
-import { agentTable, serverTable } from '../../../src/cli/settings/tables.ts';
+import { serverTable } from '../../../src/cli/settings/server-table.ts';
+import { agentTable } from '../../../src/cli/settings/tables.ts';
 import { defaultDataDirectory } from '../../../src/host/data-directory.ts';
 import { selectConfigurationFile } from '../../../src/host/files/configuration-file.ts';
 import { resolveToken } from '../../../src/host/pki/shared-secret.ts';

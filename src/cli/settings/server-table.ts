@@ -1,0 +1,32 @@
+/** The settings of `drydock server`. They are apart from the agent's, so that an agent does not load their code. */
+
+import { addons } from './groups/addons.ts';
+import { apiAccess } from './groups/api-access.ts';
+import { apiServer } from './groups/api-server.ts';
+import { scheduling } from './groups/scheduling.ts';
+import { serverIdentity } from './groups/server-identity.ts';
+import { snapshots } from './groups/snapshots.ts';
+import { store } from './groups/store.ts';
+import { SettingTable } from './setting-table.ts';
+import { commonGroups, nodeGroups } from './tables.ts';
+
+/** The groups that configure a control plane. Their fields are passed to `openServer` and `runServer`. */
+const controlPlaneGroups = [
+  // One group per line.
+  apiAccess,
+  store,
+  snapshots,
+  scheduling,
+  apiServer,
+  addons,
+] as const;
+
+export const serverTable = new SettingTable([
+  serverIdentity,
+  ...controlPlaneGroups,
+  ...commonGroups,
+  ...nodeGroups,
+]);
+
+/** The names of the settings that have no effect on a server without an agent. */
+export const nodeOnlySettings = nodeGroups.flatMap(({ settings }) => Object.keys(settings));
