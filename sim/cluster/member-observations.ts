@@ -199,7 +199,10 @@ export function objectChange(
     return undefined;
   const stored = type === 'delete' ? prevKv : kv;
   if (stored === undefined) return undefined;
-  const object: unknown = JSON.parse(decodeUtf8(stored.value));
+  const text = decodeUtf8(stored.value);
+  // Real servers encrypt Secrets, and the checkers have no key.
+  if (text.startsWith('k8s:enc:')) return undefined;
+  const object: unknown = JSON.parse(text);
   if (!isApiObject(object)) return undefined;
   const change = type === 'delete' ? 'DELETED' : kv.version === 1 ? 'ADDED' : 'MODIFIED';
   return { type: 'object-changed', change, object, revision };
