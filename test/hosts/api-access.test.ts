@@ -23,15 +23,16 @@ async function startCluster(hosts, flags, joinHost) {
   const [first, , , client] = hosts.all;
   const servers = hosts.all.slice(0, 3);
   const cluster = new HostedCluster({ drydock: [process.execPath, drydock], first });
+  const processes = new Map();
   async function start(host, ...args) {
     const started = host.start(process.execPath, [drydock, 'server', ...args]);
     await started.waitForOutput(
       host === first && args.includes('fast') ? 'The cluster runs' : 'ready to serve',
       90_000,
     );
-    return started;
+    processes.set(host, started);
   }
-  const firstProcess = await start(first, '--failover', 'fast', ...flags);
+  await start(first, '--failover', 'fast', ...flags);
   for (const host of servers.slice(1))
     await start(host, '--join', `https://${joinHost}:6443`, '--token', cluster.token('server'));
   let writes = 0;
@@ -40,7 +41,7 @@ async function startCluster(hosts, flags, joinHost) {
     servers,
     client,
     start,
-    firstProcess,
+    processes,
     /** Copies the kubeconfig of `host` to the client, once its default context has `url` and it has every server. */
     async copyKubeconfig(host, url) {
       await eventually(() => {
@@ -59,7 +60,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
   it('survives the loss of each server through the virtual IP', async () => {
     await using hosts = await TestHosts.create(4);
     const virtualIp = '10.77.0.100';
-    const { servers, client, start, copyKubeconfig, write } = await startCluster(
+    const { servers, client, start, processes, copyKubeconfig, write } = await startCluster(
       hosts,
       ['--virtual-ip', virtualIp],
       virtualIp,
@@ -83,6 +84,16 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
       await start(holder, ...(holder === servers[0] ? ['--virtual-ip', virtualIp] : []));
     }
 
+    // A server that is stopped hands the address over, so that clients need not wait for its lease to expire.
+    const [stopped] = await holders();
+    await processes.get(stopped).stop();
+    expect(processes.get(stopped).output).toContain('released the virtual IP');
+    expect(processes.get(stopped).output).not.toContain(
+      'could not release the lease lease=drydock-virtual-ip',
+    );
+    await start(stopped, '--virtual-ip', virtualIp);
+    await eventually(() => succeed(write('--request-timeout=5s')));
+
     // The kernel takes the address from a server that was killed.
     const [holder] = await holders();
     const pid = readFileSync(holder.pathOf(`${serverData}/pid`), 'utf8').trim();
@@ -99,7 +110,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
     for (const host of hosts.all)
       await succeed(host.run('tee', ['-a', '/etc/hosts'], { input: records.join('') }));
     const started = await startCluster(hosts, ['--tls-san', 'unresolved.test,api.test'], 'api.test');
-    const { cluster, servers, client, start, firstProcess, copyKubeconfig, write } = started;
+    const { cluster, servers, client, start, processes, copyKubeconfig, write } = started;
     const [h1, h2] = servers;
     await cluster.launchAgent(client, false, [
       '--server',
@@ -112,7 +123,7 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), t
     // A name that no server lists any more leaves all certificates.
     const printFor = (name) => cluster.run(h2, 'kubeconfig', '--server', name);
     await succeed(printFor('unresolved.test'));
-    await firstProcess.stop();
+    await processes.get(h1).stop();
     await start(h1, '--tls-san', 'api.test');
     await eventually(async () =>
       expect((await printFor('unresolved.test')).stderr).toContain('not valid for'),

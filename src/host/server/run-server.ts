@@ -79,8 +79,14 @@ export async function runServer(
   const adapters = await prepareServer(platform, directory, config, options, backups, listening.resolve);
   const contained = (task: string, run: (each: AbortSignal) => Promise<void>) => (each: AbortSignal) =>
     runContained(platform, task, run, each);
+  const serve = (each: AbortSignal): Promise<void> => startServer(platform, config, adapters, each);
+  const reloadCertificate = async (): Promise<void> =>
+    platform.renewTls(await loadCertificate(config.name, config.pkiDirectory));
   const tasks = [
-    (each: AbortSignal) => startServer(platform, config, adapters, each),
+    (each: AbortSignal) =>
+      access === undefined
+        ? serve(each)
+        : access.run(platform, { client, listening: listening.promise, reloadCertificate, serve }, each),
     (each: AbortSignal) => backups.run(listening.promise, each),
     contained('manifests', (each) =>
       runManifestLoop(
@@ -92,13 +98,6 @@ export async function runServer(
       ),
     ),
   ];
-  if (access !== undefined) {
-    const reloadCertificate = async (): Promise<void> =>
-      platform.renewTls(await loadCertificate(config.name, config.pkiDirectory));
-    tasks.push((each) =>
-      access.run(platform, { client, listening: listening.promise, reloadCertificate }, each),
-    );
-  }
   if (printInstructions !== undefined) {
     const server = { client, directory, config, print: printInstructions };
     tasks.push(contained('join-instructions', (each) => printJoinInstructions(platform, server, each)));

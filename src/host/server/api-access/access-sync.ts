@@ -36,6 +36,8 @@ import { locateVirtualIp, runVirtualIp } from './virtual-ip.ts';
 const configMap = { namespace: 'kube-system', name: 'drydock-api-access' };
 /** Changes of the membership and of DNS records cause no event. */
 const resyncMillis = 10_000;
+/** How long a shutdown waits for the virtual IP to be handed over. Without a quorum, that cannot succeed. */
+const releaseMillisMax = 1000;
 const membersMillisMax = 3000;
 
 export interface ApiAccessOptions {
@@ -45,6 +47,8 @@ export interface ApiAccessOptions {
 
 /** What the running server provides. */
 export interface AccessAdapters {
+  /** Runs the server until `signal` aborts. */
+  readonly serve: (signal: AbortSignal) => Promise<void>;
   readonly client: ApiClient;
   /** Resolves once the API server listens. */
   readonly listening: Promise<void>;
@@ -83,10 +87,36 @@ export class AccessSync {
     await ensureServerCertificates(this.#directory, config, isDue(config.pkiDirectory, 'client', Date.now()));
   }
 
+  /** Runs the server and this synchronization. The server stops last, because a lease is released through its API. */
   async run(platform: Platform, adapters: AccessAdapters, signal: AbortSignal): Promise<void> {
+    const applied = new Wakeup(platform.clock);
+    const stopServer = new AbortController();
+    const followVirtualIp = async (each: AbortSignal): Promise<void> => {
+      const stop = (): void => stopServer.abort();
+      const stopLater = (): void => void setTimeout(stop, releaseMillisMax).unref();
+      each.addEventListener('abort', stopLater, { once: true });
+      await this.#followVirtualIp(platform, adapters.client, applied, each).finally(stop);
+    };
+    await runTogether(
+      [
+        () => adapters.serve(stopServer.signal),
+        (each) => this.#synchronize(platform, adapters, applied, each),
+        followVirtualIp,
+      ],
+      signal,
+    );
+  }
+
+  /** Applies the settings of all servers whenever they change, and then notifies `applied`. */
+  async #synchronize(
+    platform: Platform,
+    adapters: AccessAdapters,
+    applied: Wakeup,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock, logger } = platform;
     const { client } = adapters;
-    const [changed, applied] = [new Wakeup(clock), new Wakeup(clock)];
+    const changed = new Wakeup(clock);
     void adapters.listening.then(() => changed.notify());
     await changed.wait(Infinity, signal);
     const informer = createInformer(client, platform, configMaps, {
@@ -124,11 +154,7 @@ export class AccessSync {
       }
     };
     await runTogether(
-      [
-        (each) => informer.run(each),
-        (each) => runContained(platform, 'api-access', reconcile, each),
-        (each) => this.#followVirtualIp(platform, client, applied, each),
-      ],
+      [(each) => informer.run(each), (each) => runContained(platform, 'api-access', reconcile, each)],
       signal,
     );
   }
