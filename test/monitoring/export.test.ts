@@ -62,6 +62,12 @@ describe('drydock monitoring export', () => {
     ]);
   });
 
+  it.each(['server.json', 'server.json/below', 'missing/parent'])('rejects the directory %s', (name) => {
+    const args = [drydock, 'monitoring', 'export', join(server, name), '--data-dir', server];
+    const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    expect([status > 0, stderr]).toEqual([true, expect.stringMatching(/^drydock: .*\n$/)]);
+  });
+
   it('writes nothing on a host without a server', async () => {
     await expect(exportMonitoring(root, join(root, 'none'))).rejects.toThrow(
       'is not the data directory of a server',

@@ -1,4 +1,4 @@
-import { statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
@@ -28,7 +28,7 @@ Example:
   prometheus --config.file monitoring/prometheus.yml`,
     )
     .action(async (directory: string, options: { readonly dataDir?: string }) => {
-      if (directory === '' || statSync(directory, { throwIfNoEntry: false })?.isDirectory() === false)
+      if (directory === '' || (existsSync(directory) && !statSync(directory).isDirectory()))
         throw usageError(
           `invalid directory ${JSON.stringify(directory)}: expected a new or existing directory`,
         );
