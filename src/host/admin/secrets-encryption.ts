@@ -18,7 +18,7 @@ export async function fetchEncryptionStatus(administrator: Administrator): Promi
 
 /**
  * Waits until all Secrets have the active key and the running servers have purged their files. The servers do
- * that work whether or not anybody waits.
+ * that work even if no command waits for it.
  *
  * @throws UserError if the rotation makes no progress
  */

@@ -51,6 +51,11 @@ export function checkKeyringKey(keyring: Uint8Array, caKeyPem: string): void {
   );
 }
 
+/** Reports whether the server in `directory` has encrypted Secrets. */
+export function needsKeyOfStore(directory: string): boolean {
+  return readTextIfExists(join(directory, keyIdFile)) !== undefined;
+}
+
 export function recordKeyOfStore(directory: string, id: string): void {
   const path = join(directory, keyIdFile);
   if (readTextIfExists(path) === undefined) writeFileAtomically(path, `${id}\n`);

@@ -21,6 +21,7 @@ import { readConfig, writeConfig } from '../files/config-file.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
+import { needsKeyOfStore, requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey } from '../pki/token-key.ts';
 import { integerOption } from '../options.ts';
@@ -124,7 +125,8 @@ function rejectOrphanedServers(dataDirectory: string): void {
  * @throws UserError if the existing files are incomplete or inconsistent
  */
 export async function prepareCertificates(dataDirectory: string, plan: ClusterPlan): Promise<TlsMaterial> {
-  const ca = await prepareCa(join(dataDirectory, 'pki'));
+  const serverDirectories = plan.servers.map(({ name }) => join(dataDirectory, name));
+  const ca = await prepareCa(join(dataDirectory, 'pki'), serverDirectories.find(needsKeyOfStore));
   const ensure = async (
     directory: string,
     commonName: string,
@@ -151,6 +153,9 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     cert: ca.certificatePem,
     key: readFileSync(join(dataDirectory, 'pki', authorityKeyFile), 'utf8'),
   };
+  // The servers' copies of the key are overwritten below, and may be the only right ones.
+  for (const server of serverDirectories)
+    requireKeyOfStore(server, join(dataDirectory, 'pki'), clusterCa.key);
   const kubeletCa = await deriveCa(clusterCa, derivedCas.kubeletServing);
   const prepareServer = async ({ name, pkiDirectory }: ClusterPlan['servers'][number]): Promise<void> => {
     // Every server needs the CA key, because whichever one leads the controllers signs certificate requests.
@@ -195,12 +200,17 @@ function localHostsOf(name: string): readonly string[] {
   return ['127.0.0.1', 'localhost', name];
 }
 
-async function prepareCa(directory: string): Promise<Authority> {
-  const remedy = `restore ${directory} from a backup, or remove every pki directory under ${join(directory, '..')} to generate new certificates`;
+/** `encryptedServer` is the directory of a server with encrypted Secrets, which a new CA could not decrypt. */
+async function prepareCa(directory: string, encryptedServer: string | undefined): Promise<Authority> {
+  const remedy =
+    encryptedServer !== undefined
+      ? `copy ca.crt and ca.key from ${join(encryptedServer, 'pki')} or from a backup, because that key protects the cluster's Secrets`
+      : `restore ${directory} from a backup, or remove every pki directory under ${join(directory, '..')} to generate new certificates`;
   const [hasCertificate, hasKey] = [tlsFiles.ca, authorityKeyFile].map((name) =>
     existsSync(join(directory, name)),
   );
-  if (hasKey === false && hasCertificate === false) return createAuthority(directory);
+  if (hasKey === false && hasCertificate === false && encryptedServer === undefined)
+    return createAuthority(directory);
   if (hasKey === false || hasCertificate === false) {
     throw new UserError(`${directory} is missing ${hasKey === true ? tlsFiles.ca : 'ca.key'}: ${remedy}`);
   }
