@@ -174,6 +174,7 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
     await lab.cluster.processOf(h1).stop('SIGTERM');
     await lab.cluster.launchServer(h1, ['--disable', 'servicelb']).ready;
     await until(() => lab.addressesOf('web')).toEqual([]);
-    await until(() => outside.tcp(h2.address, 80)).toBe('ECONNREFUSED');
+    // h5 cannot be the client, because its stopped agent has left its rules in place.
+    await until(() => three.tcp(h2.address, 80)).toBe('ECONNREFUSED');
   });
 });
