@@ -6,12 +6,7 @@ import { Option, type Command } from 'commander';
 import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
-import {
-  disableParallelScavengeOnFewCores,
-  limitHeapGrowth,
-  limitInlining,
-  optimizeSooner,
-} from '../../platform/os/engine-limits.ts';
+import { optimizeSooner, tuneForService } from '../../platform/os/engine-limits.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
@@ -86,22 +81,13 @@ Examples:
   addComponentFlags(command, flagSet);
 }
 
-/**
- * Heap growth between collections, equal to Go's default (GOGC). At 50, a small heap was collected every
- * 1,400 writes, which took a tenth of their CPU time.
- */
-const heapGrowthPercent = 100;
-const inlinedBytesMax = 150;
-
 async function runApiServer(
   command: Command,
   version: string | false,
   signal: AbortSignal,
   extendShutdown: (millis: number) => void,
 ): Promise<void> {
-  limitHeapGrowth(heapGrowthPercent);
-  limitInlining(inlinedBytesMax);
-  disableParallelScavengeOnFewCores();
+  tuneForService();
   const warnings: string[] = [];
   const flags = flagSet.values(flagSet.explicitFlags(command), (warning) => warnings.push(warning));
   const logger = componentLogger(flags);

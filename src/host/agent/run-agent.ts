@@ -13,6 +13,7 @@ import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
+import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform, withDirectoryLocked } from '../component.ts';
 import { findBlockingFirewalls } from '../firewall/find-firewalls.ts';
@@ -55,6 +56,7 @@ export async function runAgent(
   options: AgentStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  tuneForService();
   const { nodeName, pkiDirectory } = first;
   const { port } = first.kubeletListen;
   finishRenewals(pkiDirectory);

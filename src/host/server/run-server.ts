@@ -13,6 +13,7 @@ import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/ser
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
 import { runContained } from '../../platform/containment.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
+import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { PolicySource } from '../../scheduler/framework.ts';
 import { BackupService } from '../backup/backup-service.ts';
@@ -60,6 +61,7 @@ export async function runServer(
   options: ServerStartOptions,
   signal: AbortSignal,
 ): Promise<void> {
+  tuneForService();
   const { printInstructions } = options;
   rejectReplacedStore(join(directory, 'etcd'));
   finishRenewals(config.pkiDirectory);
