@@ -13,8 +13,9 @@ import { readSnapshotBody } from '../../etcd/storage/snapshot-file.ts';
 import { SnapshotParser, type SnapshotEntry } from '../../etcd/storage/snapshot-parser.ts';
 import type { BackendReader } from '../../mvcc/backend.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { createComponentPlatform } from '../component.ts';
+import { loadCertificate } from '../pki/certificates.ts';
 import { readServerConfig } from '../server/open-server.ts';
 import { serverConfigFile } from '../server/server-files.ts';
 import { rejectReplacedStore } from '../store/replaced-store.ts';
@@ -51,7 +52,8 @@ export async function recoverServer(directory: string, force: boolean): Promise<
   }
   const store = join(directory, storeDirectory);
   rejectReplacedStore(store);
-  const platform = await createComponentPlatform(config.name, config.pkiDirectory);
+  const tls = await loadCertificate(config.name, config.pkiDirectory);
+  const platform = createOsPlatform({ hostname: config.name, tls });
   return await replaceServerData(directory, async (staging) => {
     const identity = await DurableLog.readIdentity(platform, store);
     if (identity === undefined) throw new UserError(`${store} has no data: ${otherRemedy}`);
