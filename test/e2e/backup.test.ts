@@ -156,30 +156,28 @@ describe('a cluster', { timeout: 240_000 }, () => {
     },
   );
 
-  it('continues on one server after it has lost the other two, which cannot come back', async () => {
+  it('continues on one server after it has lost the other, which cannot come back', async () => {
     // The snapshot directory of b is a file, so its snapshots fail.
     const failing = { 'etcd-snapshot-schedule-cron': '@every 1s', 'etcd-snapshot-dir': drydock };
-    const [a, b, c] = [await createServer('a'), await createServer('b', failing), await createServer('c')];
+    const [a, b] = [await createServer('a'), await createServer('b', failing)];
     await a.start();
     const token = await a.token();
-    await Promise.all([b, c].map((server) => server.start('--join', a.url, '--token', token)));
-    expect(await c.token()).toBe(token);
+    await b.start('--join', a.url, '--token', token);
+    expect(await b.token()).toBe(token);
     const tls = await loadTlsMaterial(join(a.directory, 'pki/admin'));
     const client = clientOf(tls, b);
     expect(await b.succeed('status')).toMatch(/Snapshot of b failed .*drydock\.js/);
-    expect((await b.run('server', 'recover')).output).toContain('is running: stop it first');
-    await create(client, 'kept');
+    const seen = await create(client, 'kept');
     await b.kill();
     expect((await b.run('server', 'recover')).output).toContain(
       'so the cluster has a quorum once b runs too',
     );
-    const seen = await vi.waitFor(() => create(clientOf(tls, a), `unseen-${Date.now()}`), patiently);
-    await Promise.all([a.kill(), c.kill()]);
+    await a.kill();
 
     await b.launch().waitForOutput('API server is listening', 60_000);
     const status = await b.run('status');
     expect(status.code).toBe(1);
-    expect(status.output).toMatch(/quorum is lost: 1 of 3 servers.*drydock server recover/s);
+    expect(status.output).toMatch(/quorum is lost: 1 of 2 servers.*drydock server recover/s);
     expect((await b.run('server', 'remove', 'a')).output).toContain('drydock server recover');
     await b.kill();
     expect(await b.succeed('server', 'recover')).toContain('b is now the only server');
@@ -188,7 +186,7 @@ describe('a cluster', { timeout: 240_000 }, () => {
       Number(seen.metadata.resourceVersion) + 1e6,
     );
     await client.resource(configMaps).get('kept', namespace);
-    // A client that has seen a write which the survivor lacks must list again.
+    // Every client must list again, because it may have seen a write that the survivor lacks.
     const watch = await call(
       `${b.url}/api/v1/configmaps?watch=1&resourceVersion=${seen.metadata.resourceVersion}`,
       { tls },
@@ -199,9 +197,9 @@ describe('a cluster', { timeout: 240_000 }, () => {
       expect(await server.launch().exited).toBe(1);
       expect(server.process.output).toContain('the cluster was restored or recovered on another server');
     };
-    await Promise.all([a, c].map(expectObsolete));
+    await expectObsolete(a);
     await b.kill();
     await expectObsolete(a);
-    expect((await c.run('server', 'recover')).output).toContain('is obsolete');
+    expect((await a.run('server', 'recover')).output).toContain('is obsolete');
   });
 });

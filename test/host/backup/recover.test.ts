@@ -61,6 +61,9 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
     ].map((entry, i) => ({ ...entry, term: 2, index: applied.index + 1 + i }));
     return log.append(entries, undefined, true);
   });
+  await withStore(directory, () =>
+    expect(recoverServer(directory, false)).rejects.toThrow('is running: stop it first'),
+  );
   expect((await recoverServer(directory, false)).removed.toSorted()).toEqual(['lost-0', 'lost-1']);
   await withStore(directory, ({ store, backend }) => {
     expect(contentsOf(store)).toEqual({ applied: '1', logged: '2' });
