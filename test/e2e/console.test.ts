@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { Condition } from '../../src/api/types/meta.ts';
 import type { Node } from '../../src/api/types/node.ts';
@@ -220,6 +220,7 @@ describe('the console', requires('chromium'), () => {
     const page = await context.newPage();
     page.on('pageerror', (error) => expect.unreachable(String(error)));
     page.on('request', (request) => expect(request.url()).toMatch(new RegExp(`^(${server.url}|data:)`)));
+    onTestFinished(() => context.close());
     await page.goto(`${server.url}/console`);
     return page;
   }
@@ -329,7 +330,6 @@ describe('the console', requires('chromium'), () => {
       );
       expect(tooWide, target).toEqual([]);
     }
-    await saveScreenshot(page, 'console-phone');
   });
 
   it('has a token that cannot write, run commands, or read Secrets', async () => {

@@ -34,6 +34,8 @@ export interface KubeletClientOptions {
 }
 
 export interface KubeletRequestOptions {
+  /** Cancels the request and its response body. */
+  readonly signal?: AbortSignal | undefined;
   readonly timeoutMillis?: number;
   /** Set for a protocol upgrade. Receives the upgraded stream. */
   readonly accept?: (stream: ByteStream) => StreamEvents;
@@ -78,13 +80,14 @@ export class KubeletClient {
   async request(
     node: Node,
     request: HttpRequest,
-    { accept, timeoutMillis = this.#options.timeoutMillis }: KubeletRequestOptions = {},
+    { accept, signal, timeoutMillis = this.#options.timeoutMillis }: KubeletRequestOptions = {},
   ): Promise<HttpResponse> {
     const address = this.addressOf(node);
     const dial = await this.#dialerFor(node.metadata.name, address);
     const options: HttpRequestOptions = {
       tls: this.#options.tls,
       ...(timeoutMillis !== undefined && { timeoutMillis }),
+      ...(signal !== undefined && { signal }),
       ...(dial !== undefined && { dial }),
     };
     const { http = this.#platform.network.http } = this.#options;

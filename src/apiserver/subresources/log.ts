@@ -22,8 +22,10 @@ export const log: SubresourceHandler = async (call) => {
   const node = await nodeOfPod(registries, pod);
   const path = `/containerLogs/${pod.metadata.namespace}/${call.name}/${container}${text === '' ? '' : `?${text}`}`;
   const request = { method: 'GET', path, headers: {}, body: emptyBytes };
-  const { body } = await kubelets.requestExpecting(node, request, 200);
   const socket = webSocketHeaders(call.request.headers, ['binary.k8s.io', base64Protocol, '']);
+  // Without the signal, a followed log stays open at the kubelet until the container writes another line.
+  const signal = socket === undefined ? call.request.disconnectSignal?.() : undefined;
+  const { body } = await kubelets.requestExpecting(node, request, 200, { signal });
   if (socket === undefined) return { status: 200, headers: { 'content-type': 'text/plain' }, body };
   return bodyInWebSocket(socket.headers, body, (client, chunk) =>
     socket.protocol === base64Protocol
