@@ -36,6 +36,20 @@ describe('drydock up', () => {
     expect(statSync(join(cluster.dataDirectory, 'pki/ca.key')).mode & 0o777).toBe(0o600);
   });
 
+  it('shows each server to a client that has only the kubeconfig', async () => {
+    const { stdout } = await cluster.run(
+      'status',
+      '--kubeconfig',
+      summary.kubeconfig,
+      '--context',
+      'server-2',
+      '--json',
+    );
+    const { servers, work } = JSON.parse(stdout);
+    expect(new Set(servers.map(({ address }) => address)).size).toBe(3);
+    expect(work.nodeCount).toBe(2);
+  });
+
   it('rejects a second start on the same ports, and names the port and the remedy', async () => {
     const { code, stderr } = await cluster.run('up', '--once', '--base-port', '17440', '--data-dir', 'other');
     expect(code).toBe(1);

@@ -76,6 +76,8 @@ describe('registries.yaml', () => {
     ['mirrors:\n  "*.io": {}', '2: invalid registry "*.io" in mirrors: expected HOST, HOST:PORT or "*"'],
     ['mirrors:\n  docker.io: {}\n  index.docker.io: {}', '3: "index.docker.io" is the same registry'],
     ['mirrors:\n\tdocker.io: {}', '2: not valid YAML'],
+    ['```yaml\nmirrors: {}\n```', '1: not valid YAML (a Markdown fence)'],
+    [config('auth:\n      username:\u00a0a\n      password: b'), '4: not valid YAML (a no-break space)'],
     ['mirrors: {}\n---\nconfigs: {}', '2: expected one YAML document'],
     [rewrite('{"(": a}'), '4: invalid rewrite pattern "("'],
     [

@@ -30,7 +30,9 @@ export function addStatusCommand(program: Command): void {
       const { dataDir = '.drydock' } = options;
       const { platform, locations, admin, lostQuorum } = await findServers(options);
       const direct = await queryServers(platform, locations);
-      const isUnreachable = direct.every(({ role }) => role === 'silent');
+      // Servers that share a host, as under `drydock up`, have ports that the list of members does not reveal.
+      const shareHost = new Set(locations.map(({ apiListen }) => apiListen.host)).size < locations.length;
+      const isUnreachable = shareHost || direct.every(({ role }) => role === 'silent');
       const indirect = admin !== undefined && isUnreachable ? await queryThroughKubeconfig(admin) : undefined;
       const servers = indirect?.servers ?? direct;
       if (servers.every(({ role }) => role === 'silent'))

@@ -47,7 +47,7 @@ export class YamlField {
         ({ code }) => code === 'TAG_RESOLVE_FAILED' || (code === 'BAD_ALIAS' && error !== undefined),
       );
       if (misread !== undefined) throw fail(misread.pos[0], needsQuotes);
-      if (error !== undefined) throw fail(error.pos[0], yamlErrorMessage(error));
+      if (error !== undefined) throw fail(error.pos[0], pasteProblem(text) ?? yamlErrorMessage(error));
       const plain = toPlain(document);
       if (plain.ok) continue;
       throw fail(
@@ -154,6 +154,14 @@ export class YamlField {
   #child(node: unknown, positioned: unknown, name: string): YamlField {
     return new YamlField(this.#source, node, (positioned as Node | null)?.range?.[0] ?? this.#offset, name);
   }
+}
+
+/** Names the causes of syntax errors that text from a web page brings, and that the parser's message hides. */
+function pasteProblem(text: string): string | undefined {
+  if (/^```/m.test(text)) return 'not valid YAML (a Markdown fence): remove the lines that start with ```';
+  return /(^ *|:)\u00a0/m.test(text)
+    ? 'not valid YAML (a no-break space): replace it with a space'
+    : undefined;
 }
 
 function isNull(node: unknown): boolean {
