@@ -44,10 +44,11 @@ declare class URL {
   constructor(url: string, base?: string | URL);
   readonly href: string;
   readonly protocol: string;
-  readonly host: string;
+  readonly origin: string;
+  host: string;
   readonly hostname: string;
   readonly port: string;
-  readonly pathname: string;
+  pathname: string;
   readonly search: string;
   readonly searchParams: URLSearchParams;
 }
