@@ -218,6 +218,8 @@ describe('the console', requires('chromium'), () => {
       viewport,
     });
     const page = await context.newPage();
+    // The API server reuses a failed scrape of a kubelet for 15 s, which a loaded machine can cause.
+    page.setDefaultTimeout(60_000);
     page.on('pageerror', (error) => expect.unreachable(String(error)));
     page.on('request', (request) => expect(request.url()).toMatch(new RegExp(`^(${server.url}|data:)`)));
     onTestFinished(() => context.close());
