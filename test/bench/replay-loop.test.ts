@@ -234,7 +234,7 @@ describe('the pod queue', () => {
     ).toEqual([0, 110, 100]);
   });
 
-  it('retries pods that a stateful policy tells apart by name', () => {
+  it('retries pods that a stateful policy distinguishes by name', () => {
     const turns = ['job-2', 'job-1', 'job-0'];
     const profile = withPlugin({
       preFilter: ({ name }) => (name === turns[0] ? undefined : { everywhere: unresolvable('not its turn') }),

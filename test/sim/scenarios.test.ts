@@ -43,7 +43,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
     seeds: [1],
     reaches: ['crash-at-point', 'snapshot-installed', 'leader-stepped-down'],
   },
-  'power-loss.yaml': { seeds: [6], reaches: ['name-lost', 'write-lost', 'snapshot-installed'] },
+  'power-loss.yaml': { seeds: [1], reaches: ['name-lost', 'write-lost', 'snapshot-installed'] },
   'relist-herd.yaml': { seeds: [1], reaches: ['kill', 'restarted-from-log'] },
   'rolling-restart.yaml': { seeds: [1, 5], reaches: ['kill', 'crash', 'snapshot-installed'] },
   'rolling-upgrade.yaml': { seeds: [1], reaches: ['release-changed', 'version-raised'] },
