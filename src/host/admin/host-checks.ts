@@ -21,6 +21,9 @@ import type { IsolationProblems } from '../../kubelet/runtime/isolation/choose-i
 import { probeLayerCount } from '../../kubelet/runtime/isolation/isolation-probe.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { httpsUrl } from '../../cluster/address.ts';
+import { DirectoryInUseError } from '../component.ts';
+import { defaultDataDirectory, type HostRole } from '../data-directory.ts';
+import { requireStopped } from '../server/server-files.ts';
 import { tryBind } from '../ports.ts';
 import { hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
@@ -177,15 +180,25 @@ async function checkVxlan(): Promise<Finding> {
   return finding('vxlan', problem === undefined ? 'good' : 'lacking', problem?.found ?? 'available', remedy);
 }
 
+/** Reports whether a process has locked the default data directory of a role. */
+function isRunning(role: HostRole): Promise<boolean> {
+  return requireStopped(defaultDataDirectory(role), role).then(
+    () => false,
+    (error: Error) => error.cause instanceof DirectoryInUseError,
+  );
+}
+
 async function checkPorts(): Promise<readonly Finding[]> {
   const required = [
-    [6443, 'the API'],
-    [2380, 'the store'],
-    [10_250, 'the kubelet'],
+    [6443, 'the API', 'server'],
+    [2380, 'the store', 'server'],
+    [10_250, 'the kubelet', 'agent'],
   ] as const;
   return Promise.all(
-    required.map(async ([port, user]) => {
+    required.map(async ([port, user, role]) => {
       const failure = await tryBind({ host: '0.0.0.0', port });
+      if (failure === 'EADDRINUSE' && (await isRunning(role)))
+        return finding(`port ${port}`, 'good', `in use, and this host's ${role} is running`, '');
       return finding(
         `port ${port}`,
         failure === undefined ? 'good' : 'failed',
