@@ -395,7 +395,7 @@ describe('a data directory', () => {
       'with a truncated CA key',
       (copy) => truncateSync(join(copy, 'pki/ca.key'), 40),
       upOn,
-      /the CA in .* is corrupt .*restore/,
+      /the CA in .* is corrupt .*copy ca\.crt and ca\.key from .*server-1\/pki or from a backup/,
     ],
     ['without its CA key', (copy) => rmSync(join(copy, 'pki/ca.key')), upOn, /pki is missing ca\.key/],
     [

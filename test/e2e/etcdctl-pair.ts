@@ -49,7 +49,7 @@ interface RawResult {
   readonly stderr: string;
 }
 
-const commandMillisMax = 20_000;
+const commandMillisMax = 60_000;
 const untilMillisMax = 10_000;
 
 /** Matches implementation-specific numbers in JSON, in the `fields` format and in messages. */

@@ -222,7 +222,7 @@ describe('a registry that requires a password', { ...requires('containerd'), tim
       const name = `127.0.0.1:${(registry.address() as AddressInfo).port}/fleet/app:1`;
       await expect(runtime.pullImage(name)).rejects.toThrow('failed to pull image');
       const credentials = { username: 'mate', password: 'a:b' };
-      expect(await runtime.pullImage(name, { credentials })).toBe(manifest.config.digest);
+      expect(await runtime.pullImage(name, { keyring: () => [credentials] })).toBe(manifest.config.digest);
     } finally {
       await runtime.shutdown();
       registry.close();
