@@ -75,7 +75,11 @@ describe('a simulated cluster', { timeout: 60_000 }, () => {
   it('has the bootstrap objects, leases, endpoints, admission and DNS of a real one', () =>
     withCluster(async ({ cluster, clock, client }) => {
       const info = await client.resource(resources.configMaps).get('cluster-info', 'kube-public');
-      expect(JSON.parse(info.data.drydock)).toEqual({ serviceCidr: '10.96.0.0/16', failover: 'fast' });
+      expect(JSON.parse(info.data.drydock)).toEqual({
+        serviceCidr: '10.96.0.0/16',
+        clusterCidr: '10.244.0.0/14',
+        failover: 'fast',
+      });
 
       const { items: leases } = await client.resource(resources.leases).list({ namespace: 'kube-system' });
       expect(leases.filter(({ metadata }) => metadata.name.startsWith('apiserver-'))).toHaveLength(3);

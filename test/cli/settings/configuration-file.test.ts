@@ -35,6 +35,8 @@ beforeEach(() => {
 });
 afterEach(() => {
   vi.restoreAllMocks();
+  // The selection is global, and other test files share this process.
+  selectConfigurationFile(false);
   rmSync(directory, { recursive: true });
 });
 
