@@ -5,6 +5,7 @@
 
 import { LineCounter, parseAllDocuments } from 'yaml';
 
+import { isMap } from '../../api/formats/json.ts';
 import { lineOf, manifestSyntax, toPlain, type YamlPath } from '../../api/manifests/yaml-positions.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { nearest } from '../../base/nearest.ts';
@@ -187,10 +188,6 @@ function readList(value: unknown, path: YamlPath): readonly (readonly [unknown, 
   if (!Array.isArray(value) || value.length === 0)
     throw new InvalidField(path, 'expected a list with at least one item');
   return value.map((item: unknown, index) => [item, [...path, index]]);
-}
-
-function isMap(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function quote(text: string): string {

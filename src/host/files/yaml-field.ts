@@ -1,4 +1,3 @@
-import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
@@ -10,6 +9,7 @@ import { suggestion } from '../../base/nearest.ts';
 import { UserError } from '../../base/user-error.ts';
 import { certificateBlocks } from '../../platform/os/net/system-trust.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
+import { isCertificate } from '../pki/key-pair.ts';
 
 const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
 
@@ -171,14 +171,6 @@ function isNull(node: unknown): boolean {
 function scalarText(node: unknown): string {
   if (!isScalar(node)) return String(node);
   return typeof node.value === 'string' ? node.value : (node.source ?? '');
-}
-
-function isCertificate(pem: string): boolean {
-  try {
-    return new X509Certificate(pem).raw.length > 0;
-  } catch {
-    return false;
-  }
 }
 
 /** Reads text without its byte order mark. PowerShell writes UTF-16 when output is redirected to a file. */

@@ -15,3 +15,11 @@ export function isKeyPair({ cert, key }: KeyPair): boolean {
     return false;
   }
 }
+
+export function isCertificate(pem: string): boolean {
+  try {
+    return new X509Certificate(pem).raw.length > 0;
+  } catch {
+    return false;
+  }
+}

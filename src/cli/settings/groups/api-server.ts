@@ -1,7 +1,6 @@
 /** The audit and OpenID Connect flags of `drydock apiserver`, as settings of a server. */
 
 import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { X509Certificate } from 'node:crypto';
 import { dirname } from 'node:path';
 
 import type { ConfiguredApiServer } from '../../../cluster/server/control-plane.ts';
@@ -11,6 +10,7 @@ import { flagGroups, type ApiServerFlags } from '../../flags/apiserver/flag-tabl
 import type { Flag } from '../../flags/flag.ts';
 import { camelCase, group, list, optional, type Setting } from '../setting.ts';
 import { boolean, choice, duration, integer, path, text, type ValueType } from '../value-types.ts';
+import { isCertificate } from '../../../host/pki/key-pair.ts';
 
 const allFlags = flagGroups.flatMap(({ flags }): readonly Flag[] => flags);
 const flags = allFlags.filter(
@@ -113,13 +113,5 @@ function requireWritable(log: string): void {
     accessSync(existing, constants.W_OK);
   } catch {
     fail('is not writable');
-  }
-}
-
-function isCertificate(pem: string): boolean {
-  try {
-    return new X509Certificate(pem).raw.length > 0;
-  } catch {
-    return false;
   }
 }
