@@ -1,0 +1,52 @@
+/** A plan is the list of faults of one run. It is plain data, and also the syntax of `--plan`. */
+
+/**
+ * Names an object's change within a change of the user, as `VERB KIND N`: `delete StatefulSet 2` is the second
+ * deletion of a StatefulSet. Names of objects are left out, because they may be random.
+ */
+export type Point = string;
+
+/** The faults of hosts. Only a simulated cluster has them. */
+export const disruptions = [
+  'server-crash',
+  'node-crash',
+  'partition',
+  'pause',
+  'reset',
+  'packet-loss',
+  'clock-jump',
+] as const;
+export type Disruption = (typeof disruptions)[number];
+
+export const requestFaults = ['reject-write', 'lose-response', 'delay-write'] as const;
+
+/** `change` is the number of the user's change during which the fault starts, counted from 1. */
+export type Fault = { readonly change: number } &
+  /** Kills the controller when the API server has processed one of its writes. */
+  (
+    | { readonly fault: 'crash'; readonly after: Point }
+    /** Makes the next change right after one of the controller's writes. */
+    | { readonly fault: 'interrupt'; readonly after: Point }
+    /**
+     * When change `restart` has settled, restarts the controller against an API server whose cache stopped
+     * before a write of the controller, or by default right after the user's change. `only` is the one stale kind.
+     */
+    | { readonly fault: 'stale'; readonly before?: Point; readonly restart: number; readonly only?: string }
+    /** Hides a version of an object from the informers, or by default the user's whole change. */
+    | { readonly fault: 'hide'; readonly event?: Point }
+    /** Affects `count` write requests, starting with the `nth` of the change. */
+    | { readonly fault: (typeof requestFaults)[number]; readonly nth: number; readonly count: number }
+    /** Delays the watch events of one kind until the change has settled. */
+    | { readonly fault: 'lag'; readonly kind: string; readonly millis: number }
+    /** Kills the controller `at` milliseconds after the change. Its successor waits for the lease to expire. */
+    | { readonly fault: 'kill'; readonly at: number }
+    /** Starts `at` milliseconds after the change, and lasts `millis`. */
+    | { readonly fault: Disruption; readonly at: number; readonly millis: number }
+  );
+
+export interface Plan {
+  readonly seed: number;
+  /** The numbers of the changes to make, in ascending order. */
+  readonly changes: readonly number[];
+  readonly faults: readonly Fault[];
+}
