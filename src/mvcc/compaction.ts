@@ -1,14 +1,12 @@
 import { assert } from '../base/assert.ts';
-import { decodeUtf8, encodeUtf8 } from '../base/bytes.ts';
 import type { Backend } from './backend.ts';
 import { CompactionHash, hashCost, type KvHash } from './hash-kv.ts';
 import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey } from './key-value-codec.ts';
+import { encodeMark, readMark, revisionMarks } from './revision-marks.ts';
 import { scanSlice, startOf } from './sliced-scan.ts';
 import type { Key } from './types.ts';
 
-const scheduledName = 'compact/scheduled';
-const finishedName = 'compact/finished';
 /** The number of compaction hashes retained (etcd's hashStorageMaxSize). */
 const hashesMax = 10;
 /**
@@ -22,7 +20,7 @@ const hashedBytesMax = 256 * 1024 * 1024;
  * starts at that revision with no history (etcdutl's --bump-revision --mark-compacted).
  */
 export function skipTo(backend: Backend, revision: number): void {
-  backend.setValue(scheduledName, encodeUtf8(String(revision)));
+  backend.setValue(revisionMarks.scheduled, encodeMark(revision));
   backend.commit();
 }
 
@@ -54,8 +52,8 @@ export class Compaction {
   constructor(backend: Backend, index: KeyIndex) {
     this.#backend = backend;
     this.#index = index;
-    this.#revision = read(backend, scheduledName);
-    this.#finished = read(backend, finishedName);
+    this.#revision = readMark(backend, revisionMarks.scheduled);
+    this.#finished = readMark(backend, revisionMarks.finished);
     this.#next = startOf(this.#finished < this.#revision ? Math.max(0, this.#finished) : this.#revision + 1);
   }
 
@@ -86,7 +84,7 @@ export class Compaction {
     // retained.
     this.#next = startOf(Math.min(this.#next.main, Math.max(0, this.#revision)));
     this.#revision = revision;
-    this.#backend.setValue(scheduledName, encodeUtf8(String(revision)));
+    this.#backend.setValue(revisionMarks.scheduled, encodeMark(revision));
   }
 
   /**
@@ -115,7 +113,7 @@ export class Compaction {
     this.#next = next ?? startOf(this.#revision + 1);
     if (next !== undefined) return true;
     this.#finished = this.#revision;
-    this.#backend.setValue(finishedName, encodeUtf8(String(this.#finished)));
+    this.#backend.setValue(revisionMarks.finished, encodeMark(this.#finished));
     if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax);
     this.#hash = undefined;
     return false;
@@ -141,9 +139,4 @@ export class Compaction {
     );
     return true;
   }
-}
-
-function read(backend: Backend, name: string): number {
-  const value = backend.value(name);
-  return value === undefined ? -1 : Number(decodeUtf8(value));
 }

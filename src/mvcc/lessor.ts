@@ -1,10 +1,12 @@
 import { assert, must } from '../base/assert.ts';
 import { Heap } from '../base/heap.ts';
 import { compareStrings } from '../base/order.ts';
-import { ProtoReader, ProtoWriter } from '../base/protobuf.ts';
 import { err, ok, type Result } from '../base/result.ts';
 import type { Backend } from './backend.ts';
+import { decodeLease, encodeLease, type Lease, leaseName, leasePrefix } from './lease-codec.ts';
 import { type Key, type LeaseId, type MvccError, noLease } from './types.ts';
+
+export type { Lease };
 
 /** The maximum TTL that etcd grants. */
 export const leaseTtlSecondsMax = 9_000_000_000;
@@ -19,23 +21,12 @@ export const expiriesPerSecondMax = 2000;
 const checkpointIntervalMillis = 5 * 60_000;
 const checkpointsMax = 1000;
 
-/** The replicated state of a lease. It has no expiry time, which only the leader tracks (LeaseExpiry). */
-export interface Lease {
-  readonly id: LeaseId;
-  readonly ttlSeconds: number;
-  /** The remaining TTL at the last checkpoint. 0 means the full TTL. */
-  readonly remainingTtlSeconds: number;
-}
-
 interface LeaseWithKeys {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
   readonly keys: Set<Key>;
 }
-
-const leasePrefix = 'lease/';
-const writer = new ProtoWriter();
 
 /**
  * The replicated half of etcd's lessor: the leases, which are stored in the backend, and their attached keys.
@@ -48,8 +39,8 @@ export class Lessor {
   constructor(backend: Backend) {
     this.#backend = backend;
     for (const [name, value] of backend.values(leasePrefix)) {
-      const id = BigInt.asIntN(64, BigInt(`0x${name.slice(leasePrefix.length)}`)) as LeaseId;
-      this.#leases.set(id, { id, ...decodeTtl(value), keys: new Set() });
+      const lease = decodeLease(name, value);
+      this.#leases.set(lease.id, { ...lease, keys: new Set() });
     }
   }
 
@@ -95,7 +86,7 @@ export class Lessor {
   drop(id: LeaseId): void {
     assert(must(this.#leases.get(id)).keys.size === 0, 'lease must have no keys when it is dropped');
     this.#leases.delete(id);
-    this.#backend.setValue(nameOf(id), undefined);
+    this.#backend.setValue(leaseName(id), undefined);
   }
 
   attach(id: LeaseId, key: Key): void {
@@ -118,30 +109,13 @@ export class Lessor {
     return lease && [...lease.keys].toSorted(compareStrings);
   }
 
-  #save({ id, ttlSeconds, remainingTtlSeconds }: LeaseWithKeys): void {
-    writer.int(1, ttlSeconds);
-    writer.int(2, remainingTtlSeconds);
-    this.#backend.setValue(nameOf(id), writer.finish());
+  #save(lease: Lease): void {
+    this.#backend.setValue(leaseName(lease.id), encodeLease(lease));
   }
-}
-
-function nameOf(id: LeaseId): string {
-  return leasePrefix + BigInt.asUintN(64, id).toString(16);
 }
 
 function withoutKeys({ id, ttlSeconds, remainingTtlSeconds }: LeaseWithKeys): Lease {
   return { id, ttlSeconds, remainingTtlSeconds };
-}
-
-function decodeTtl(value: Uint8Array): { ttlSeconds: number; remainingTtlSeconds: number } {
-  const reader = new ProtoReader(value);
-  const ttl = { ttlSeconds: 0, remainingTtlSeconds: 0 };
-  for (let field = reader.tag(); field !== 0; field = reader.tag()) {
-    if (field === 1) ttl.ttlSeconds = reader.int64();
-    else if (field === 2) ttl.remainingTtlSeconds = reader.int64();
-    else reader.skip();
-  }
-  return ttl;
 }
 
 interface TrackedLease {

@@ -1,9 +1,38 @@
+import { emptyBytes } from '../../base/bytes.ts';
 import { ProtoReader, ProtoWriter } from '../../base/protobuf.ts';
 import type { Permission, Role, User } from './auth-types.ts';
 
 /** Users and roles are stored in the backend as etcd's messages (authpb.User, authpb.Role). */
 
+export const authStateName = 'auth/state';
+/** The names of users and roles in the backend end with a positive number that is unique among them. */
+export const userPrefix = 'auth/user/';
+export const rolePrefix = 'auth/role/';
+
+export interface AuthState {
+  readonly revision: number;
+  readonly enabled: boolean;
+}
+
 const writer = new ProtoWriter();
+
+export function encodeAuthState({ revision, enabled }: AuthState): Uint8Array {
+  writer.int(1, revision);
+  writer.bool(2, enabled);
+  return writer.finish();
+}
+
+/** A store without a saved state is at revision 1, as in etcd. */
+export function decodeAuthState(bytes: Uint8Array = emptyBytes): AuthState {
+  const reader = new ProtoReader(bytes);
+  const state = { revision: 1, enabled: false };
+  for (let field = reader.tag(); field !== 0; field = reader.tag()) {
+    if (field === 1) state.revision = reader.int64();
+    else if (field === 2) state.enabled = reader.bool();
+    else reader.skip();
+  }
+  return state;
+}
 
 export function encodeUser(user: User): Uint8Array {
   writer.string(1, user.name);

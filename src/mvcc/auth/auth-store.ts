@@ -1,11 +1,20 @@
 import { assert } from '../../base/assert.ts';
 import { compareBytes, encodeUtf8 } from '../../base/bytes.ts';
-import { ProtoReader, ProtoWriter } from '../../base/protobuf.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import type { Backend } from '../backend.ts';
 import { endOf } from '../key-range.ts';
 import type { KeyRange, LeaseId } from '../types.ts';
-import { decodeRole, decodeUser, encodeRole, encodeUser } from './auth-codec.ts';
+import {
+  authStateName,
+  decodeAuthState,
+  decodeRole,
+  decodeUser,
+  encodeAuthState,
+  encodeRole,
+  encodeUser,
+  rolePrefix,
+  userPrefix,
+} from './auth-codec.ts';
 import type { AuthRequest, AuthResponse } from './auth-request.ts';
 import {
   type AuthErrorCode,
@@ -71,9 +80,8 @@ export class AuthStore {
   readonly #roleNumbers = new NameNumbers();
   /** A cache of merged permissions by user. Entries are dropped when the user or a role changes. */
   readonly #merged = new Map<string, MergedPermissions>();
-  #enabled = false;
-  /** A new store is at revision 1, as in etcd. */
-  #revision = 1;
+  #enabled: boolean;
+  #revision: number;
   /** The holder of simple tokens, if any. */
   observer: TokenObserver | undefined;
 
@@ -90,8 +98,9 @@ export class AuthStore {
       this.#roles.set(role.name, role);
       this.#roleNumbers.restore(role.name, Number(name.slice(rolePrefix.length)));
     }
-    const state = backend.value(stateName);
-    if (state !== undefined) this.#readState(state);
+    const state = decodeAuthState(backend.value(authStateName));
+    this.#enabled = state.enabled;
+    this.#revision = state.revision;
   }
 
   get enabled(): boolean {
@@ -404,27 +413,15 @@ export class AuthStore {
   }
 
   #saveState(): void {
-    writer.int(1, this.#revision);
-    writer.bool(2, this.#enabled);
-    this.#backend.setValue(stateName, writer.finish());
-  }
-
-  #readState(bytes: Uint8Array): void {
-    const reader = new ProtoReader(bytes);
-    for (let field = reader.tag(); field !== 0; field = reader.tag()) {
-      if (field === 1) this.#revision = reader.int64();
-      else if (field === 2) this.#enabled = reader.bool();
-      else reader.skip();
-    }
+    this.#backend.setValue(
+      authStateName,
+      encodeAuthState({ revision: this.#revision, enabled: this.#enabled }),
+    );
   }
 }
 
 const noToken: AuthResponse = { token: '' };
-const stateName = 'auth/state';
-const userPrefix = 'auth/user/';
-const rolePrefix = 'auth/role/';
 const everything: Permission = { type: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
-const writer = new ProtoWriter();
 
 /**
  * Assigns small numbers to user or role names. Backend keys use the numbers, because names can be any text of
