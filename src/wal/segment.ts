@@ -5,13 +5,16 @@ import type { Disk } from '../platform/disk.ts';
 import { replaceMemberRemedy } from '../platform/errors.ts';
 import { WalError } from './errors.ts';
 import { decodeFrame, findFrame, recordTypeMax } from './frame.ts';
-import type { WalRecord } from './frame.ts';
+import type { Frame, WalRecord } from './frame.ts';
 
 /**
  * The type of each segment's first record. It holds the owner's metadata, and its index is the segment
  * number.
  */
 export const metadataType = recordTypeMax + 1;
+
+/** The first frame holds only the metadata and the header record, which are both small. */
+const firstFrameBytesMax = 1024 * 1024;
 
 /** One file of the log, fully read and verified. */
 export interface Segment {
@@ -34,6 +37,9 @@ export interface Segment {
    */
   readonly torn: boolean;
 }
+
+/** The parts of a segment that belong to the log's owner. */
+export type SegmentContents = Pick<Segment, 'metadata' | 'records'>;
 
 export function segmentPath(directory: string, number: number): string {
   return `${directory}/${number.toString(16).padStart(16, '0')}.wal`;
@@ -58,15 +64,9 @@ export function segmentNumbers(names: readonly string[]): number[] {
  */
 export async function readSegment(disk: Disk, directory: string, number: number): Promise<Segment> {
   const path = segmentPath(directory, number);
-  const bytes = await readWhole(disk, path);
-  const first = decodeFrame(bytes, 0);
-  // A segment is synced under a temporary name before it is renamed, so its first frame is never torn.
-  if (first === undefined) throw damaged(path, 0, 'its first record is unreadable');
-  const [metadata, ...records] = first.records;
-  assert(metadata !== undefined, 'frame must not be empty');
-  if (metadata.type !== metadataType || metadata.index !== number) {
-    throw damaged(path, 0, 'its segment number does not match its file name');
-  }
+  const bytes = await readStart(disk, path, Infinity);
+  const first = decodeFirstFrame(bytes, path, number);
+  const records = first.records.slice(1);
   let { crc, end } = first;
   let lastFrame = 0;
   for (;;) {
@@ -88,7 +88,7 @@ export async function readSegment(disk: Disk, directory: string, number: number)
   return {
     number,
     path,
-    metadata: metadata.payload,
+    metadata: first.records[0]!.payload,
     records,
     lastIndex: records.reduce((last, record) => Math.max(last, record.index), 0),
     previousCrc: first.previousCrc,
@@ -97,6 +97,28 @@ export async function readSegment(disk: Disk, directory: string, number: number)
     end,
     torn,
   };
+}
+
+/** Reads only the metadata of a segment. Rejects with a WalError `damaged`, or a DiskError. */
+export async function readSegmentMetadata(
+  disk: Disk,
+  directory: string,
+  number: number,
+): Promise<Uint8Array> {
+  const path = segmentPath(directory, number);
+  return decodeFirstFrame(await readStart(disk, path, firstFrameBytesMax), path, number).records[0]!.payload;
+}
+
+function decodeFirstFrame(bytes: Uint8Array, path: string, number: number): Frame {
+  const first = decodeFrame(bytes, 0);
+  // A segment is synced under a temporary name before it is renamed, so its first frame is never torn.
+  if (first === undefined) throw damaged(path, 0, 'its first record is unreadable');
+  const [metadata] = first.records;
+  assert(metadata !== undefined, 'frame must not be empty');
+  if (metadata.type !== metadataType || metadata.index !== number) {
+    throw damaged(path, 0, 'its segment number does not match its file name');
+  }
+  return first;
 }
 
 /** Checks that `segments` form one log, with every acknowledged record present and in order. */
@@ -131,10 +153,10 @@ function damaged(path: string, offset: number, what: string): WalError {
   );
 }
 
-async function readWhole(disk: Disk, path: string): Promise<Uint8Array> {
+async function readStart(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array> {
   const file = await disk.open(path, 'read');
   try {
-    return await file.read(0, await file.size());
+    return await file.read(0, Math.min(bytesMax, await file.size()));
   } finally {
     await file.close();
   }

@@ -29,7 +29,15 @@ import { makeDurableDirectory } from './durable-directory.ts';
 import { WalError } from './errors.ts';
 import { FrameEncoder, recordBytes, recordTypeMax } from './frame.ts';
 import type { WalAppend, WalRecord } from './frame.ts';
-import { checkChain, metadataType, readSegment, segmentNumbers, segmentPath } from './segment.ts';
+import {
+  checkChain,
+  metadataType,
+  readSegment,
+  readSegmentMetadata,
+  segmentNumbers,
+  segmentPath,
+  type SegmentContents,
+} from './segment.ts';
 import { beginSegment, discardSpare, prepareSpare, writeZeros, type SpareSegment } from './spare-segment.ts';
 
 export { WalError } from './errors.ts';
@@ -52,13 +60,18 @@ export interface WalOptions {
    * journal. Defaults to 1 MiB.
    */
   readonly preallocateBytes?: number;
+  /**
+   * Converts a segment that `open` has read to the owner's current format, or throws to reject it. The files are
+   * not converted. If the newest segment's metadata changes, the next sync starts a new segment with it.
+   */
+  readonly migrate?: (segment: SegmentContents) => SegmentContents;
   /** The simulator's fault injection points. */
   readonly faults?: FaultPoints;
 }
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** The metadata that was passed to `create`. */
+  /** The metadata of the newest segment. */
   readonly metadata: Uint8Array;
   /**
    * All records that have not been released, in order. The newest record of `headerType` is repeated at the
@@ -157,13 +170,13 @@ export class Wal {
   }
 
   /**
-   * Reads the log's metadata, or returns undefined if there is no log. Rejects with a WalError `damaged`, or
-   * a DiskError.
+   * Reads the metadata of the newest segment, or returns undefined if there is no log. Rejects with a WalError
+   * `damaged`, or a DiskError.
    */
   static async readMetadata(disk: Disk, directory: string): Promise<Uint8Array | undefined> {
     if (!(await Wal.exists(disk, directory))) return undefined;
-    const [oldest] = segmentNumbers(await disk.list(directory));
-    return (await readSegment(disk, directory, must(oldest))).metadata;
+    const newest = segmentNumbers(await disk.list(directory)).at(-1);
+    return await readSegmentMetadata(disk, directory, must(newest));
   }
 
   /**
@@ -195,8 +208,12 @@ export class Wal {
     }
     await removeTemporaries(disk, directory);
     const segments = [];
+    let isMigrated = false;
     for (const number of segmentNumbers(await disk.list(directory))) {
-      segments.push(await readSegment(disk, directory, number));
+      const segment = await readSegment(disk, directory, number);
+      const { metadata, records } = options.migrate?.(segment) ?? segment;
+      isMigrated = metadata !== segment.metadata;
+      segments.push({ ...segment, metadata, records });
     }
     checkChain(segments);
     const newest = must(segments.pop());
@@ -218,6 +235,7 @@ export class Wal {
     const older = segments.map((segment) => ({ number: segment.number, lastIndex: segment.lastIndex }));
     const records = [...segments, newest].flatMap((segment) => segment.records);
     const wal = new Wal(disk, directory, metadata, older, tail, options);
+    wal.#isCutRequested = isMigrated;
     const header = records.findLast(({ type }) => type === options.headerType);
     // Copies the payload, because it is a view that would retain the whole segment.
     wal.#header = header && { ...header, payload: header.payload.slice() };

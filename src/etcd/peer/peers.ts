@@ -11,7 +11,9 @@ import { clusterReplacedReason } from '../membership/replaced-clusters.ts';
 import { isObject, isPeerMessage } from './message-validation.ts';
 import { packMessage, unpackMessage } from './codec.ts';
 import {
+  peerFormat,
   peerProtocol,
+  peerVersionOf,
   type Hello,
   type Peer,
   type PeerMessage,
@@ -179,6 +181,7 @@ export class Peers {
     let from: MemberId | undefined;
     let snapshot: LinkEvents | undefined;
     let rejected = false;
+    let version = peerFormat.version;
     const reject = (rejection: Rejection): void => {
       rejected = true;
       this.#platform.logger.warn('rejected peer connection', { reason: rejection.reason });
@@ -193,8 +196,9 @@ export class Peers {
           if (from !== undefined) this.metrics.of(from).received(bytes);
         },
       },
-      message: (message) => {
+      message: (received) => {
         if (this.#stopped || rejected) return;
+        const message = peerFormat.migrate(version, 'the peer', received);
         if (snapshot !== undefined) snapshot.message(message);
         else if (from !== undefined) {
           if (isPeerMessage(message)) this.#options.receive(from, unpack(message));
@@ -209,6 +213,7 @@ export class Peers {
           }
           const { memberId, release, peerUrl } = hello as Hello;
           from = memberId;
+          version = peerVersionOf(hello.protocol);
           this.#accepted.set(link, {
             memberId,
             release: isRelease(release) ? release : undefined,
@@ -230,9 +235,8 @@ export class Peers {
     // A rejection quotes these fields, and converting an arbitrary object to a string can throw.
     const isReadable = ![hello.protocol, hello.clusterId, hello.memberId].some(isObject);
     if (hello.type !== 'hello' || !isReadable) return rejectionOf('missing or malformed handshake');
-    if (hello.protocol !== peerProtocol) {
-      return rejectionOf(`peer protocol mismatch: got ${String(hello.protocol)}, expected ${peerProtocol}`);
-    }
+    const problem = peerFormat.problemWith(peerVersionOf(hello.protocol), 'the connecting member');
+    if (problem !== undefined) return rejectionOf(`peer protocol mismatch: ${problem}`);
     if (hello.clusterId !== this.#options.clusterId) {
       if (this.#options.hasReplaced?.(String(hello.clusterId)) === true)
         return rejectionOf(clusterReplacedReason, true);

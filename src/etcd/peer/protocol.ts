@@ -1,5 +1,6 @@
 /** The messages of the protocol between members. Their property names are part of the wire format. */
 
+import { Format, unchanged } from '../../base/format.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Message, MsgSnap } from '../../raft/messages.ts';
 import type { MemberId } from '../../raft/types.ts';
@@ -69,11 +70,22 @@ export interface MembersRequest {
   readonly protocol: string;
 }
 
+/** The versions of the messages on a link. A receiver migrates them from the version in the handshake. */
+export const peerFormat = new Format<unknown>('peer protocol', 2, [
+  // Version 3 adds the optional `peerUrl` to the handshake.
+  unchanged,
+]);
+
 /**
- * The protocol name includes its version, so that a member can adapt to another version or reject it with a
- * reason.
+ * The protocol that this member sends: the oldest version that can read its messages. Members of the last release
+ * accept only this name, so a new version must be readable for one release before any member sends it.
  */
 export const peerProtocol = 'drydock-peer/2';
+
+/** Returns the version in a protocol name, or NaN if it is not a name of this protocol. */
+export function peerVersionOf(protocol: unknown): number {
+  return typeof protocol === 'string' ? Number(/^drydock-peer\/(\d{1,9})$/.exec(protocol)?.[1]) : NaN;
+}
 
 export interface Peer {
   readonly address: Address;

@@ -11,6 +11,7 @@ import { decode } from './codec.ts';
 import { type DataIdentity, DataDirectoryError } from './data-directory.ts';
 import { backendDirectory, recordTypes } from './durable-log.ts';
 import { rejectEtcdDirectory } from './foreign-data.ts';
+import { decodeLogMetadata, migrateSegment } from './log-format.ts';
 import { StateMachine } from './state-machine.ts';
 
 /** The contents and problems of a data directory. It is plain data that can be printed as text or JSON. */
@@ -67,6 +68,7 @@ const hashStep = 100_000;
  * neighbours, and each backend record against the key index, the leases and the log.
  *
  * @throws DataDirectoryError if the directory does not exist or a running member has locked it
+ * @throws UserError if a newer release wrote it
  */
 export async function verifyDataDirectory(
   platform: Platform,
@@ -97,7 +99,7 @@ export async function verifyDataDirectory(
       directory,
       sound: problems.length === 0,
       problems,
-      ...(metadata === undefined ? {} : { identity: decode<DataIdentity>(metadata) }),
+      ...(metadata === undefined ? {} : { identity: decodeLogMetadata(metadata, directory).identity }),
       log,
       ...(backend === undefined ? {} : { backend }),
     };
@@ -141,7 +143,10 @@ async function readSegments(
   const names = (await disk.exists(directory)) ? await disk.list(directory) : [];
   const segments: Segment[] = [];
   try {
-    for (const number of segmentNumbers(names)) segments.push(await readSegment(disk, directory, number));
+    for (const number of segmentNumbers(names)) {
+      const segment = await readSegment(disk, directory, number);
+      segments.push({ ...segment, ...migrateSegment(segment, directory) });
+    }
     checkChain(segments);
   } catch (error) {
     problems.push(problemOf(error));
@@ -293,7 +298,7 @@ function hashKvOf(store: StateMachine['store']): string {
   return toHex([hash >>> 24, (hash >>> 16) & 0xff, (hash >>> 8) & 0xff, hash & 0xff]);
 }
 
-/** Returns the message of a storage error. Rethrows any other error, which is a bug. */
+/** Returns the message of a storage error. Rethrows any other error, which does not indicate damage. */
 function problemOf(error: unknown): string {
   if (error instanceof WalError || error instanceof DiskError || error instanceof AssertionError) {
     return error.message;

@@ -14,6 +14,7 @@ import { Wal, type WalAppend, type WalRecord } from '../../wal/wal.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
 import { decode, encode } from './codec.ts';
 import { checkIdentity, DataDirectoryError, type DataIdentity } from './data-directory.ts';
+import { decodeLogMetadata, encodeLogMetadata, migrateSegment } from './log-format.ts';
 import { Membership, type ClusterMember } from '../membership/membership.ts';
 
 /** The types of WAL records. */
@@ -69,7 +70,8 @@ export class DurableLog {
   /**
    * Returns the identity stored in the directory, or undefined if it has no log yet.
    *
-   * @throws DataDirectoryError if the directory is locked; WalError, DiskError
+   * @throws DataDirectoryError if the directory is locked; UserError if a newer release wrote it; WalError,
+   * DiskError
    */
   static async readIdentity(platform: Platform, directory: string): Promise<DataIdentity | undefined> {
     if (!(await Wal.exists(platform.disk, `${directory}/wal`))) return undefined;
@@ -77,7 +79,7 @@ export class DurableLog {
     const lock = await lockDirectory(platform, directory);
     try {
       const metadata = await Wal.readMetadata(platform.disk, `${directory}/wal`);
-      return metadata && decode<DataIdentity>(metadata);
+      return metadata && decodeLogMetadata(metadata, directory).identity;
     } finally {
       await lock.release();
     }
@@ -98,11 +100,17 @@ export class DurableLog {
       const walDirectory = `${directory}/wal`;
       if (!(await Wal.exists(disk, walDirectory))) {
         await rejectBackendWithoutLog(platform, directory);
-        const wal = await Wal.create(disk, walDirectory, { ...walOptions, metadata: encode(identity) });
+        const wal = await Wal.create(disk, walDirectory, {
+          ...walOptions,
+          metadata: encodeLogMetadata(identity),
+        });
         return { ...(await DurableLog.#initialize(platform, backends, options, wal, lock)), cutBytes: 0 };
       }
-      const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, walOptions);
-      checkIdentity(directory, decode<DataIdentity>(metadata), identity);
+      const { wal, metadata, records, cutBytes } = await Wal.open(disk, walDirectory, {
+        ...walOptions,
+        migrate: (segment) => migrateSegment(segment, directory),
+      });
+      checkIdentity(directory, decodeLogMetadata(metadata, directory).identity, identity);
       // Without records, the first start crashed before the member contacted anyone, so it is initialized
       // again.
       const opened =

@@ -24,6 +24,7 @@ import type { Transaction } from 'lmdb';
 import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
+import { Format } from '../../../base/format.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { Backend, Backends, BackendView, VisitRecord } from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
@@ -62,7 +63,10 @@ const tailRecordsMax = 1024;
 const pendingBytesMax = 32 * 1024 * 1024;
 /** Size of the cache of recently written blocks. Most reads are for recent writes. */
 const cachedBytesMax = 4 * 1024 * 1024;
-const formatVersion = 1;
+
+/** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
+const backendFormat = new Format<Environment>('backend format', 1, []);
+const formatVersion = backendFormat.version;
 
 /** An immutable run of consecutive records (L2). */
 class Block {
@@ -416,15 +420,11 @@ export class LmdbBackend implements Backend {
     await this.#lock.release();
   }
 
-  /** Loads the block keys and the named values, but not the block contents. @throws DiskError */
+  /** Loads the block keys and the named values, but not the block contents. @throws DiskError, UserError */
   #load(): void {
+    const stored = this.#environment.root.get('counts')?.format ?? formatVersion;
+    this.#environment = backendFormat.migrate(stored, this.#directory, this.#environment);
     const counts = this.#environment.root.get('counts');
-    if (counts !== undefined && counts.format !== formatVersion) {
-      throw corruptionError(
-        this.#directory,
-        `has format ${counts.format}, but this version of drydock reads format ${formatVersion}`,
-      );
-    }
     this.#counts = counts ?? this.#counts;
     this.#liveBytes = this.#counts.liveBytes;
     this.#recordCount = this.#counts.records;
