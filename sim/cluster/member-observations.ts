@@ -7,6 +7,7 @@ import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { Store } from '../../src/mvcc/store.ts';
 import type { StoreEvent } from '../../src/mvcc/store-event.ts';
 import type { Event, Key, KeyValue } from '../../src/mvcc/types.ts';
+import type { Watcher } from '../../src/mvcc/watcher.ts';
 import type { Entry, Index, MemberId } from '../../src/raft/types.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { Fact, ObservationBus } from './observations.ts';
@@ -34,12 +35,16 @@ const hashKvOfManyEveryEntries = 8192;
  */
 export function observeMembers(bus: ObservationBus, requests?: RequestTracker): MemberObserver {
   const history = new HistoryReporter(bus, requests);
-  const watched = new WeakSet<Store>();
+  const watched = new WeakMap<Store, Watcher>();
 
-  const watchStore = (member: MemberId, store: Store, startRevision: number): void => {
-    watched.add(store);
+  const watchStore = (member: MemberId, store: Store, startRevision: number): Watcher => {
     const request = { key: '\0', rangeEnd: '\0', startRevision };
-    store.watch(request, { events: (events) => history.changed(member, events), compacted: () => {} });
+    const watcher = store.watch(request, {
+      events: (events) => history.changed(member, events),
+      compacted: () => {},
+    });
+    watched.set(store, watcher);
+    return watcher;
   };
 
   return {
@@ -57,11 +62,9 @@ export function observeMembers(bus: ObservationBus, requests?: RequestTracker): 
     sent: (member, message) =>
       bus.deliver({ type: 'message-sent', member, message, atMillis: bus.nowMillis }),
     applied: (member, entry, store, confState) => {
-      if (!watched.has(store)) {
-        // The entry may have created this revision, so deliver it before anything else happens.
-        watchStore(member, store, store.revision);
-        store.syncWatchers();
-      }
+      const watcher = watched.get(store) ?? watchStore(member, store, store.revision);
+      // The entry may have created this revision, so deliver it before anything else happens.
+      while (!watcher.synced && store.syncWatchers());
       const { revision } = store;
       history.applied(member, entry, store);
       bus.deliver({ type: 'entry-applied', member, entry, revision, confState, atMillis: bus.nowMillis });

@@ -31,6 +31,16 @@ export class SharedList<T> {
     return list;
   }
 
+  /** The last item. The list must not be empty. */
+  get last(): T {
+    return this.#item as T;
+  }
+
+  /** The list to which the last item was appended. The list must not be empty. */
+  get withoutLast(): SharedList<T> {
+    return this.#before!;
+  }
+
   /** The items as an array, which all holders of this list share. */
   get items(): readonly T[] {
     this.#items ??= this.#collect();

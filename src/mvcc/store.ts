@@ -119,8 +119,8 @@ export class Store {
     this.#hub = new WatchHub({
       revision: () => this.#revision,
       compactRevision: () => this.compactRevision,
-      kvAt: (key, main) => this.#kvAt(key, main),
-      scan: (fromMain, endMain, visit) => this.#backend.scan(fromMain, endMain, visit),
+      kvAt: (key, main, held) => this.#kvAt(key, main, held),
+      scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
     });
     this.#load();
   }
@@ -162,6 +162,11 @@ export class Store {
   /** The number of watchers that are unsynced or paused. */
   get slowWatcherCount(): number {
     return this.#hub.slowWatcherCount;
+  }
+
+  /** Whether `syncWatchers` has work to do. */
+  get hasUnsyncedWatchers(): boolean {
+    return this.#hub.hasUnsynced;
   }
 
   get totals(): Readonly<StoreTotals> {
@@ -247,7 +252,7 @@ export class Store {
 
   /** Deletes compacted records, examining about `recordsMax` of them. Reports whether there is more to do. */
   scrub(recordsMax: number): boolean {
-    return this.#compaction.scrub(recordsMax);
+    return this.#hub.heldRevision < this.compactRevision || this.#compaction.scrub(recordsMax);
   }
 
   /**
@@ -330,19 +335,20 @@ export class Store {
 
   /**
    * Watches a range. Events are delivered synchronously: at the end of each transaction for a synced watcher,
-   * and from `syncWatchers` for one that starts in the past. There is no ordering between watchers.
+   * and from `syncWatchers` for one that starts in the past or if the revision is large.
+   * There is no ordering between watchers.
    */
   watch(request: StoreWatchRequest, sink: WatchSink): Watcher {
     return this.#hub.watch(request, sink);
   }
 
   /**
-   * Advances unsynced watchers by at most `revisionsMax` revisions, and ends those whose next revision is
+   * Advances unsynced watchers by about `costMax` records or KiB, and ends those whose next revision is
    * compacted. Returns true if some are still unsynced, in which case the caller should call it again.
    */
-  syncWatchers(revisionsMax = 1000): boolean {
+  syncWatchers(costMax = 1000): boolean {
     this.#startNotifying();
-    const behind = this.#hub.sync(revisionsMax);
+    const behind = this.#hub.sync(costMax);
     this.#notifying = false;
     return behind;
   }
@@ -718,9 +724,9 @@ export class Store {
     return this.#readAt(history, history.length - 1);
   }
 
-  #kvAt(key: Key, main: number): KeyValue | undefined {
+  #kvAt(key: Key, main: number, held: boolean): KeyValue | undefined {
     // Compacted revisions are unreadable even before they are scrubbed (M8).
-    if (main < this.#compaction.revision) return undefined;
+    if (!held && main < this.#compaction.revision) return undefined;
     const history = this.#index.get(key);
     const at = history === undefined ? -1 : history.at(main);
     return at < 0 ? undefined : this.#readAt(history!, at);

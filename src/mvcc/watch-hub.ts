@@ -1,12 +1,11 @@
-import { assert, must } from '../base/assert.ts';
-import { SharedList } from '../base/shared-list.ts';
-import { endOf, isSingleKey } from './key-range.ts';
+import { assert } from '../base/assert.ts';
 import type { VisitRecord } from './backend.ts';
 import { decodeHead } from './key-value-codec.ts';
-import { RangeIndex } from './range-index.ts';
-import { StoreEvent } from './store-event.ts';
-import { type Key, type KeyValue, type Revision, revision } from './types.ts';
+import { type Key, type KeyValue, revision } from './types.ts';
+import { type ReadPrevious, type StoreChange, Subscription, WatchGroup } from './watch-group.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
+
+export type { StoreChange };
 
 /** The part of the store that the hub uses. */
 export interface WatchSource {
@@ -14,66 +13,40 @@ export interface WatchSource {
   compactRevision(): number;
   /**
    * Returns the key's value at revision `main`, or undefined if it did not exist or that revision is
-   * compacted.
+   * compacted. If `held` is set, `heldRevision` protects the revision, so it is read even if it is compacted.
    */
-  kvAt(key: Key, main: number): KeyValue | undefined;
-  scan(fromMain: number, endMain: number, visit: VisitRecord): void;
+  kvAt(key: Key, main: number, held: boolean): KeyValue | undefined;
+  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub: number): void;
 }
 
-/** One change of a transaction, as it was written. */
-export interface StoreChange {
-  readonly key: Key;
-  readonly main: number;
-  readonly record: Uint8Array;
-  readonly tombstone: boolean;
-}
+/** The most changes of one revision that are delivered as it ends. More are read from the backend. */
+const notifiedChangesMax = 2000;
+/** The most pairs of a change and a watcher that are queued as a revision ends. */
+const notifiedMatchesMax = 250_000;
+/** The most watchers that one step delivers to, moves or ends. */
+const watchersPerStepMax = 5000;
+/** In a step, reading a record costs 1, and so does each of these amounts. */
+const bytesPerCost = 1024;
+const matchesPerCost = 100;
+/** The most groups that read inside a revision at once, because their sinks hold what they have received. */
+const groupsInsideRevisionMax = 2;
+/** Watchers that were synced delay a compaction only while they are at most this many revisions behind. */
+const heldRevisionsMax = 100_000;
 
-/** A `paused` watcher is in no group and costs nothing. It is usually unsynced when it resumes. */
-type Phase = 'synced' | 'unsynced' | 'paused' | 'ended';
-
-/**
- * The empty list from which all pending lists start, so that watchers with the same events share one list.
- */
-const noEvents = new SharedList<StoreEvent>();
-
-class HubWatcher implements Watcher {
-  readonly from: Key;
-  readonly end: Key;
-  readonly single: boolean;
-  readonly prevKv: boolean;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-  readonly sink: WatchSink;
+class HubWatcher extends Subscription implements Watcher {
   hub: WatchHub;
-  phase: Phase = 'ended';
-  /**
-   * For an unsynced watcher, the first undelivered revision. For a synced one, the first revision that it
-   * wants.
-   */
-  next: number;
-  /** The events of the delivery in progress. */
-  pending: SharedList<StoreEvent> = noEvents;
 
   constructor(hub: WatchHub, request: StoreWatchRequest, sink: WatchSink, next: number) {
-    // etcd treats an empty key as the smallest key.
-    const range = request.key === '' ? { ...request, key: '\0' } : request;
-    this.from = range.key;
-    this.end = endOf(range);
-    this.single = isSingleKey(range);
-    this.prevKv = request.prevKv ?? false;
-    this.noPut = request.filters?.includes('no-put') ?? false;
-    this.noDelete = request.filters?.includes('no-delete') ?? false;
-    this.sink = sink;
+    super(request, sink, next);
     this.hub = hub;
-    this.next = next;
   }
 
   get synced(): boolean {
-    return this.phase === 'synced';
+    return this.hub.isSynced(this);
   }
 
-  pause(): void {
-    this.hub.pause(this);
+  pause(fromRevision = Infinity): void {
+    this.hub.pause(this, fromRevision);
   }
 
   resume(): void {
@@ -85,234 +58,299 @@ class HubWatcher implements Watcher {
   }
 }
 
-/** Indexes watchers by what they watch: single keys in a map, and ranges in an interval tree. */
-class WatcherGroup {
-  readonly #keys = new Map<Key, Set<HubWatcher>>();
-  readonly #ranges = new RangeIndex<HubWatcher>();
-  /** The watchers in the order in which they were added. */
-  readonly members = new Set<HubWatcher>();
-
-  add(watcher: HubWatcher): void {
-    this.members.add(watcher);
-    if (!watcher.single) {
-      this.#ranges.add(watcher.from, watcher.end, watcher);
-      return;
-    }
-    const same = this.#keys.get(watcher.from);
-    if (same === undefined) this.#keys.set(watcher.from, new Set([watcher]));
-    else same.add(watcher);
-  }
-
-  delete(watcher: HubWatcher): void {
-    this.members.delete(watcher);
-    if (!watcher.single) {
-      this.#ranges.delete(watcher.from, watcher.end, watcher);
-      return;
-    }
-    const same = must(this.#keys.get(watcher.from));
-    same.delete(watcher);
-    if (same.size === 0) this.#keys.delete(watcher.from);
-  }
-
-  /** Visits all watchers of `key`. */
-  visit(key: Key, visit: (watcher: HubWatcher) => void): void {
-    const same = this.#keys.get(key);
-    if (same !== undefined) {
-      for (const watcher of same) visit(watcher);
-    }
-    this.#ranges.visit(key, visit);
-  }
-}
-
 /**
- * All watchers of a store (etcd's watchableStore). Synced watchers receive each transaction as it ends.
- * Unsynced ones catch up from the backend in round-robin order, a bounded window of revisions at a time.
+ * All watchers of a store (etcd's watchableStore). The synced group receives each transaction as it ends. The
+ * unsynced groups catch up from the backend in bounded steps, and merge when one reaches another. If a
+ * revision has too many changes or watchers to deliver at once, the whole synced group becomes unsynced. A
+ * paused watcher is in no group and costs nothing.
  */
 export class WatchHub {
   readonly #source: WatchSource;
-  readonly #synced = new WatcherGroup();
-  readonly #unsynced = new WatcherGroup();
-  readonly #paused = new Set<HubWatcher>();
-  #touched: HubWatcher[] = [];
-  /** The revision up to which synced watchers have been notified. */
-  #delivered: number;
+  #synced = new WatchGroup(0);
+  /** The unsynced groups, with the one that has waited longest first. None is empty. */
+  readonly #unsynced = new Set<WatchGroup>();
+  /** The unsynced group that a watcher joins, by the revision from which it must catch up. */
+  readonly #joinable = new Map<number, WatchGroup>();
+  readonly #paused = new Set<Subscription>();
+  /** Whether the last step went to the group that is furthest behind. */
+  #servedOldest = false;
+  /** About how many changes were made since the last step, while watchers were unsynced. */
+  #newChanges = 0;
+  readonly #readPrevious: ReadPrevious = (key, main) => this.#source.kvAt(key, main - 1, false);
 
   constructor(source: WatchSource) {
     this.#source = source;
-    this.#delivered = 0;
   }
 
   get watcherCount(): number {
-    return this.#synced.members.size + this.slowWatcherCount;
+    return this.#synced.size + this.slowWatcherCount;
   }
 
   get slowWatcherCount(): number {
-    return this.#unsynced.members.size + this.#paused.size;
+    let count = this.#paused.size;
+    for (const group of this.#unsynced) count += group.size;
+    return count;
+  }
+
+  /** Whether `sync` has work to do. */
+  get hasUnsynced(): boolean {
+    return this.#unsynced.size > 0;
+  }
+
+  /**
+   * The oldest revision that a compaction must not scrub yet, or Infinity. Watchers that fell behind only
+   * because a revision is delivered in steps must not end with `compacted`.
+   */
+  get heldRevision(): number {
+    let oldest = Infinity;
+    for (const group of this.#unsynced) if (this.#holds(group)) oldest = Math.min(oldest, group.main - 1);
+    return oldest;
   }
 
   watch(request: StoreWatchRequest, sink: WatchSink): Watcher {
     const start = request.startRevision ?? 0;
-    const upcoming = this.#source.revision() + 1;
-    const watcher = new HubWatcher(this, request, sink, start > 0 ? start : upcoming);
+    const watcher = new HubWatcher(this, request, sink, start > 0 ? start : this.#source.revision() + 1);
     this.#join(watcher);
     return watcher;
   }
 
-  remove(watcher: HubWatcher): void {
-    this.#leave(watcher);
-    watcher.phase = 'ended';
-    watcher.pending = noEvents;
+  isSynced(watcher: Subscription): boolean {
+    return watcher.group === this.#synced;
   }
 
-  /** Stops delivering to `watcher`. After it resumes, it catches up from the backend. */
-  pause(watcher: HubWatcher): void {
-    if (watcher.phase === 'ended' || watcher.phase === 'paused') return;
-    // A synced watcher has received everything so far. Any pending events are delivered before anything else
-    // happens.
-    if (watcher.phase === 'synced') watcher.next = Math.max(watcher.next, this.#delivered + 1);
+  remove(watcher: Subscription): void {
+    this.#paused.delete(watcher);
     this.#leave(watcher);
-    watcher.phase = 'paused';
-    this.#paused.add(watcher);
   }
 
-  resume(watcher: HubWatcher): void {
-    if (watcher.phase !== 'paused') return;
-    this.#leave(watcher);
-    this.#join(watcher);
+  /** Implements Watcher.pause. */
+  pause(watcher: Subscription, fromRevision: number): void {
+    if (watcher.group !== undefined) {
+      this.#leave(watcher);
+      this.#paused.add(watcher);
+      watcher.sink.parts?.discard();
+    }
+    watcher.next = Math.min(watcher.next, fromRevision);
   }
 
-  /** Delivers the changes of one transaction that has just ended. */
+  resume(watcher: Subscription): void {
+    if (this.#paused.delete(watcher)) this.#join(watcher);
+  }
+
+  /** Delivers the changes of the revision that has just ended, as far as that is little work. */
   notify(changes: readonly StoreChange[]): void {
-    this.#delivered = this.#source.revision();
-    if (this.#synced.members.size === 0) return;
-    for (const change of changes) this.#offer(this.#synced, 0, change);
-    this.#deliver();
+    if (changes.length > notifiedChangesMax) return this.notifyStored();
+    if (this.hasUnsynced) this.#newChanges += changes.length;
+    const group = this.#synced;
+    if (group.size === 0) return;
+    let offered = 0;
+    for (let matches = 0; offered < changes.length && matches < notifiedMatchesMax; offered++)
+      matches += group.offer(changes[offered]!, this.#readPrevious, false);
+    if (offered < changes.length) {
+      this.#unsync(this.#source.revision(), offered);
+      return;
+    }
+    group.main = this.#source.revision() + 1;
+    group.deliver(watchersPerStepMax);
+    if (group.isDelivering) this.#unsync(group.main, 0);
+  }
+
+  /** Like `notify`, for a revision whose changes are only in the backend. `sync` delivers them. */
+  notifyStored(): void {
+    if (this.hasUnsynced) this.#newChanges += notifiedChangesMax;
+    if (this.#synced.size > 0) this.#unsync(this.#source.revision(), 0);
   }
 
   /**
-   * Advances the longest-waiting unsynced watcher by at most `revisionsMax` revisions, along with all others
-   * whose next revision is in the same window. Reports whether unsynced watchers remain.
+   * Advances one unsynced group by about `costMax` records, or delivers to more of its watchers. Reports
+   * whether unsynced watchers remain.
    */
-  sync(revisionsMax: number): boolean {
-    assert(revisionsMax > 0, 'revisionsMax must be positive');
+  sync(costMax: number): boolean {
+    assert(costMax > 0, 'costMax must be positive');
+    const newChanges = this.#newChanges;
+    this.#newChanges = 0;
     this.#endCompacted();
-    const [first] = this.#unsynced.members;
-    if (first === undefined) return false;
-    const from = first.next;
-    const end = Math.min(from + revisionsMax, this.#source.revision() + 1);
-    this.#source.scan(from, end, (main, _sub, record) => {
-      const { key, version } = decodeHead(record);
-      // The record is marked volatile, because the backend may reuse its bytes.
-      this.#offer(this.#unsynced, from, { key, main, record, tombstone: version === 0 }, true);
-    });
-    for (const watcher of this.#unsynced.members) {
-      if (watcher.next < from || watcher.next >= end) continue;
-      // Leaving and rejoining moves the watchers that are still unsynced to the back of the queue.
-      this.#leave(watcher);
-      watcher.next = end;
-      this.#join(watcher);
-    }
-    this.#deliver();
-    return this.#unsynced.members.size > 0;
+    const group = this.#nextGroup();
+    if (group === undefined || this.#isCompacted(group)) return this.hasUnsynced;
+    this.#unlist(group);
+    this.#unsynced.add(group);
+    // Reads faster while writes continue, because the group would otherwise never reach them.
+    const boost = group.wasSynced ? Math.min(2 * newChanges, 10 * costMax) : 0;
+    if (!group.isDelivering) this.#read(group, costMax + boost);
+    group.deliver(watchersPerStepMax);
+    if (group.size > 0 && group.isSettled) this.#settle(group);
+    return this.hasUnsynced;
   }
 
   /** Takes over all watchers of `other`. Each resumes from its position. */
   adopt(other: WatchHub): void {
-    for (const watchers of [other.#synced.members, other.#unsynced.members, other.#paused]) {
-      for (const watcher of watchers) {
-        if (watcher.synced) watcher.next = Math.max(watcher.next, other.#source.revision() + 1);
-        const paused = watcher.phase === 'paused';
+    for (const group of [other.#synced, ...other.#unsynced]) {
+      for (const watcher of group.members) {
         other.#leave(watcher);
-        watcher.hub = this;
+        watcher.sink.parts?.discard();
+        (watcher as HubWatcher).hub = this;
         this.#join(watcher);
-        if (paused) this.pause(watcher);
       }
     }
+    for (const watcher of other.#paused) {
+      (watcher as HubWatcher).hub = this;
+      this.#paused.add(watcher);
+    }
+    other.#paused.clear();
   }
 
   checkInvariants(): void {
-    for (const watcher of this.#synced.members) {
-      assert(watcher.phase === 'synced', 'watcher in the synced group must be synced');
-      assert(watcher.pending.length === 0, 'no events may be pending between deliveries');
+    assert(this.#synced.isSettled, 'no events may be pending for synced watchers');
+    for (const group of [this.#synced, ...this.#unsynced]) {
+      for (const watcher of group.members) {
+        assert(watcher.group === group, 'watcher must refer to its group');
+        assert(watcher.openRevision === 0 || !group.isSettled, 'settled group must have no pending events');
+      }
     }
-    for (const watcher of this.#unsynced.members) {
-      assert(watcher.phase === 'unsynced', 'watcher in the unsynced group must be unsynced');
-      assert(watcher.next <= this.#source.revision(), 'unsynced watcher must be behind the store');
-      assert(watcher.pending.length === 0, 'no events may be pending between deliveries');
+    for (const group of this.#unsynced) assert(group.size > 0, 'unsynced group must not be empty');
+    for (const [main, group] of this.#joinable) {
+      assert(this.#unsynced.has(group), 'joinable group must be unsynced');
+      assert(group.main === main && group.isSettled, 'joinable group must be at the start of its revision');
     }
-    for (const watcher of this.#paused)
-      assert(watcher.phase === 'paused', 'watcher in the paused set must be paused');
+    for (const watcher of this.#paused) assert(watcher.group === undefined, 'paused watcher has no group');
   }
 
-  #join(watcher: HubWatcher): void {
-    const synced = watcher.next > this.#source.revision();
-    watcher.phase = synced ? 'synced' : 'unsynced';
-    (synced ? this.#synced : this.#unsynced).add(watcher);
+  #join(watcher: Subscription): void {
+    const { next } = watcher;
+    if (next > this.#source.revision()) {
+      this.#synced.add(watcher);
+      return;
+    }
+    let group = this.#joinable.get(next);
+    if (group === undefined || group.size >= watchersPerStepMax) {
+      group = new WatchGroup(next);
+      this.#unsynced.add(group);
+      this.#joinable.set(next, group);
+    }
+    group.add(watcher);
   }
 
-  #leave(watcher: HubWatcher): void {
-    if (watcher.phase === 'ended') return;
-    (watcher.phase === 'synced'
-      ? this.#synced
-      : watcher.phase === 'unsynced'
-        ? this.#unsynced
-        : this.#paused
-    ).delete(watcher);
-    watcher.phase = 'ended';
+  #leave(watcher: Subscription): void {
+    const { group } = watcher;
+    if (group === undefined) return;
+    group.delete(watcher);
+    if (group.size === 0 && group !== this.#synced) this.#unlist(group);
+  }
+
+  #unlist(group: WatchGroup): void {
+    this.#unsynced.delete(group);
+    if (this.#joinable.get(group.main) === group) this.#joinable.delete(group.main);
+  }
+
+  /** Makes all synced watchers unsynced, at the given change. */
+  #unsync(main: number, sub: number): void {
+    const group = this.#synced;
+    group.main = main;
+    group.sub = sub;
+    group.wasSynced = true;
+    if (group.size > 0) this.#unsynced.add(group);
+    this.#synced = new WatchGroup(0);
+  }
+
+  #holds(group: WatchGroup): boolean {
+    return group.wasSynced && this.#source.revision() - group.main <= heldRevisionsMax;
+  }
+
+  #isCompacted(group: WatchGroup): boolean {
+    return group.main < this.#source.compactRevision() && !this.#holds(group);
   }
 
   #endCompacted(): void {
     const compactRevision = this.#source.compactRevision();
-    for (const watcher of this.#unsynced.members) {
-      // An earlier watcher's sink may have cancelled this one.
-      if (watcher.phase === 'ended' || watcher.next >= compactRevision) continue;
-      this.remove(watcher);
-      watcher.sink.compacted(revision(compactRevision));
+    let count = 0;
+    for (const group of this.#unsynced) {
+      if (!this.#isCompacted(group)) continue;
+      for (const watcher of group.members) {
+        if (count++ === watchersPerStepMax) return;
+        this.#leave(watcher);
+        // A watcher that starts at a later revision than its group has missed nothing.
+        if (watcher.next >= compactRevision) this.#join(watcher);
+        else watcher.sink.compacted(revision(compactRevision));
+      }
     }
   }
 
   /**
-   * Queues a change for each matching watcher in `group` whose next revision is at least `from`. Watchers
-   * before that window are served by another pass. The watchers share the events.
+   * Alternates between two choices. The group that is furthest behind collects the others on its way, so that
+   * the history is read about once. The one that has waited longest ensures that every group makes progress.
    */
-  #offer(group: WatcherGroup, from: number, change: StoreChange, volatile = false): void {
-    let plain: StoreEvent | undefined;
-    let withPrevKv: StoreEvent | undefined;
-    group.visit(change.key, (watcher) => {
-      if (watcher.next < from || change.main < watcher.next) return;
-      if (change.tombstone ? watcher.noDelete : watcher.noPut) return;
-      if (watcher.pending === noEvents) this.#touched.push(watcher);
-      plain ??= new StoreEvent(
-        change.main,
-        volatile ? change.record.slice() : change.record,
-        change.tombstone,
-      );
-      if (watcher.prevKv) withPrevKv ??= this.#withPrevKv(plain);
-      watcher.pending = watcher.pending.append(watcher.prevKv ? withPrevKv! : plain);
-    });
-  }
-
-  /** Adds the previous kv, unless the event is a create or the previous revision is compacted. */
-  #withPrevKv(event: StoreEvent): StoreEvent {
-    const { kv } = event;
-    if (kv.createRevision === kv.modRevision) return event;
-    const prevKv = this.#source.kvAt(kv.key, kv.modRevision - 1);
-    return prevKv === undefined ? event : event.withPrevKv(prevKv);
+  #nextGroup(): WatchGroup | undefined {
+    let first: WatchGroup | undefined;
+    let oldest: WatchGroup | undefined;
+    let wasSynced: WatchGroup | undefined;
+    const inside: WatchGroup[] = [];
+    for (const group of this.#unsynced) {
+      first ??= group;
+      if (oldest === undefined || group.main < oldest.main) oldest = group;
+      if (group.wasSynced) wasSynced ??= group;
+      if (group.sub > 0) inside.push(group);
+    }
+    if (inside.length >= groupsInsideRevisionMax) return inside[0];
+    this.#servedOldest = !this.#servedOldest;
+    // Watchers that were synced go first, because their clients expect no delay.
+    return this.#servedOldest ? (wasSynced ?? oldest) : first;
   }
 
   /**
-   * Delivers the pending events. Sinks run last, when the hub is consistent, because they may call back into
-   * it.
+   * Offers records to `group` until they have cost `costMax` and a revision ends, or inside a revision until
+   * they have cost twice as much.
    */
-  #deliver(): void {
-    const touched = this.#touched;
-    this.#touched = [];
-    noEvents.clearSuccessors();
-    for (const watcher of touched) {
-      const { items } = watcher.pending;
-      watcher.pending = noEvents;
-      // The list is empty if an earlier sink has cancelled this watcher.
-      if (items.length > 0) watcher.sink.events(items, items[items.length - 1]!.modRevision as Revision);
+  #read(group: WatchGroup, costMax: number): void {
+    const end = this.#source.revision() + 1;
+    const held = this.#holds(group);
+    let cost = 0;
+    const readPrevious: ReadPrevious = (key, main) => {
+      const kv = this.#source.kvAt(key, main - 1, held);
+      cost += 1 + Math.floor((kv?.value.length ?? 0) / bytesPerCost);
+      return kv;
+    };
+    /** Moves the group to the start of revision `main`. Returns false if the step ends before that. */
+    const advance = (main: number): boolean => {
+      for (; group.main < main; group.sub = 0) {
+        const other = this.#joinable.get(++group.main);
+        if (other === undefined || group.wasSynced || group.size + other.size > watchersPerStepMax) continue;
+        cost += other.size;
+        this.#unlist(other);
+        other.moveTo(group);
+      }
+      return cost < costMax;
+    };
+    // A step of a very large group still covers several records, so that they are delivered together.
+    const matchCost = 1 / Math.max(matchesPerCost, group.size / matchesPerCost);
+    let stopped = false;
+    const visit: VisitRecord = (main, sub, record) => {
+      if (main === group.main && sub < group.sub) return true;
+      stopped = main > group.main ? !advance(main) : cost >= 2 * costMax;
+      if (stopped) return false;
+      const { key, version } = decodeHead(record);
+      const matches = group.offer({ key, main, record, tombstone: version === 0 }, readPrevious, true);
+      cost += 1 + Math.floor(record.length / bytesPerCost) + matches * matchCost;
+      group.sub = sub + 1;
+      return true;
+    };
+    this.#source.scan(group.main, end, visit, group.sub);
+    if (!stopped) advance(end);
+  }
+
+  /** Lets watchers join a group that is between two revisions, or syncs it if it has read the newest one. */
+  #settle(group: WatchGroup): void {
+    if (group.main <= this.#source.revision()) {
+      if (!group.wasSynced && !this.#joinable.has(group.main)) this.#joinable.set(group.main, group);
+      return;
     }
+    const synced = this.#synced;
+    if (group.size > watchersPerStepMax && synced.size <= watchersPerStepMax) {
+      synced.moveTo(group);
+      this.#synced = group;
+      this.#unlist(group);
+      return;
+    }
+    group.moveTo(synced, watchersPerStepMax);
+    if (group.size === 0) this.#unlist(group);
   }
 }

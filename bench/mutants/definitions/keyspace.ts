@@ -44,8 +44,9 @@ export const keyspaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/mvcc/watch-hub.ts',
-        find: '        if (watcher.synced) watcher.next = Math.max(watcher.next, other.#source.revision() + 1);\n',
-        replace: '',
+        find: '        other.#leave(watcher);\n',
+        replace:
+          '        const { next } = watcher;\n        other.#leave(watcher);\n        watcher.next = next;\n',
       },
     ],
     witnesses: ['scenarios/watch-time-travel.yaml'],
@@ -83,8 +84,8 @@ export const keyspaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/mvcc/watch-hub.ts',
-        find: '      this.remove(watcher);\n      watcher.sink.compacted(revision(compactRevision));',
-        replace: '      watcher.next = compactRevision;',
+        find: '        else watcher.sink.compacted(revision(compactRevision));',
+        replace: '        else {\n watcher.next = revision(compactRevision);\n this.#join(watcher);\n }',
       },
     ],
     witnesses: ['bench/mutants/witnesses/store/slow-watches.yaml'],

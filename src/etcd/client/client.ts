@@ -102,6 +102,8 @@ export interface WatchEvents {
   created(revision: Revision): void;
   /** Delivers all watched changes of one or more whole revisions. `revision` is the newest of them. */
   events(events: readonly Event[], revision: Revision): void;
+  /** If set, a large revision is delivered in parts. The next call of `events` has the rest of it. */
+  readonly parts?: WatchEventParts | undefined;
   /** Reports that all events in the range up to `revision` have been delivered. */
   progress(revision: Revision): void;
   /**
@@ -109,6 +111,12 @@ export interface WatchEvents {
    * and the caller must list again. Otherwise it can resume from the last revision seen + 1.
    */
   closed(end: { readonly compactRevision?: Revision; readonly reason: string }): void;
+}
+
+interface WatchEventParts {
+  add(events: readonly Event[]): void;
+  /** Drops the parts since the last call of `events`. They are delivered again later. */
+  discard(): void;
 }
 
 export interface Watch {

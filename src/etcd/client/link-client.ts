@@ -2,7 +2,7 @@ import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import type { Link, LinkEvents, Links } from '../../platform/links.ts';
 import type { Address } from '../../platform/network.ts';
-import type { EtcdClient, MemberStatus, Watch, WatchEvents, WatchRequest } from './client.ts';
+import type { EtcdClient, Event, MemberStatus, Watch, WatchEvents, WatchRequest } from './client.ts';
 import { EtcdError, tooManyRequestsError } from '../errors.ts';
 import type { CallMethod, ClientMessage, ServerMessage } from './link-protocol.ts';
 
@@ -20,6 +20,8 @@ export class LinkEtcdClient implements EtcdClient {
   readonly #link: Link;
   readonly #calls = new Map<number, Deferred<unknown>>();
   readonly #watches = new Map<number, WatchEvents>();
+  /** The parts of a large revision that have arrived, by watch. */
+  readonly #parts = new Map<number, (readonly Event[])[]>();
   readonly #closed = deferred<string>();
   #broken: string | undefined;
   #nextId = 1;
@@ -98,6 +100,7 @@ export class LinkEtcdClient implements EtcdClient {
       resume: () => sendControl('watch-resume'),
       requestProgress: () => sendControl('watch-progress'),
       cancel: () => {
+        this.#parts.delete(id);
         if (this.#watches.delete(id)) this.#send({ type: 'watch-cancel', id });
       },
     };
@@ -135,8 +138,10 @@ export class LinkEtcdClient implements EtcdClient {
       case 'watch-created':
         this.#watches.get(message.id)?.created(message.revision);
         return;
+      case 'watch-part':
+      case 'watch-discard':
       case 'watch-events':
-        this.#watches.get(message.id)?.events(message.events, message.revision);
+        this.#receiveEvents(message);
         return;
       case 'watch-progress':
         this.#watches.get(message.id)?.progress(message.revision);
@@ -144,11 +149,26 @@ export class LinkEtcdClient implements EtcdClient {
       case 'watch-closed': {
         const watch = this.#watches.get(message.id);
         this.#watches.delete(message.id);
+        this.#parts.delete(message.id);
         const { compactRevision, reason } = message;
         watch?.closed(compactRevision === undefined ? { reason } : { compactRevision, reason });
         return;
       }
     }
+  }
+
+  #receiveEvents(message: ServerMessage & { type: 'watch-part' | 'watch-discard' | 'watch-events' }): void {
+    const watch = this.#watches.get(message.id);
+    if (watch === undefined) return;
+    const parts = this.#parts.get(message.id);
+    if (message.type === 'watch-part') {
+      if (parts === undefined) this.#parts.set(message.id, [message.events]);
+      else parts.push(message.events);
+      return;
+    }
+    this.#parts.delete(message.id);
+    if (message.type === 'watch-discard') return;
+    watch.events(parts === undefined ? message.events : [...parts, message.events].flat(), message.revision);
   }
 
   #take(id: number): Deferred<unknown> | undefined {
@@ -163,6 +183,7 @@ export class LinkEtcdClient implements EtcdClient {
     const watches = [...this.#watches.values()];
     this.#calls.clear();
     this.#watches.clear();
+    this.#parts.clear();
     for (const call of calls) call.reject(new EtcdError('unavailable', this.#broken));
     for (const watch of watches) watch.closed({ reason: this.#broken });
     this.#closed.resolve(reason);

@@ -30,6 +30,8 @@ export type ServerMessage =
       readonly events: readonly Event[];
       readonly revision: Revision;
     }
+  | { readonly type: 'watch-part'; readonly id: number; readonly events: readonly Event[] }
+  | { readonly type: 'watch-discard'; readonly id: number }
   | { readonly type: 'watch-progress'; readonly id: number; readonly revision: Revision }
   | {
       readonly type: 'watch-closed';

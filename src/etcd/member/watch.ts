@@ -1,5 +1,5 @@
 import { inMicrotask } from '../../base/microtask.ts';
-import { assert, must } from '../../base/assert.ts';
+import { assert } from '../../base/assert.ts';
 import { SharedList } from '../../base/shared-list.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
@@ -9,15 +9,33 @@ import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 
 type Step = () => void;
 
+type Deliveries = SharedList<readonly StoreEvent[]>;
+
 /**
  * The empty list from which each batch starts, so that watches that receive the same events share one array.
  */
-const noEvents = new SharedList<StoreEvent>();
+const noDeliveries: Deliveries = new SharedList();
+
+/** The events of the lists that have been flushed, for the other watches that share a list. */
+const joined = new WeakMap<Deliveries, readonly StoreEvent[]>();
+
+function eventsOf(deliveries: Deliveries): readonly StoreEvent[] {
+  if (deliveries.length === 1) return deliveries.last;
+  let events = joined.get(deliveries);
+  if (events === undefined) {
+    const all: StoreEvent[] = [];
+    for (const delivery of deliveries.items) for (const event of delivery) all.push(event);
+    joined.set(deliveries, (events = all));
+  }
+  return events;
+}
 
 export interface MemberWatchOwner {
   readonly ended: (watch: MemberWatch) => void;
   /** Called when the watch has resumed and must catch up (Store.syncWatchers). */
   readonly behind: () => void;
+  /** Called when a progress notification has to wait, and whenever that watch resumes. */
+  readonly awaitsProgress: (watch: MemberWatch) => void;
 }
 
 /**
@@ -31,9 +49,10 @@ export class MemberWatch implements Watch {
   readonly #startRevision: number;
   readonly #watcher: Watcher;
   readonly #undelivered: Step[] = [];
-  /** The events to deliver in the next batch. They may span several revisions, but never part of one. */
-  #events = noEvents;
-  #eventsRevision: Revision | undefined;
+  /** The undelivered batch to which further revisions are added. */
+  #batch: { deliveries: Deliveries } | undefined;
+  /** Counts the calls of `rewind`, which invalidate the events and progress notifications in the queue. */
+  #rewinds = 0;
   #store: Store;
   #delivering = false;
   #progressRequested = false;
@@ -48,9 +67,14 @@ export class MemberWatch implements Watch {
     this.#owner = owner;
     this.#startRevision = request.startRevision ?? 0;
     const created = store.revision;
+    const { parts } = consumer;
     this.#enqueue(() => consumer.created(created));
     this.#watcher = store.watch(request, {
-      events: (events, revision) => this.#deliver(events, revision),
+      events: (events) => this.#deliver(events),
+      parts: parts && {
+        add: (events) => this.#enqueuePart(() => parts.add(events)),
+        discard: () => this.#enqueuePart(() => parts.discard()),
+      },
       compacted: (compactRevision) =>
         this.#end({ compactRevision, reason: 'etcdserver: mvcc: required revision has been compacted' }),
     });
@@ -64,6 +88,17 @@ export class MemberWatch implements Watch {
   pause(): void {
     this.#paused = true;
     this.#watcher.pause();
+  }
+
+  /**
+   * Pauses the watch, and rejects the events that the consumer is being given, which start at `revision`. It
+   * receives them again after `resume`.
+   */
+  rewind(revision: number): void {
+    this.#rewinds++;
+    this.#batch = undefined;
+    this.#paused = true;
+    this.#watcher.pause(revision);
   }
 
   resume(): void {
@@ -86,6 +121,7 @@ export class MemberWatch implements Watch {
     if (this.#paused || this.#held || this.#closed) return;
     this.#watcher.resume();
     if (!this.#watcher.synced) this.#owner.behind();
+    if (this.#progressRequested) this.#owner.awaitsProgress(this);
   }
 
   /** Switches to the replacement store, which has already adopted the watcher. */
@@ -96,6 +132,16 @@ export class MemberWatch implements Watch {
   requestProgress(): void {
     this.#progressRequested = true;
     this.progressIfSynced();
+    if (this.#progressRequested && !this.#closed) this.#owner.awaitsProgress(this);
+  }
+
+  /**
+   * The store revision that a requested progress notification waits for. It is Infinity if the watch must
+   * first catch up, and undefined if none is requested.
+   */
+  get progressRevision(): number | undefined {
+    if (!this.#progressRequested) return undefined;
+    return this.#watcher.synced ? this.#startRevision - 1 : Infinity;
   }
 
   /**
@@ -108,7 +154,11 @@ export class MemberWatch implements Watch {
     const { revision } = this.#store;
     if (revision + 1 < this.#startRevision) return;
     this.#progressRequested = false;
-    this.#enqueue(() => this.#consumer.progress(revision));
+    const rewinds = this.#rewinds;
+    this.#enqueue(() => {
+      if (rewinds === this.#rewinds) this.#consumer.progress(revision);
+      else this.requestProgress();
+    });
   }
 
   cancel(): void {
@@ -125,20 +175,31 @@ export class MemberWatch implements Watch {
     this.#end({ reason });
   }
 
-  #deliver(events: readonly StoreEvent[], revision: Revision): void {
+  #deliver(events: readonly StoreEvent[]): void {
     if (this.#closed) return;
-    if (this.#events === noEvents) this.#enqueue(() => this.#flushEvents());
-    let list = this.#events;
-    for (let i = 0; i < events.length; i++) list = list.append(events[i]!);
-    this.#events = list;
-    this.#eventsRevision = revision;
+    if (this.#batch !== undefined) {
+      this.#batch.deliveries = this.#batch.deliveries.append(events);
+      return;
+    }
+    const batch = { deliveries: noDeliveries.append(events) };
+    const rewinds = this.#rewinds;
+    this.#batch = batch;
+    this.#enqueue(() => {
+      noDeliveries.clearSuccessors();
+      if (this.#batch === batch) this.#batch = undefined;
+      if (rewinds !== this.#rewinds) return;
+      const all = eventsOf(batch.deliveries);
+      this.#consumer.events(all, all[all.length - 1]!.modRevision as Revision);
+    });
   }
 
-  #flushEvents(): void {
-    const { items } = this.#events;
-    this.#events = noEvents;
-    noEvents.clearSuccessors();
-    if (items.length > 0) this.#consumer.events(items, must(this.#eventsRevision));
+  #enqueuePart(step: Step): void {
+    if (this.#closed) return;
+    const rewinds = this.#rewinds;
+    this.#batch = undefined;
+    this.#enqueue(() => {
+      if (rewinds === this.#rewinds) step();
+    });
   }
 
   #end(end: { readonly compactRevision?: Revision; readonly reason: string }): void {

@@ -2,10 +2,12 @@ import type { Store } from '../../mvcc/store.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { FaultPoints } from '../../platform/fault-points.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
-import { MemberWatch } from './watch.ts';
+import { MemberWatch, type MemberWatchOwner } from './watch.ts';
 
-/** Unsynced watches catch up in batches of this many revisions, so that other work can run in between. */
-const revisionsPerSyncMax = 1000;
+/**
+ * Unsynced watches catch up in steps of about this many records or KiB, so that other work can run in between.
+ */
+const costPerSyncMax = 1000;
 /** How long fault injection holds watches back. */
 const holdMillis = 20;
 
@@ -14,10 +16,25 @@ export class MemberWatches {
   readonly #clock: Clock;
   readonly #faults: FaultPoints;
   readonly #watches = new Set<MemberWatch>();
+  /** The watches with a progress notification that could not be sent yet. */
+  readonly #awaitingProgress = new Set<MemberWatch>();
+  /** The store revision at which to check them again. */
+  #progressRevision = Infinity;
   #store: Store;
   #catchingUp = false;
   /** The reason for closing, once the member has stopped. */
   #closed: string | undefined;
+  readonly #owner: MemberWatchOwner = {
+    ended: (watch) => {
+      this.#watches.delete(watch);
+      this.#awaitingProgress.delete(watch);
+    },
+    behind: () => this.#catchUp(),
+    awaitsProgress: (watch) => {
+      this.#awaitingProgress.add(watch);
+      this.#progressRevision = Math.min(this.#progressRevision, watch.progressRevision ?? Infinity);
+    },
+  };
 
   constructor({ clock, faults }: { readonly clock: Clock; readonly faults: FaultPoints }, store: Store) {
     this.#clock = clock;
@@ -26,10 +43,7 @@ export class MemberWatches {
   }
 
   open(request: WatchRequest, events: WatchEvents): Watch {
-    const watch = new MemberWatch(this.#store, request, events, {
-      ended: (ended) => this.#watches.delete(ended),
-      behind: () => this.#catchUp(),
-    });
+    const watch = new MemberWatch(this.#store, request, events, this.#owner);
     if (this.#closed !== undefined) {
       watch.close(this.#closed);
       return watch;
@@ -47,15 +61,29 @@ export class MemberWatches {
     this.#catchUp();
   }
 
-  /** Sends the progress notifications that have become possible. Called after entries are applied. */
+  /**
+   * Sends the progress notifications that have become possible, and continues the deliveries that were too
+   * large to finish at once. Called after entries are applied.
+   */
   progress(): void {
-    for (const watch of this.#watches) watch.progressIfSynced();
+    if (this.#store.revision >= this.#progressRevision) this.#sendProgress();
     if (this.#faults.rare('watch.behind')) this.#fallBehind();
+    if (this.#store.hasUnsyncedWatchers) this.#catchUp();
   }
 
   close(reason: string): void {
     this.#closed = reason;
     for (const watch of this.#watches) watch.close(reason);
+  }
+
+  #sendProgress(): void {
+    this.#progressRevision = Infinity;
+    for (const watch of this.#awaitingProgress) {
+      watch.progressIfSynced();
+      const revision = watch.progressRevision;
+      if (revision === undefined) this.#awaitingProgress.delete(watch);
+      else this.#progressRevision = Math.min(this.#progressRevision, revision);
+    }
   }
 
   /** Injects a fault: holds all watches briefly, so that they have to catch up from the store. */
@@ -73,9 +101,9 @@ export class MemberWatches {
     this.#clock.setTimer(0, () => {
       this.#catchingUp = false;
       if (this.#closed !== undefined) return;
-      const more = this.#store.syncWatchers(revisionsPerSyncMax);
+      this.#store.syncWatchers(costPerSyncMax);
+      this.#progressRevision = 0;
       this.progress();
-      if (more) this.#catchUp();
     });
   }
 }

@@ -75,13 +75,26 @@ export function serveEtcdLink(
         case 'watch': {
           const { id } = message;
           watchCounters?.started.add();
+          let hasParts = false;
           watches.set(
             id,
             client.watch(message.request, {
               created: (revision) => send({ type: 'watch-created', id, revision }),
               // The store's events have getters, which would be lost in serialization.
-              events: (events, revision) =>
-                send({ type: 'watch-events', id, events: events.map(toPlainEvent), revision }),
+              events: (events, revision) => {
+                hasParts = false;
+                send({ type: 'watch-events', id, events: events.map(toPlainEvent), revision });
+              },
+              parts: {
+                add: (events) => {
+                  hasParts = true;
+                  send({ type: 'watch-part', id, events: events.map(toPlainEvent) });
+                },
+                discard: () => {
+                  if (hasParts) send({ type: 'watch-discard', id });
+                  hasParts = false;
+                },
+              },
               progress: (revision) => send({ type: 'watch-progress', id, revision }),
               closed: (end) => {
                 forgetWatch(id);

@@ -1,6 +1,5 @@
 import type { Timer } from '../../platform/clock.ts';
-import { emptyBytes } from '../../base/bytes.ts';
-import { varintBytes } from '../../base/protobuf.ts';
+import { inMicrotask } from '../../base/microtask.ts';
 import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import { endOf, isSingleKey } from '../../mvcc/key-range.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
@@ -17,14 +16,11 @@ import type { MemberWatch } from '../member/watch.ts';
 import type { RequestAuth } from '../member/request.ts';
 import type { WatchId } from '../wire/ids.ts';
 import { decodeWatchRequest, type WatchCall } from '../wire/requests.ts';
-import {
-  encodeEvents,
-  encodeWatchHead,
-  encodeWatchNotice,
-  type WatchResponseHead,
-} from '../wire/responses.ts';
+import { encodeWatchHead, encodeWatchNotice, type WatchResponseHead } from '../wire/responses.ts';
 import { requiresLeader } from './leader.ts';
+import { PacedTasks } from './paced-tasks.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
+import { SharedEncoding, WatchBatch } from './watch-batch.ts';
 
 /** Go's names for the codes that appear in the cancel reason of a rejected watch. */
 const goCodes: Readonly<Record<string, string>> = {
@@ -43,38 +39,17 @@ const fragmentOverheadBytes = 512 * 1024;
 /** Returns the methods of etcdserverpb.Watch. */
 export function watchService(context: ServiceContext): GrpcMethods {
   const shared = new SharedEncoding();
-  return new Map([
-    ['/etcdserverpb.Watch/Watch', { open: (call: ServerCall) => new WatchStream(context, shared, call) }],
-  ]);
-}
-
-/**
- * Caches the encoding of the last batch of events, because all watchers of one prefix receive the same batch.
- */
-class SharedEncoding {
-  #events: readonly Event[] = [];
-  #encoded: Uint8Array = emptyBytes;
-
-  of(events: readonly Event[]): Uint8Array {
-    if (!sameEvents(events, this.#events)) {
-      this.#events = events;
-      this.#encoded = encodeEvents(events as readonly StoreEvent[]);
-    }
-    return this.#encoded;
-  }
-}
-
-function sameEvents(a: readonly Event[], b: readonly Event[]): boolean {
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
-  return true;
+  const tasks = new PacedTasks(context.member.platform.clock);
+  const open = (call: ServerCall): WatchStream => new WatchStream(context, shared, tasks, call);
+  return new Map([['/etcdserverpb.Watch/Watch', { open }]]);
 }
 
 interface StreamWatch {
   readonly watch: MemberWatch;
   readonly startRevision: number;
   readonly fragment: boolean;
+  /** The parts of the delivery in progress. */
+  batch: WatchBatch | undefined;
   progressTimer: Timer | undefined;
   /** Whether events were sent since the progress timer last fired. */
   busy: boolean;
@@ -85,21 +60,30 @@ interface StreamWatch {
   compacted: boolean;
 }
 
-/** One Watch call. Its watches share the stream's flow control. */
+/**
+ * One Watch call. Its watches share the stream's flow control: while the client does not read, a watch that
+ * has new events is paused, and reads them from the store later. Watches without events stay synced.
+ */
 class WatchStream implements CallEvents {
   readonly #context: ServiceContext;
   readonly #shared: SharedEncoding;
+  readonly #tasks: PacedTasks;
   readonly #call: ServerCall;
   readonly #watches = new Map<WatchId, StreamWatch>();
+  readonly #paused = new Set<StreamWatch>();
   #nextId = 0;
-  #paused = false;
+  /** Whether the call has signalled backpressure. */
+  #isFull = false;
+  /** The events that have just filled the queue. Other watches still send them, because they share them. */
+  #queuedEvents: readonly Event[] | undefined;
   #ended = false;
   #leaderTimer: Timer | undefined;
   #leaderless = 0;
 
-  constructor(context: ServiceContext, shared: SharedEncoding, call: ServerCall) {
+  constructor(context: ServiceContext, shared: SharedEncoding, tasks: PacedTasks, call: ServerCall) {
     this.#context = context;
     this.#shared = shared;
+    this.#tasks = tasks;
     this.#call = call;
     if (context.member.learner) this.#end(notSupportedForLearnerError());
     if (this.#ended || !requiresLeader(call)) return;
@@ -142,9 +126,10 @@ class WatchStream implements CallEvents {
   }
 
   drained(): void {
-    if (!this.#paused) return;
-    this.#paused = false;
-    for (const { watch, compacted } of this.#watches.values()) if (!compacted) watch.resume();
+    if (!this.#isFull) return;
+    this.#isFull = false;
+    for (const { watch } of this.#paused) this.#tasks.run(() => watch.resume());
+    this.#paused.clear();
   }
 
   #create(request: WatchCall & { readonly type: 'create' }): void {
@@ -187,6 +172,10 @@ class WatchStream implements CallEvents {
       {
         created: (revision) => this.#notify(revision, { watchId: id, created: true }),
         events: (events) => this.#sendEvents(id, events),
+        parts: {
+          add: (events) => void this.#collect(entry, events),
+          discard: () => void (entry.batch = undefined),
+        },
         progress: (revision) => this.#notify(revision, { watchId: id }),
         closed: ({ compactRevision, reason }) => this.#closed(id, compactRevision, reason),
       },
@@ -195,12 +184,12 @@ class WatchStream implements CallEvents {
       watch,
       startRevision,
       fragment,
+      batch: undefined,
       progressTimer: undefined,
       busy: false,
       compacted: false,
     };
     this.#watches.set(id, entry);
-    if (this.#paused) watch.pause();
     if (request.progressNotify) this.#scheduleProgress(entry);
   }
 
@@ -225,49 +214,61 @@ class WatchStream implements CallEvents {
       return;
     }
     entry.compacted = true;
+    entry.batch = undefined;
+    this.#paused.delete(entry);
     entry.progressTimer?.cancel();
     this.#notify(0, { watchId: id, canceled: true, compactRevision });
   }
 
   #drop(id: WatchId, entry: StreamWatch): void {
     this.#watches.delete(id);
+    this.#paused.delete(entry);
     entry.progressTimer?.cancel();
     entry.watch.cancel();
   }
 
-  #sendEvents(id: WatchId, events: readonly Event[]): void {
-    const entry = this.#watches.get(id);
-    if (entry === undefined) return;
-    entry.busy = true;
-    if (entry.fragment) {
+  /** Adds events to the watch's batch and returns it, or pauses the watch if the client is not reading. */
+  #collect(entry: StreamWatch, events: readonly Event[]): WatchBatch | undefined {
+    if (this.#ended) return undefined;
+    const stored = events as readonly StoreEvent[];
+    if (entry.batch === undefined) {
+      if (this.#isFull && events !== this.#queuedEvents) {
+        entry.watch.rewind(stored[0]!.modRevision);
+        this.#paused.add(entry);
+        return undefined;
+      }
       const { requestBytesMax } = this.#context.options;
-      const parts = splitFragments(events as readonly StoreEvent[], requestBytesMax + fragmentOverheadBytes);
-      for (const [i, part] of parts.entries()) this.#sendBatch(id, part, i < parts.length - 1);
-    } else this.#sendBatch(id, events, false);
+      entry.batch = new WatchBatch(entry.fragment ? requestBytesMax + fragmentOverheadBytes : Infinity);
+    }
+    entry.batch.add(stored, this.#shared.of(stored));
+    return entry.batch;
   }
 
-  #sendBatch(id: WatchId, events: readonly Event[], fragment: boolean): void {
+  #sendEvents(id: WatchId, events: readonly Event[]): void {
+    const entry = this.#watches.get(id);
+    const fragments = entry && this.#collect(entry, events)?.fragments;
+    if (entry === undefined || fragments === undefined) return;
+    entry.batch = undefined;
+    entry.busy = true;
     const { header, member } = this.#context;
     const fields = { revision: member.store.revision, raftTerm: member.term };
-    const head = encodeWatchHead(header, fields, id, fragment);
-    const encoded = this.#shared.of(events);
-    this.#sent(this.#call.send({ pieces: [head, encoded], length: head.length + encoded.length }));
+    for (let i = 0; i < fragments.length; i++) {
+      const { pieces, length } = fragments[i]!;
+      const head = encodeWatchHead(header, fields, id, i < fragments.length - 1);
+      if (this.#call.send({ pieces: [head, ...pieces], length: head.length + length }) || this.#isFull)
+        continue;
+      this.#isFull = true;
+      this.#queuedEvents = events;
+      // The events must not stay in memory for a client that never reads.
+      inMicrotask(() => (this.#queuedEvents = undefined));
+    }
   }
 
   #notify(revision: number, head: WatchResponseHead): void {
     if (this.#ended) return;
     const { header, member } = this.#context;
-    this.#sent(this.#call.send(encodeWatchNotice(header, { revision, raftTerm: member.term }, head)));
-  }
-
-  /**
-   * Pauses all watches on backpressure. A slow client later catches up from the store, so nothing is buffered
-   * for it.
-   */
-  #sent(accepted: boolean): void {
-    if (accepted || this.#paused || this.#ended) return;
-    this.#paused = true;
-    for (const { watch } of this.#watches.values()) watch.pause();
+    if (!this.#call.send(encodeWatchNotice(header, { revision, raftTerm: member.term }, head)))
+      this.#isFull = true;
   }
 
   /**
@@ -315,25 +316,6 @@ class WatchStream implements CallEvents {
   #finish(): void {
     this.#ended = true;
     this.#leaderTimer?.cancel();
-    for (const [id, entry] of this.#watches) this.#drop(id, entry);
+    for (const [id, entry] of this.#watches) this.#tasks.run(() => this.#drop(id, entry));
   }
-}
-
-/** Splits events into fragments of at most `bytesMax` encoded bytes. Each fragment has at least one event. */
-function splitFragments(events: readonly StoreEvent[], bytesMax: number): StoreEvent[][] {
-  const parts: StoreEvent[][] = [];
-  let part: StoreEvent[] = [];
-  let bytes = 0;
-  for (const event of events) {
-    const length = event.encoded.length + 1 + varintBytes(event.encoded.length);
-    if (part.length > 0 && bytes + length > bytesMax) {
-      parts.push(part);
-      part = [];
-      bytes = 0;
-    }
-    part.push(event);
-    bytes += length;
-  }
-  parts.push(part);
-  return parts;
 }

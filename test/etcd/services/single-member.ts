@@ -8,7 +8,7 @@ import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../../../src/etcd/client/client.ts';
 import type { EtcdServer, ProposeOptions } from '../../../src/etcd/member/etcd-server.ts';
-import { MemberWatch } from '../../../src/etcd/member/watch.ts';
+import { MemberWatches } from '../../../src/etcd/member/watches.ts';
 import type { MessageType } from '../../../src/grpc/message-type.ts';
 import type { Applied, Request } from '../../../src/etcd/member/request.ts';
 import { authService } from '../../../src/etcd/services/auth.ts';
@@ -24,6 +24,7 @@ import type { GrpcMethods, ServerCall, StreamingMethod, UnaryMethod } from '../.
 import { type GrpcStatus, okStatus } from '../../../src/grpc/status.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
+import { noFaultPoints } from '../../../src/platform/fault-points.ts';
 import { OsClock } from '../../../src/platform/os/os-clock.ts';
 import { OsRandom } from '../../../src/platform/os/os-random.ts';
 import { index, memberId, term } from '../../../src/raft/types.ts';
@@ -43,11 +44,13 @@ export class SingleMember {
   readonly quotaBytes = 0;
   readonly electionTimeoutMillis = 1000;
   readonly #state: StateMachine;
+  readonly #watches: MemberWatches;
 
   constructor() {
     const backend = new MemoryBackend();
     writeApplied(backend, { index: index(0), term: term(0), confState });
     this.#state = new StateMachine(backend);
+    this.#watches = new MemberWatches({ clock: this.platform.clock, faults: noFaultPoints }, this.store);
   }
 
   get store(): StateMachine['store'] {
@@ -67,6 +70,7 @@ export class SingleMember {
     const next = index(this.applied + 1);
     const result = apply(this.#state, request, auth, { index: next, term: this.term });
     this.#state.advance({ type: 'normal', index: next, term: this.term, data: new Uint8Array(0) }, confState);
+    this.#watches.progress();
     if (!result.ok) throw result.error;
     return result.value as Applied<R>;
   }
@@ -76,9 +80,7 @@ export class SingleMember {
   }
 
   watch(request: WatchRequest, events: WatchEvents): Watch {
-    const watch = new MemberWatch(this.store, request, events, { ended: () => {}, behind: () => {} });
-    while (this.store.syncWatchers());
-    return watch;
+    return this.#watches.open(request, events);
   }
 
   leaseKeepAlive(lease: LeaseId): Promise<number> {

@@ -1,6 +1,7 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { MemberWatch } from '../../../src/etcd/member/watch.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';
 import { decodeWatchResponse } from '../../../src/etcd/wire/responses.ts';
 import { encodeWatchRequest } from '../../../src/etcd/wire/requests.ts';
@@ -93,5 +94,69 @@ describe('Watch', () => {
     call.send(create(3, 'a', -1));
     const rejection = '-1 created canceled etcdserver: mvcc: required revision has been compacted';
     expect(await received(call)).toEqual([rejection, rejection]);
+  });
+});
+
+describe('a watch stream', () => {
+  test('holds nothing more for a client that does not read, and loses no event', async () => {
+    const services = new TestServices();
+    const call = openWatch(services);
+    for (const [id, key] of ['a', 'b', 'idle'].entries()) call.send(create(id + 1, key));
+    await received(call);
+    call.full = true;
+    for (const key of ['a', 'b', 'a', 'b']) {
+      await put(services, key);
+      await settled();
+    }
+    call.send(progress);
+    expect(await received(call)).toEqual(['1 a@2']);
+    expect(services.member.store.slowWatcherCount).toBe(2);
+    call.full = false;
+    call.drained();
+    await vi.waitFor(() => expect(services.member.store.slowWatcherCount).toBe(0));
+    expect((await received(call)).toSorted()).toEqual(['1 a@4', '2 b@3 b@5']);
+  });
+
+  test('does no work for unrelated watches when a key is put', async () => {
+    const services = new TestServices();
+    const call = openWatch(services);
+    for (let id = 1; id <= 100; id++) call.send(create(id, `k${id}`));
+    await received(call);
+    const methods = ['progressIfSynced', 'pause', 'resume'] as const;
+    const spies = methods.map((method) => vi.spyOn(MemberWatch.prototype, method));
+    call.full = true;
+    await put(services, 'k7');
+    expect(await received(call)).toEqual(['7 k7@2']);
+    call.drained();
+    expect(spies.map(({ mock }) => mock.calls.length)).toEqual([0, 0, 0]);
+    vi.restoreAllMocks();
+  });
+
+  test.each([
+    [false, 1],
+    [true, 2],
+  ])('sends a revision that is read in steps whole (fragment: %s)', async (fragment, responseCount) => {
+    const services = new TestServices();
+    const keys = Array.from({ length: 3000 }, (_, i) => `k${1000 + i}`);
+    for (const key of keys) services.member.store.put({ key, value: new Uint8Array(1000) });
+    const call = openWatch(services);
+    const createRequest = { key: encodeUtf8('k'), rangeEnd: encodeUtf8('l'), prevKv: true, fragment };
+    call.send(pb.WatchRequest.encode({ createRequest }));
+    await received(call);
+    await services.member.propose({ type: 'delete-range', request: { key: 'k', rangeEnd: 'l' } });
+    await vi.waitFor(() => expect(call.messages.length).toBe(responseCount), { timeout: 20_000 });
+    const responses = call.messages.map((bytes) => decodeWatchResponse(bytes));
+    expect(responses.map((response) => response.fragment)).toEqual(fragment ? [true, false] : [false]);
+    expect(responses.flatMap(({ events }) => events.map(({ prevKv }) => prevKv?.key))).toEqual(keys);
+    if (fragment) expect(Math.abs(call.messages[0]!.length - 2_097_152)).toBeLessThan(1100);
+  });
+
+  test('cancels a burst of watches in several steps', async () => {
+    const services = new TestServices();
+    const call = openWatch(services);
+    for (let id = 1; id <= 6000; id++) call.send(create(id, 'a'));
+    call.cancel();
+    expect(services.member.store.watcherCount).toBe(1000);
+    await vi.waitFor(() => expect(services.member.store.watcherCount).toBe(0));
   });
 });
