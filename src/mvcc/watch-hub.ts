@@ -303,6 +303,8 @@ export class WatchHub {
   #read(group: WatchGroup, costMax: number): void {
     const end = this.#source.revision() + 1;
     const held = this.#holds(group);
+    // The step that completes a large revision ends with it, so that one delivery never has two of them.
+    const startedInside = group.sub > 0;
     let cost = 0;
     const readPrevious: ReadPrevious = (key, main) => {
       const kv = this.#source.kvAt(key, main - 1, held);
@@ -318,7 +320,7 @@ export class WatchHub {
         this.#unlist(other);
         other.moveTo(group);
       }
-      return cost < costMax;
+      return cost < costMax && !startedInside;
     };
     // A step of a very large group still covers several records, so that they are delivered together.
     const matchCost = 1 / Math.max(matchesPerCost, group.size / matchesPerCost);
