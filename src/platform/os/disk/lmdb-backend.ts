@@ -25,12 +25,12 @@ import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
 import { Format } from '../../../base/format.ts';
-import { compareStrings } from '../../../base/order.ts';
 import type { Backend, Backends, BackendView, VisitRecord } from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
 
 import type { DiskLock } from '../../disk.ts';
 import { DiskError } from '../../errors.ts';
+import { Block, blockPosition, scanBlocks } from './lmdb-block-list.ts';
 import { BlockReader, encodeBlocks } from './lmdb-block.ts';
 import type { RevisionRecord } from './lmdb-block.ts';
 import {
@@ -44,6 +44,7 @@ import {
   type Counts,
   type Environment,
 } from './lmdb-environment.ts';
+import { LmdbView, valuesOf } from './lmdb-view.ts';
 import { OsDisk } from './os-disk.ts';
 
 export interface LmdbBackendOptions {
@@ -67,24 +68,6 @@ const cachedBytesMax = 4 * 1024 * 1024;
 /** The layout of the LMDB environment. Each transaction stores the version in `counts`. */
 const backendFormat = new Format<Environment>('backend format', 1, []);
 const formatVersion = backendFormat.version;
-
-/** An immutable run of consecutive records (L2). */
-class Block {
-  /** The block's first revision, which is its key. */
-  readonly main: number;
-  readonly sub: number;
-  /** The block's contents, while they are in the heap. */
-  bytes: Uint8Array | undefined;
-  /** One byte per record, set to 1 if the record was deleted since the last seal. */
-  dead: Uint8Array | undefined;
-  deadCount = 0;
-
-  constructor(main: number, sub: number, bytes?: Uint8Array) {
-    this.main = main;
-    this.sub = sub;
-    this.bytes = bytes;
-  }
-}
 
 /** A record that is not in a block yet. */
 interface TailRecord extends RevisionRecord {
@@ -685,129 +668,6 @@ export class LmdbBackend implements Backend {
     }
     return bytes;
   }
-}
-
-/**
- * A point-in-time view (L2). It reads pending blocks from memory and the others through a read transaction.
- */
-class LmdbView implements BackendView {
-  readonly #blocks: readonly Block[];
-  readonly #pending: ReadonlyMap<Block, Uint8Array>;
-  readonly #values: ReadonlyMap<string, Uint8Array>;
-  readonly #transaction: Transaction;
-  readonly #read: (block: Block, transaction: Transaction) => Uint8Array;
-  readonly #onClose: () => void;
-  #closed = false;
-
-  constructor(
-    blocks: readonly Block[],
-    pending: ReadonlyMap<Block, Uint8Array>,
-    values: ReadonlyMap<string, Uint8Array>,
-    transaction: Transaction,
-    read: (block: Block, transaction: Transaction) => Uint8Array,
-    onClose: () => void,
-  ) {
-    this.#onClose = onClose;
-    this.#blocks = blocks;
-    this.#pending = pending;
-    this.#values = values;
-    this.#transaction = transaction;
-    this.#read = read;
-  }
-
-  get(main: number, sub: number): Uint8Array | undefined {
-    const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
-    if (block === undefined) return undefined;
-    const reader = this.#reader(block);
-    const i = reader.find(main, sub);
-    return i === undefined ? undefined : reader.copy(i);
-  }
-
-  scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
-    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, visit);
-  }
-
-  value(name: string): Uint8Array | undefined {
-    return this.#values.get(name);
-  }
-
-  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[] {
-    return valuesOf(this.#values, prefix);
-  }
-
-  close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
-    this.#transaction.done();
-    this.#onClose();
-  }
-
-  #reader(block: Block): BlockReader {
-    assert(!this.#closed, 'read of a closed view');
-    return new BlockReader(this.#pending.get(block) ?? this.#read(block, this.#transaction));
-  }
-}
-
-const guessedBlocksMin = 64;
-const guessError = 8;
-
-/**
- * Returns the position of the last block that starts at or before the revision, or -1. No other block can
- * contain the revision.
- */
-function blockPosition(blocks: readonly Block[], main: number, sub: number): number {
-  let low = 0;
-  let high = blocks.length;
-  if (high > guessedBlocksMin) {
-    // Revisions are almost evenly distributed, so interpolation usually narrows the search to a few blocks
-    // and avoids cache misses.
-    const first = blocks[0]!.main;
-    const guess = Math.floor(((main - first) / (blocks[high - 1]!.main - first)) * (high - 1));
-    const below = guess - guessError;
-    const above = guess + guessError;
-    if (below > 0 && below < high && blocks[below]!.main < main) low = below;
-    if (above >= 0 && above < high && blocks[above]!.main > main) high = above;
-  }
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const block = blocks[middle]!;
-    if (block.main < main || (block.main === main && block.sub <= sub)) low = middle + 1;
-    else high = middle;
-  }
-  return low - 1;
-}
-
-/** Visits the records in a range. Returns false if `visit` stopped the scan. */
-function scanBlocks(
-  blocks: readonly Block[],
-  readerOf: (block: Block) => BlockReader,
-  fromMain: number,
-  fromSub: number,
-  endMain: number,
-  visit: VisitRecord,
-): boolean {
-  for (
-    let position = Math.max(0, blockPosition(blocks, fromMain, fromSub));
-    position < blocks.length;
-    position++
-  ) {
-    const block = blocks[position]!;
-    if (block.main >= endMain) return true;
-    const reader = readerOf(block);
-    for (let i = reader.search(fromMain, fromSub); i < reader.count; i++) {
-      const main = reader.main(i);
-      if (main >= endMain) return true;
-      if (block.dead?.[i] !== 1 && visit(main, reader.sub(i), reader.record(i)) === false) return false;
-    }
-  }
-  return true;
-}
-
-function valuesOf(
-  values: ReadonlyMap<string, Uint8Array>,
-  prefix: string,
-): (readonly [name: string, value: Uint8Array])[] {
-  return [...values].filter(([name]) => name.startsWith(prefix)).toSorted(([a], [b]) => compareStrings(a, b));
 }
 
 function setOrDelete(
