@@ -16,6 +16,7 @@ import { pathToFileURL } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
+import type { Backend, BackendReader } from '../../src/mvcc/backend.ts';
 import { DiskError } from '../../src/platform/errors.ts';
 import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
 import { backendCompliance } from './backend.compliance.ts';
@@ -181,6 +182,63 @@ describe('LMDB on a real disk', () => {
     await Promise.all([backend.rewrite(), backend.close()]);
     expect(readdirSync(`${directory}/db`).filter((name) => name.startsWith('copy'))).toEqual([]);
     expect(await check()).toBe(step);
+  });
+
+  it('includes later deletions in a rewrite that is requested during another', async () => {
+    const backend = await new LmdbBackends().open(`${directory}/db`);
+    for (let main = 1; main <= 400; main++) backend.put(main, 0, new Uint8Array(10_000));
+    backend.commit();
+    const first = backend.rewrite();
+    while (!existsSync(`${directory}/db/copy.mdb`)) await new Promise((resolve) => setImmediate(resolve));
+    for (let main = 1; main < 400; main++) backend.delete(main, 0);
+    backend.commit();
+    await Promise.all([first, backend.rewrite()]);
+    expect(backend.fileBytes).toBeLessThan(100_000);
+    expect(backend.recordCount).toBe(1);
+    await backend.close();
+  });
+
+  it('hides a large step from views and from the disk until it is committed (B1 to B3)', async () => {
+    const count = 5000;
+    const recordsOf = (reader: BackendReader): string[] => {
+      const found: string[] = [];
+      reader.scan(
+        0,
+        Infinity,
+        (main, sub, record) => void found.push(`${main}.${sub} ${decodeUtf8(record)}`),
+      );
+      return found;
+    };
+    const large = Array.from({ length: count }, (_, sub) => `3.${sub} t${sub}`).toSpliced(7, 1);
+    const writeLargeStep = (backend: Backend): void => {
+      backend.delete(1, 0);
+      for (let sub = 0; sub < count; sub++) backend.put(3, sub, encodeUtf8(`t${sub}`));
+      backend.delete(3, 7);
+    };
+    let backend = await new LmdbBackends().open(`${directory}/db`);
+    backend.put(1, 0, encodeUtf8('one'));
+    backend.put(2, 0, encodeUtf8('two'));
+    backend.commit();
+    writeLargeStep(backend);
+    expect(recordsOf(backend)).toEqual(['2.0 two', ...large]);
+    expect(decodeUtf8(backend.get(3, 1500)!)).toBe('t1500');
+    expect(recordsOf(backend.view())).toEqual(['1.0 one', '2.0 two']);
+    await backend.flush();
+    expect(backend.pendingBytes).toBe(0);
+    await backend.close();
+
+    backend = await new LmdbBackends().open(`${directory}/db`);
+    expect(recordsOf(backend)).toEqual(['1.0 one', '2.0 two']);
+    writeLargeStep(backend);
+    await backend.rewrite();
+    backend.commit();
+    expect(recordsOf(backend.view())).toEqual(['2.0 two', ...large]);
+    await backend.close();
+
+    backend = await new LmdbBackends().open(`${directory}/db`);
+    expect(recordsOf(backend)).toEqual(['2.0 two', ...large]);
+    expect(backend.recordCount).toBe(count);
+    await backend.close();
   });
 
   it('reports a full disk, and retains what it had flushed', async () => {

@@ -4,7 +4,8 @@
  * Records are packed into blocks, each of which is one LMDB value (see lmdb-block.ts). The heap holds
  * only each block's first revision, and contents are read from LMDB's pages. Data that is not durable yet is
  * held in memory and read from there: the uncommitted step, the tail of records that are not in a block yet,
- * and the blocks that are being written. LMDB writes transactions on its own thread.
+ * and the blocks that are being written. LMDB writes transactions on its own thread. A large step is packed
+ * into blocks while it grows, so that neither its commit nor its write does work per record.
  *
  * LmdbBackends is the only entry point. A directory is open in at most one backend and one process.
  *
@@ -18,6 +19,7 @@
  */
 
 import { renameSync, statSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 
 import type { Transaction } from 'lmdb';
 
@@ -131,7 +133,10 @@ export class LmdbBackend implements Backend {
   /** The changes of the current, uncommitted step. */
   readonly #stepDeletes = new Map<number, Set<number>>();
   readonly #stepValues = new Map<string, Uint8Array | undefined>();
+  /** The blocks that hold only records of this step. They are the last of `#blocks`. */
+  readonly #stepBlocks: BlockWrite[] = [];
   #stepOperations = 0;
+  #stepBytes = 0;
 
   /** Changes that are committed but not yet packed into blocks. */
   #openOperations = 0;
@@ -155,7 +160,7 @@ export class LmdbBackend implements Backend {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Durable blocks whose bytes are still in the heap, oldest first. */
-  readonly #cached: Block[] = [];
+  readonly #cached: { readonly block: Block; readonly length: number }[] = [];
   #cachedBytes = 0;
   /** The most recently read block, cached because scans and deletions are sequential. */
   #last: { readonly block: Block; readonly reader: BlockReader } | undefined;
@@ -169,6 +174,8 @@ export class LmdbBackend implements Backend {
   /** The open views, each with a promise that resolves when it is closed. */
   readonly #views = new Map<BackendView, Promise<void>>();
   #rewriting: Promise<void> | undefined;
+  /** The rewrite that starts after the current one, for callers that need later deletions included. */
+  #nextRewrite: Promise<void> | undefined;
   /** While the file is being copied, no transaction starts. */
   #isCopying = false;
   #lastMain = -1;
@@ -196,7 +203,7 @@ export class LmdbBackend implements Backend {
     return this.#recordCount;
   }
 
-  /** The size of the data that is not durable yet. */
+  /** The size of the committed data that is not durable yet. */
   get pendingBytes(): number {
     return this.#openBytes + this.#waitingBytes + this.#writingBytes;
   }
@@ -262,8 +269,9 @@ export class LmdbBackend implements Backend {
     const bytes = record.length + recordKeyBytes;
     this.#liveBytes += bytes;
     this.#recordCount++;
-    this.#openBytes += bytes;
+    this.#stepBytes += bytes;
     this.#stepOperations++;
+    if (this.#tail.length - this.#tailCommitted >= tailRecordsMax) this.#packStep();
   }
 
   delete(main: number, sub: number): void {
@@ -282,7 +290,7 @@ export class LmdbBackend implements Backend {
     if (old !== undefined) this.#liveBytes -= name.length + old.length;
     if (value !== undefined) {
       this.#liveBytes += name.length + value.length;
-      this.#openBytes += name.length + value.length;
+      this.#stepBytes += name.length + value.length;
     }
     this.#stepValues.set(name, value);
     this.#stepOperations++;
@@ -292,8 +300,11 @@ export class LmdbBackend implements Backend {
     if (this.#stepOperations === 0) return;
     assert(this.#closing === undefined, 'commit to a closed backend');
     this.#openOperations += this.#stepOperations;
+    this.#openBytes += this.#stepBytes;
     this.#stepOperations = 0;
+    this.#stepBytes = 0;
     this.#finished++;
+    if (this.#stepBlocks.length > 0) this.#blockWrites = this.#blockWrites.concat(this.#stepBlocks.splice(0));
     this.#tailCommitted = this.#tail.length;
     for (const [main, subs] of this.#stepDeletes) for (const sub of subs) this.#markDeleted(main, sub);
     this.#stepDeletes.clear();
@@ -328,7 +339,7 @@ export class LmdbBackend implements Backend {
     environment.root.resetReadTxn();
     const closed = deferred<void>();
     const view: LmdbView = new LmdbView(
-      this.#blocks.slice(),
+      this.#blocks.slice(0, this.#blocks.length - this.#stepBlocks.length),
       pending,
       new Map(this.#values),
       environment.root.useReadTransaction(),
@@ -343,30 +354,54 @@ export class LmdbBackend implements Backend {
   }
 
   rewrite(): Promise<void> {
-    this.#rewriting ??= this.#rewrite().finally(() => {
-      this.#rewriting = undefined;
-    });
-    return this.#rewriting;
+    if (this.#rewriting === undefined) {
+      this.#rewriting = this.#rewrite().finally(() => {
+        this.#rewriting = undefined;
+      });
+      return this.#rewriting;
+    }
+    const startNext = (): Promise<void> => {
+      this.#nextRewrite = undefined;
+      return this.rewrite();
+    };
+    this.#nextRewrite ??= this.#rewriting.then(startNext, startNext);
+    return this.#nextRewrite;
   }
 
-  /** Reads continue from the old file during the copy, and commits wait in memory. */
   async #rewrite(): Promise<void> {
     await this.flush();
-    const old = this.#environment;
+    // The file system frees the old file when its last descriptor is closed, which takes long for a large
+    // file. This descriptor is closed last, on another thread. The rewrite also works without it.
+    const oldFile = await open(`${this.#directory}/${dataFile}`).catch(() => undefined);
+    try {
+      const old = this.#environment;
+      if (!(await this.#switchToCopy())) return;
+      await Promise.all(this.#views.values());
+      await old.root.close();
+    } finally {
+      await oldFile?.close();
+    }
+    if (this.#error !== undefined) throw this.#error;
+  }
+
+  /**
+   * Reads continue from the old file during the copy, and commits wait in memory. Returns false if the
+   * backend was closed first.
+   */
+  async #switchToCopy(): Promise<boolean> {
+    const isClosing = (): boolean => this.#closing !== undefined;
     this.#isCopying = true;
     try {
       await this.#transaction;
-      if (this.#closing !== undefined) return;
-      const copy = await copyEnvironment(this.#directory, old, () => this.#closing !== undefined);
-      if (copy === undefined) return;
-      await this.#replaceFile(copy);
+      const copy = isClosing()
+        ? undefined
+        : await copyEnvironment(this.#directory, this.#environment, isClosing);
+      if (copy !== undefined) await this.#replaceFile(copy);
+      return copy !== undefined;
     } finally {
       this.#isCopying = false;
       this.#write();
     }
-    await Promise.all(this.#views.values());
-    await old.root.close();
-    if (this.#error !== undefined) throw this.#error;
   }
 
   /** Both files have the same durable state, so a crash may leave either. The copy stays open. */
@@ -442,6 +477,7 @@ export class LmdbBackend implements Backend {
     return low;
   }
 
+  /** Returns the length of a record that is being deleted, or undefined if there is no such record. */
   #recordLength(main: number, sub: number): number | undefined {
     if (this.#isStepDeleted(main, sub)) return undefined;
     const found = this.#tail[this.#tailPosition(main, sub)];
@@ -451,6 +487,8 @@ export class LmdbBackend implements Backend {
     const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
     const reader = this.#reader(block);
+    // The block is about to be marked and repacked, which need not read and verify it again.
+    block.bytes ??= reader.bytes;
     const i = reader.find(main, sub);
     return i === undefined || block.dead?.[i] === 1 ? undefined : reader.recordLength(i);
   }
@@ -465,8 +503,9 @@ export class LmdbBackend implements Backend {
     let block = must(this.#blocks[position]);
     const reader = this.#reader(block);
     if (block.dead === undefined) {
-      // Copy on write, so that open views keep the old block.
-      block = new Block(block.main, block.sub, block.bytes);
+      // Copy on write, so that open views keep the old block. They do not use its bytes.
+      block.bytes = undefined;
+      block = new Block(block.main, block.sub, reader.bytes);
       block.dead = new Uint8Array(reader.count);
       this.#blocks[position] = block;
       this.#last = { block, reader };
@@ -476,12 +515,19 @@ export class LmdbBackend implements Backend {
     block.deadCount++;
   }
 
+  /** Packs the tail, including the records of the current step, whose blocks wait for its commit. */
+  #packStep(): void {
+    this.#seal();
+    this.#pack(this.#tail, this.#blocks, this.#stepBlocks);
+    this.#tail = [];
+  }
+
   /** Packs the changes of committed steps into blocks. */
   #seal(): void {
     if (this.#edited.size > 0) this.#sealEdited();
     if (this.#tailCommitted > 0) {
       const live = this.#tail.slice(0, this.#tailCommitted).filter(({ deleted }) => !deleted);
-      for (const block of this.#pack(live)) this.#blocks.push(block);
+      this.#pack(live, this.#blocks, this.#blockWrites);
       this.#tail = this.#tail.slice(this.#tailCommitted);
       this.#tailCommitted = 0;
     }
@@ -495,39 +541,45 @@ export class LmdbBackend implements Backend {
    * compacted history dense.
    */
   #sealEdited(): void {
+    const old = this.#blocks;
+    const positions = Int32Array.from(this.#edited, ({ main, sub }) =>
+      blockPosition(old, main, sub),
+    ).toSorted();
     const blocks: Block[] = [];
     let survivors: RevisionRecord[] = [];
     const packSurvivors = (): void => {
-      for (const block of this.#pack(survivors)) blocks.push(block);
+      this.#pack(survivors, blocks, this.#blockWrites);
       survivors = [];
     };
-    for (const block of this.#blocks) {
-      if (block.dead === undefined) {
-        if (survivors.length > 0) packSurvivors();
-        blocks.push(block);
-        continue;
-      }
+    let next = 0;
+    for (const position of positions) {
+      if (position > next) packSurvivors();
+      while (next < position) blocks.push(old[next++]!);
+      const block = old[next++]!;
+      const dead = must(block.dead);
       this.#blockWrites.push({ block, bytes: undefined });
-      if (block.deadCount === block.dead.length) continue;
       const reader = this.#reader(block);
+      block.bytes = undefined;
+      if (block.deadCount === dead.length) continue;
       for (let i = 0; i < reader.count; i++) {
-        if (block.dead[i] === 1) continue;
+        if (dead[i] === 1) continue;
         survivors.push({ main: reader.main(i), sub: reader.sub(i), record: reader.record(i) });
       }
     }
     packSurvivors();
-    this.#blocks = blocks;
+    this.#blocks = blocks.concat(old.slice(next));
     this.#edited.clear();
     this.#last = undefined;
   }
 
-  #pack(records: readonly RevisionRecord[]): Block[] {
-    return encodeBlocks(records).map((bytes) => {
+  /** Packs records into new blocks, and appends them to `blocks` and their writes to `writes`. */
+  #pack(records: readonly RevisionRecord[], blocks: Block[], writes: BlockWrite[]): void {
+    for (const bytes of encodeBlocks(records)) {
       const reader = new BlockReader(bytes);
       const block = new Block(reader.main(0), reader.sub(0), bytes);
-      this.#blockWrites.push({ block, bytes });
-      return block;
-    });
+      blocks.push(block);
+      writes.push({ block, bytes });
+    }
   }
 
   #isDue(): boolean {
@@ -595,6 +647,7 @@ export class LmdbBackend implements Backend {
       // If the block was replaced in the meantime, only views use it, and they hold its bytes.
       if (bytes !== undefined) this.#cache(block, bytes);
     }
+    this.#trimCache();
     this.#isWriting = false;
     this.#writing = [];
     this.#writingBytes = 0;
@@ -626,13 +679,16 @@ export class LmdbBackend implements Backend {
   }
 
   #cache(block: Block, bytes: Uint8Array): void {
-    this.#cached.push(block);
+    this.#cached.push({ block, length: bytes.length });
     this.#cachedBytes += bytes.length;
+  }
+
+  #trimCache(): void {
     let drop = 0;
-    while (this.#cachedBytes > cachedBytesMax && drop < this.#cached.length) {
-      const oldest = this.#cached[drop++]!;
-      this.#cachedBytes -= oldest.bytes?.length ?? 0;
-      oldest.bytes = undefined;
+    while (this.#cachedBytes > cachedBytesMax) {
+      const { block, length } = this.#cached[drop++]!;
+      this.#cachedBytes -= length;
+      block.bytes = undefined;
     }
     if (drop > 0) this.#cached.splice(0, drop);
   }

@@ -15,8 +15,9 @@ export const copyFile = 'copy.mdb';
 
 /** The size of the memory map. It reserves address space only; the file grows as needed. */
 const mapBytes = 64 * 1024 ** 3;
-/** The size of one transaction of a copy. */
+/** The limits of one transaction of a copy. The event loop runs between transactions. */
 const copyBatchBytes = 2 * 1024 * 1024;
+const copyBatchEntries = 2000;
 
 /** Totals that are stored with every transaction, because recomputing them at startup would be too slow. */
 export interface Counts {
@@ -76,14 +77,12 @@ export async function copyEnvironment(
       await target.root.batch(() => writes.forEach((write) => void write().catch(() => {})));
       [writes, bytes] = [[], 0];
     };
-    for (const key of Array.from(source.blocks.getKeys(), (one) => Buffer.from(one))) {
-      const block = source.blocks.get(key)!;
-      writes.push(() => target.blocks.put(key, block));
-      bytes += block.length;
-      if (bytes >= copyBatchBytes) await commit();
+    for (const entry of entriesOf(source, target)) {
+      writes.push(entry.write);
+      bytes += entry.bytes;
+      if (bytes >= copyBatchBytes || writes.length >= copyBatchEntries) await commit();
       if (isCancelled()) return undefined;
     }
-    for (const { key, value } of source.values.getRange()) writes.push(() => target.values.put(key, value));
     const counts = source.root.get('counts');
     if (counts !== undefined) writes.push(() => target.root.put('counts', counts));
     await commit();
@@ -100,6 +99,19 @@ export async function copyEnvironment(
       removeCopy(directory);
     }
   }
+}
+
+/** Reads the blocks and values of `source` one by one, each with the function that writes it to `target`. */
+function* entriesOf(
+  source: Environment,
+  target: Environment,
+): Generator<{ readonly bytes: number; readonly write: () => Promise<boolean> }> {
+  for (const { key, value } of source.blocks.getRange()) {
+    const ownKey = Buffer.from(key);
+    yield { bytes: value.length, write: () => target.blocks.put(ownKey, value) };
+  }
+  for (const { key, value } of source.values.getRange())
+    yield { bytes: value.length, write: () => target.values.put(key, value) };
 }
 
 /** Removes what an interrupted or finished copy has left. */
