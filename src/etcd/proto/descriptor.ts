@@ -23,7 +23,8 @@ import {
 
 const EnumValueDescriptorProto = message('google.protobuf.EnumValueDescriptorProto', {
   name: string(1),
-  number: int32(2),
+  // Declared as a oneof member, so that 0 is encoded too. grpcurl rejects a value without a number.
+  number: oneof('_number', int32(2)),
 });
 const EnumDescriptorProto = message('google.protobuf.EnumDescriptorProto', {
   name: string(1),

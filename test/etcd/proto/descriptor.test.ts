@@ -37,6 +37,15 @@ describe('descriptors built from the tables', () => {
     }
   });
 
+  it('give every enum value an explicit number, which grpcurl requires', () => {
+    const values = describeServices(services)
+      .map(({ encoded }) => descriptor.FileDescriptorProto.decode(encoded))
+      .flatMap((file) => [file, ...file.messageType])
+      .flatMap(({ enumType }) => enumType.flatMap(({ value }) => value));
+    expect(values.some(({ number }) => number === 0)).toBe(true);
+    expect(values.filter((value) => !Object.hasOwn(value, 'number'))).toEqual([]);
+  });
+
   it('name every method', () => {
     for (const service of services) {
       const described = root.lookupService(service.name);
