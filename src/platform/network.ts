@@ -1,6 +1,7 @@
 /**
- * A network address. `host` is an IP address or a host name. For a Unix socket, `host` is the absolute path
- * and `port` is 0. Unix sockets can be used to connect byte streams and to serve HTTP.
+ * A network address. `host` is an IP address or a host name. For a Unix socket, `host` is the path, which
+ * starts with `/` or `./`, and `port` is 0. Unix sockets can be used for byte streams and links, and to serve
+ * HTTP.
  */
 export interface Address {
   readonly host: string;
@@ -8,7 +9,7 @@ export interface Address {
 }
 
 export function isUnixSocket(address: Address): boolean {
-  return address.host.startsWith('/');
+  return address.host.startsWith('/') || (address.port === 0 && address.host.startsWith('./'));
 }
 
 /** A listening socket. */

@@ -121,6 +121,17 @@ describe('etcd flags that drydock does not implement', () => {
     ]);
   });
 
+  it('are accepted silently if they are off or empty', () => {
+    const off = ['--enable-v2=false', '--proxy=off', '--enable-pprof=False'];
+    const empty = ['--discovery-srv=', '--discovery', '', '--tls-max-version=', '--config-file='];
+    vi.stubEnv('ETCD_ENABLE_LOG_ROTATION', 'FALSE');
+    for (const name of ['DISCOVERY_TOKEN', 'NAME', 'LOG_LEVEL', 'CLIENT_CERT_AUTH', 'WAL_DIR'])
+      vi.stubEnv(`ETCD_${name}`, '');
+    expect(warningsFor(...off, ...empty)).toEqual([]);
+    expect(read(...empty)).toMatchObject({ name: 'default', 'log-level': 'info', 'wal-dir': undefined });
+    expect(warningsFor('--discovery-dial-timeout=2s', '--proxy-failure-wait=5000')).toHaveLength(2);
+  });
+
   it('are rejected with a reason if the user would rely on them', () => {
     for (const [args, message] of [
       [['--pre-vote=false'], /^--pre-vote false: pre-vote is always enabled/],
@@ -129,7 +140,7 @@ describe('etcd flags that drydock does not implement', () => {
         /^--discovery http:\/\/d: discovery is not supported; list all initial members/,
       ],
       [['--discovery-srv=example.com'], /discovery is not supported/],
-      [['--wal-dir', '/wal'], /mount a disk at DATA-DIR\/wal/],
+      [['--enable-v2'], /^--enable-v2 true: the v2 API is not implemented/],
       [['--socket-reuse-port'], /^--socket-reuse-port true: port sharing is not supported/],
       [['--enable-log-rotation'], /logrotate/],
       [['--experimental-memory-mlock'], /Node cannot lock memory/],
@@ -143,16 +154,15 @@ describe('etcd flags that drydock does not implement', () => {
     });
   });
 
-  it('cover every flag of a real etcd, except those removed in 3.6', requires('etcd'), () => {
+  it('cover every flag of a real etcd', requires('etcd'), () => {
     const etcd = findTool('etcd')!;
     const help = spawnSync(etcd, ['--help'], { encoding: 'utf8' });
     const upstreamFlags = [...`${help.stdout}${help.stderr}`.matchAll(/^ {2}--([a-z0-9-]+)/gm)].map(
       ([, name]) => name!,
     );
     expect(upstreamFlags.length).toBeGreaterThan(100);
-    const removed = /^(proxy|enable-v2|experimental-enable-v2v3)/;
     const unknown = upstreamFlags.filter((name) => withDoubleDashes([`-${name}`])[0] !== `--${name}`);
-    expect(unknown.filter((name) => !removed.test(name))).toEqual([]);
+    expect(unknown).toEqual([]);
   });
 });
 
@@ -174,6 +184,8 @@ strict-reconfig-check: false
 grpc-keepalive-min-time: 7000000000
 watch-progress-notify-interval: 3s
 proxy: 'off'
+enable-v2: false
+wal-dir: /wal
 proxy-failure-wait: 5000
 log-outputs: [stderr, file.log]
 client-transport-security:
@@ -191,6 +203,7 @@ self-signed-cert-validity: 1
     expect(flags).toMatchObject({
       name: 'm1',
       'data-dir': undefined,
+      'wal-dir': '/wal',
       'snapshot-count': '500',
       'strict-reconfig-check': false,
       'grpc-keepalive-min-time': '7000ms',
@@ -210,7 +223,7 @@ self-signed-cert-validity: 1
       ['- a', /expected a mapping of flag names to values/],
       ['name: [', /etcd\.conf\.yml: /],
       ['initial-cluster-state: maybe', /initial-cluster-state is "maybe", expected new or existing/],
-      ['proxy: on', /"proxy" is not a flag of etcd 3\.6/],
+      ['proxy: on', /the v2 proxy is not implemented/],
       ['pre-vote: false', /always enabled/],
     ] as const) {
       expect(() => readFile(text), text).toThrow(message);
@@ -245,12 +258,22 @@ describe('flag values', () => {
       'http://a',
       'http://a:65536',
       'http://a:1/path',
-      'unix://a:1',
+      'unix://',
+      'unix:///',
     ]) {
       expect(() => readUrls('listen-client-urls', invalid)).toThrow(
         /^invalid --listen-client-urls ".*": expected http:/,
       );
     }
+  });
+
+  it('parse the URLs of Unix sockets', () => {
+    const urls = readUrls('f', 'unix://localhost:1,unixs:///run/etcd.sock,unix://./a/b');
+    expect(urls.map(({ secure, address }) => [secure, address.host, address.port])).toEqual([
+      [false, './localhost:1', 0],
+      [true, '/run/etcd.sock', 0],
+      [false, './a/b', 0],
+    ]);
   });
 
   it('parse the initial cluster, with one or more URLs per member', () => {

@@ -17,6 +17,7 @@ export function addEtcdCheckCommand(etcd: Command): void {
       'verify a data directory offline: check every WAL and backend record, and that the two are consistent',
     )
     .argument('<dir>', 'data directory of a stopped member')
+    .option('--wal-dir <dir>', 'directory of the write-ahead log, if the member runs with --wal-dir')
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
@@ -25,9 +26,14 @@ Examples:
   drydock etcd check default.etcd
   drydock etcd check .drydock/server-1/etcd --json`,
     )
-    .action(async (directory: string, options: { json?: boolean }) => {
+    .action(async (directory: string, options: { json?: boolean; walDir?: string }) => {
       const platform = createOsPlatform({ hostname: 'check' });
-      const report = await verifyDataDirectory(platform, new LmdbBackends(), resolve(directory));
+      const report = await verifyDataDirectory(
+        platform,
+        new LmdbBackends(),
+        resolve(directory),
+        options.walDir ? resolve(options.walDir) : undefined,
+      );
       process.stdout.write(
         options.json === true ? `${JSON.stringify(report, null, 2)}\n` : formatReport(report),
       );

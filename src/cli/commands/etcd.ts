@@ -5,7 +5,9 @@ import type { Command } from 'commander';
 import { TokenOptionsError } from '../../etcd/auth/token-options.ts';
 import { EtcdService, type EtcdServiceOptions } from '../../etcd/server/etcd-service.ts';
 import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
+import { defaultWalDirectory } from '../../etcd/storage/durable-log.ts';
 import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
+import { isUnixSocket } from '../../platform/network.ts';
 import { limitHeapGrowth } from '../../platform/os/engine-limits.ts';
 import { OsDisk, withoutSync } from '../../platform/os/disk/os-disk.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -89,8 +91,12 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     }
     return urls[0]!.secure;
   };
-  const clientSecure = isSecure('listen-client-urls', clientUrls);
-  if (clientHttpUrls.some((url) => url.secure !== clientSecure)) {
+  // A Unix socket without TLS may be combined with any scheme, because file permissions protect it.
+  const withoutPlainSockets = (urls: readonly EtcdUrl[]): readonly EtcdUrl[] =>
+    urls.filter(({ secure, address }) => secure || !isUnixSocket(address));
+  const networkUrls = withoutPlainSockets(clientUrls);
+  const clientSecure = isSecure('listen-client-urls', networkUrls.length > 0 ? networkUrls : clientUrls);
+  if (withoutPlainSockets(clientHttpUrls).some((url) => url.secure !== clientSecure)) {
     throw usageError(
       '--listen-client-http-urls and --listen-client-urls must use the same scheme, http or https',
     );
@@ -101,10 +107,11 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     );
   }
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));
+  const walDirectory = resolve(String(flags['wal-dir'] ?? defaultWalDirectory(dataDirectory)));
   const plainDisk = new OsDisk();
   // Check this before --auto-tls writes its certificates into the directory.
   await rejectEtcdDirectory(plainDisk, dataDirectory);
-  const hasData = await Wal.exists(plainDisk, `${dataDirectory}/wal`);
+  const hasData = await Wal.exists(plainDisk, walDirectory);
   const clientTls = clientSecure
     ? await readClientTls(flags, dataDirectory, hostsOf([...clientUrls, ...clientHttpUrls]))
     : undefined;
@@ -118,7 +125,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     ['listen-peer-urls', peerUrls],
   ] as const) {
     for (const { secure: encrypted, text, address } of urls) {
-      if (!encrypted && !isLoopback(address.host)) {
+      if (!encrypted && !isLoopback(address.host) && !isUnixSocket(address)) {
         logger.warn('listening without TLS on a non-loopback address, use https and client certificates', {
           flag,
           url: text,
@@ -137,6 +144,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
     ...readServiceOptions(flags, {
       name,
       dataDirectory,
+      walDirectory,
       hasData,
       clientUrls,
       clientHttpUrls,

@@ -118,8 +118,9 @@ function camelCase(name: string): string {
 
 export function switchValue(name: string, value: unknown): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
-  if (value === 'true' || value === '1') return true;
-  if (value === 'false' || value === '0') return false;
+  // The spellings of Go's strconv.ParseBool.
+  if (/^(1|t|T|true|True|TRUE)$/.test(String(value))) return true;
+  if (/^(0|f|F|false|False|FALSE)$/.test(String(value))) return false;
   throw usageError(`invalid --${name} "${String(value)}": expected true or false`);
 }
 

@@ -18,7 +18,7 @@ import {
   otherMemberError,
   type DataIdentity,
 } from '../storage/data-directory.ts';
-import { DurableLog, type OpenedLog } from '../storage/durable-log.ts';
+import { defaultWalDirectory, DurableLog, type OpenedLog } from '../storage/durable-log.ts';
 import { findEtcdData, rejectEtcdDirectory } from '../storage/foreign-data.ts';
 import { findCluster, queryInitialMembers, type FoundCluster } from '../membership/joining.ts';
 import { withDefaults, type MemberOptions } from './options.ts';
@@ -41,13 +41,13 @@ export interface StartupState extends OpenedLog {
  */
 export async function openMember(platform: Platform, options: MemberOptions): Promise<StartupState> {
   const { cluster, name, backends } = options;
-  const { dataDirectory: directory, segmentBytes, release } = withDefaults(options);
+  const { dataDirectory: directory, walDirectory, segmentBytes, release } = withDefaults(options);
   const forced = options.forceNewCluster === true;
   if ((await findEtcdData(platform.disk, directory)) !== undefined) {
     await rejectEtcdDirectory(platform.disk, directory);
     platform.logger.warn("ignoring etcd's files in the data directory", { directory });
   }
-  const stored = await DurableLog.readIdentity(platform, directory);
+  const stored = await DurableLog.readIdentity(platform, directory, walDirectory);
   if (stored === undefined && forced) {
     throw new DataDirectoryError(`cannot force a new cluster: ${directory} contains no data`);
   }
@@ -63,6 +63,7 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   const initialMembers = initialMembersOfCluster(cluster, identity.clusterId);
   const opened = await DurableLog.open(platform, backends, {
     directory,
+    walDirectory,
     segmentBytes,
     identity,
     initialMembers: initialMembers.some(({ id }) => id === identity.memberId) ? initialMembers : [],
@@ -81,6 +82,15 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
     await closeAndThrow(
       new MemberRemovedError(
         `${directory} belongs to a member that was permanently removed from the cluster: to rejoin, add it again (\`etcdctl member add\`, or \`drydock server --join\`) with a new data directory`,
+      ),
+    );
+  }
+  // Only the log stores the identity, so this is how a log and a backend of different clusters are noticed.
+  const isSeparate = walDirectory !== defaultWalDirectory(directory);
+  if (isSeparate && opened.applied.index > 0 && membership.get(identity.memberId) === undefined) {
+    await closeAndThrow(
+      new DataDirectoryError(
+        `the log in ${walDirectory} belongs to member ${identity.memberId}, which is not a member of the cluster in ${directory}: check --wal-dir and --data-dir`,
       ),
     );
   }

@@ -3,6 +3,7 @@ import type { Address } from '../../platform/network.ts';
 import type { AutoCompaction } from './auto-compaction.ts';
 import { etcdVersion } from '../membership/cluster-version.ts';
 import type { ClusterConfig } from '../membership/cluster.ts';
+import { defaultWalDirectory } from '../storage/durable-log.ts';
 import type { MemberObserver } from './observer.ts';
 
 export interface MemberOptions {
@@ -10,6 +11,8 @@ export interface MemberOptions {
   readonly name: string;
   readonly cluster: ClusterConfig;
   readonly dataDirectory: string;
+  /** The directory of the write-ahead log. Defaults to `wal` in the data directory. */
+  readonly walDirectory?: string;
   readonly backends: Backends;
   /** The addresses on which to accept peers. Defaults to this member's peer address in `cluster`. */
   readonly listenPeer?: readonly Address[];
@@ -81,6 +84,7 @@ export type ResolvedOptions = MemberOptions &
 /** Returns `options` with etcd's defaults filled in. */
 export function withDefaults(options: MemberOptions): ResolvedOptions {
   return {
+    walDirectory: defaultWalDirectory(options.dataDirectory),
     advertiseClientUrls: [],
     peerHints: [],
     tickMillis: 100,

@@ -159,8 +159,13 @@ export function peerOf({ peerUrls, user }: ClusterMember): Peer | undefined {
   return address && { address, user };
 }
 
-/** Parses a URL such as `http://host:port` or `https://[::1]:port`. Returns undefined for any other form. */
+/**
+ * Parses a URL such as `http://host:port`, `https://[::1]:port` or `unix:///run/etcd.sock`. Returns undefined
+ * for any other form. As in etcd, `unix://host:port` is the file `host:port` in the working directory.
+ */
 export function addressOf(url: string): Address | undefined {
+  const path = /^unixs?:\/\/([^\s?#]*[^\s?#/])\/?$/.exec(url)?.[1];
+  if (path !== undefined) return { host: /^\.?\//.test(path) ? path : `./${path}`, port: 0 };
   const found = /^https?:\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(url);
   if (found === null || Number(found[3]) > 65_535) return undefined;
   return { host: (found[1] ?? found[2])!, port: Number(found[3]) };

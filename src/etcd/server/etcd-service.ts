@@ -36,14 +36,19 @@ export interface EtcdServiceOptions extends ClientServingOptions {
   readonly member: MemberOptions;
 }
 
+export interface ListenAddress extends Address {
+  /** Whether the address uses `clientTls`, if that is set. Defaults to true, except for metrics. */
+  readonly secure?: boolean;
+}
+
 /** Configures how a member serves clients. */
 export interface ClientServingOptions {
   /** The client addresses. Each serves gRPC, the JSON gateway and the HTTP endpoints on one port. */
-  readonly listenClient: readonly Address[];
+  readonly listenClient: readonly ListenAddress[];
   /** Separate addresses for HTTP. If any are set, `listenClient` serves only gRPC. */
-  readonly listenClientHttp?: readonly Address[];
-  /** Additional addresses for /metrics and /health. Those marked `secure` use `clientTls`. */
-  readonly listenMetrics?: readonly (Address & { readonly secure?: boolean })[];
+  readonly listenClientHttp?: readonly ListenAddress[];
+  /** Additional addresses for /metrics and /health. */
+  readonly listenMetrics?: readonly ListenAddress[];
   /** Enables the JSON gateway. Defaults to true. */
   readonly gateway?: boolean;
   /** The allowed CORS origins and host names. Defaults to all. */
@@ -169,10 +174,10 @@ export class EtcdService {
       // As in etcd, clients are not served before publication. Until then the local state may be older than
       // what they saw before the restart.
       if (!(await member.published)) return service;
-      for (const address of httpAddresses)
-        listeners.push(await platform.network.http.serve(address, handle, { tls }));
-      for (const address of options.listenClient) {
-        const serving: HttpServeOptions = { tls, http2: server.accept };
+      for (const { secure = true, ...address } of httpAddresses)
+        listeners.push(await platform.network.http.serve(address, handle, { tls: secure ? tls : 'none' }));
+      for (const { secure = true, ...address } of options.listenClient) {
+        const serving: HttpServeOptions = { tls: secure ? tls : 'none', http2: server.accept };
         const http1 = httpAddresses.length === 0 ? handle : onlyGrpc;
         listeners.push(await platform.network.http.serve(address, http1, serving));
         const { host, port } = address;

@@ -9,7 +9,7 @@ import { checkChain, readSegment, segmentNumbers, segmentPath, type Segment } fr
 import { readApplied } from './applied-state.ts';
 import { decode } from './codec.ts';
 import { type DataIdentity, DataDirectoryError } from './data-directory.ts';
-import { backendDirectory, recordTypes } from './durable-log.ts';
+import { backendDirectory, recordTypes, defaultWalDirectory } from './durable-log.ts';
 import { rejectEtcdDirectory } from './foreign-data.ts';
 import { decodeLogMetadata, migrateSegment } from './log-format.ts';
 import { StateMachine } from './state-machine.ts';
@@ -74,6 +74,7 @@ export async function verifyDataDirectory(
   platform: Platform,
   backends: Backends,
   directory: string,
+  walDirectory = defaultWalDirectory(directory),
 ): Promise<DataDirectoryReport> {
   const { disk } = platform;
   if (!(await disk.exists(directory))) {
@@ -88,8 +89,8 @@ export async function verifyDataDirectory(
   });
   try {
     const problems: string[] = [];
-    const segments = await readSegments(platform, `${directory}/wal`, problems);
-    const { log, installedIndex } = examineLog(directory, segments, problems);
+    const segments = await readSegments(platform, walDirectory, problems);
+    const { log, installedIndex } = examineLog(directory, walDirectory, segments, problems);
     const path = backendDirectory(directory, installedIndex);
     const backend = await withBackend(platform, backends, path, problems, (backend) =>
       examineBackend(path, backend, log, problems),
@@ -151,14 +152,17 @@ async function readSegments(
   } catch (error) {
     problems.push(problemOf(error));
   }
-  if (names.length === 0) {
-    problems.push(`no log found in ${directory}: restore the original, or replace this member`);
+  if (segmentNumbers(names).length === 0) {
+    problems.push(
+      `no log found in ${directory}: restore the original, or replace this member; if it runs with --wal-dir, pass that flag`,
+    );
   }
   return segments;
 }
 
 function examineLog(
   directory: string,
+  walDirectory: string,
   segments: readonly Segment[],
   problems: string[],
 ): { readonly log: LogReport; readonly installedIndex: number } {
@@ -207,7 +211,7 @@ function examineLog(
     installedIndex,
     log: {
       segments: segments.map(({ number, records, end }) => ({
-        path: segmentPath(`${directory}/wal`, number),
+        path: segmentPath(walDirectory, number),
         records: records.length,
         bytes: end,
       })),

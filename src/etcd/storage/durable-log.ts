@@ -26,8 +26,14 @@ export const recordTypes = {
   confChange: 5,
 } as const;
 
+export function defaultWalDirectory(directory: string): string {
+  return `${directory}/wal`;
+}
+
 export interface DurableLogOptions {
   readonly directory: string;
+  /** Defaults to `defaultWalDirectory`. */
+  readonly walDirectory?: string;
   readonly segmentBytes: number;
   readonly identity: DataIdentity;
   /** The initial members, for a new directory of a new cluster. Empty for a member that joins a cluster. */
@@ -73,12 +79,21 @@ export class DurableLog {
    * @throws DataDirectoryError if the directory is locked; UserError if a newer release wrote it; WalError,
    * DiskError
    */
-  static async readIdentity(platform: Platform, directory: string): Promise<DataIdentity | undefined> {
-    if (!(await Wal.exists(platform.disk, `${directory}/wal`))) return undefined;
+  static async readIdentity(
+    platform: Platform,
+    directory: string,
+    walDirectory = defaultWalDirectory(directory),
+  ): Promise<DataIdentity | undefined> {
+    if (!(await Wal.exists(platform.disk, walDirectory))) return undefined;
+    if (walDirectory !== defaultWalDirectory(directory) && !(await platform.disk.exists(directory))) {
+      throw new DataDirectoryError(
+        `${walDirectory} has a write-ahead log, but the data directory ${directory} is missing: check --data-dir and --wal-dir, or remove the log and ${replaceMemberRemedy}`,
+      );
+    }
     // A log that a running member is writing to can look damaged.
-    const lock = await lockDirectory(platform, directory);
+    const lock = await lockDirectories(platform, directory, walDirectory);
     try {
-      const metadata = await Wal.readMetadata(platform.disk, `${directory}/wal`);
+      const metadata = await Wal.readMetadata(platform.disk, walDirectory);
       return metadata && decodeLogMetadata(metadata, directory).identity;
     } finally {
       await lock.release();
@@ -92,14 +107,13 @@ export class DurableLog {
    */
   static async open(platform: Platform, backends: Backends, options: DurableLogOptions): Promise<OpenedLog> {
     const { disk } = platform;
-    const { directory, identity, segmentBytes } = options;
+    const { directory, walDirectory = defaultWalDirectory(directory), identity, segmentBytes } = options;
     const walOptions = { segmentBytes, headerType: recordTypes.hardState, faults: platform.faults };
     await makeDurableDirectory(disk, directory);
-    const lock = await lockDirectory(platform, directory);
+    const lock = await lockDirectories(platform, directory, walDirectory);
     try {
-      const walDirectory = `${directory}/wal`;
       if (!(await Wal.exists(disk, walDirectory))) {
-        await rejectBackendWithoutLog(platform, directory);
+        await rejectBackendWithoutLog(platform, directory, walDirectory);
         const wal = await Wal.create(disk, walDirectory, {
           ...walOptions,
           metadata: encodeLogMetadata(identity),
@@ -332,6 +346,24 @@ async function removeOtherBackends(platform: Platform, directory: string, index:
   }
 }
 
+/** Locks the data directory, and also the log's directory if it is a separate one, which is then created. */
+async function lockDirectories(
+  platform: Platform,
+  directory: string,
+  walDirectory: string,
+): Promise<DiskLock> {
+  const dataLock = await lockDirectory(platform, directory);
+  if (walDirectory === directory || walDirectory === defaultWalDirectory(directory)) return dataLock;
+  try {
+    await makeDurableDirectory(platform.disk, walDirectory);
+    const walLock = await lockDirectory(platform, walDirectory);
+    return { release: () => walLock.release().finally(() => dataLock.release()) };
+  } catch (error) {
+    await dataLock.release();
+    throw error;
+  }
+}
+
 async function lockDirectory(platform: Platform, directory: string): Promise<DiskLock> {
   try {
     return await platform.disk.lock(directory);
@@ -345,11 +377,15 @@ async function lockDirectory(platform: Platform, directory: string): Promise<Dis
  * Rejects a directory that has a backend but no log. Files were removed, and a fresh start would lose
  * acknowledged writes.
  */
-async function rejectBackendWithoutLog(platform: Platform, directory: string): Promise<void> {
+async function rejectBackendWithoutLog(
+  platform: Platform,
+  directory: string,
+  walDirectory: string,
+): Promise<void> {
   const names = await platform.disk.list(directory);
   if (!names.some((name) => name.startsWith('db-'))) return;
   throw new DataDirectoryError(
-    `${directory} has a backend but no write-ahead log: restore the original ${directory}/wal, or ${replaceMemberRemedy}`,
+    `${directory} has a backend but no write-ahead log: restore the original ${walDirectory}, or set --wal-dir to the log's directory, or ${replaceMemberRemedy}`,
   );
 }
 

@@ -3,15 +3,14 @@ import { count, duration, text, toggle } from '../flag.ts';
 const noDiscovery = 'discovery is not supported; list all initial members in --initial-cluster';
 const noTracing = 'distributed tracing is not supported; use --metrics extensive for request latencies';
 const noRotation = 'log rotation is not supported; use logrotate with copytruncate';
+const noV2 = 'the v2 API is not implemented; use the v3 API';
+const noProxy = 'the v2 proxy is not implemented; connect clients to the members';
 const lmdbBackend = 'the backend is LMDB, which has no such setting';
 
 const member = [
   text('name', 'default', 'human-readable name of this member'),
   text('data-dir', undefined, 'path to the data directory (default: NAME.etcd)'),
-  text('wal-dir', undefined, 'path to a dedicated WAL directory', {
-    unsupported:
-      'the WAL must be inside the data directory, which is locked as a whole; mount a disk at DATA-DIR/wal or make it a symbolic link',
-  }),
+  text('wal-dir', undefined, 'path to a dedicated directory for the write-ahead log (default: DATA-DIR/wal)'),
   count('snapshot-count', '10000', 'number of committed entries between truncations of the Raft log'),
   count(
     'snapshot-catchup-entries',
@@ -34,7 +33,7 @@ const member = [
   text(
     'listen-client-urls',
     'http://localhost:2379',
-    'comma-separated URLs to listen on for client traffic: gRPC, the JSON gateway, /health and /metrics',
+    'comma-separated http, https, unix or unixs URLs to listen on for client traffic: gRPC, the JSON gateway, /health and /metrics',
   ),
   text(
     'listen-client-http-urls',
@@ -126,39 +125,39 @@ const clustering = [
   text('discovery-token', undefined, 'cluster token at the discovery service', { unsupported: noDiscovery }),
   text('discovery-endpoints', undefined, 'endpoints of the discovery service', { unsupported: noDiscovery }),
   duration('discovery-dial-timeout', undefined, 'dial timeout for the discovery service', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   duration('discovery-request-timeout', undefined, 'request timeout for the discovery service', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   duration('discovery-keepalive-time', undefined, 'keepalive interval for the discovery service', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   duration('discovery-keepalive-timeout', undefined, 'keepalive timeout for the discovery service', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   toggle('discovery-insecure-transport', true, 'connect to the discovery service without TLS', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   toggle(
     'discovery-insecure-skip-tls-verify',
     false,
     "skip verification of the discovery service's certificate",
-    { unsupported: noDiscovery },
+    { ignored: noDiscovery },
   ),
   text('discovery-cert', undefined, 'client certificate file for the discovery service', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
-  text('discovery-key', undefined, 'client key file for the discovery service', { unsupported: noDiscovery }),
-  text('discovery-cacert', undefined, 'CA file for the discovery service', { unsupported: noDiscovery }),
-  text('discovery-user', undefined, 'user name for the discovery service', { unsupported: noDiscovery }),
-  text('discovery-password', undefined, 'password for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-key', undefined, 'client key file for the discovery service', { ignored: noDiscovery }),
+  text('discovery-cacert', undefined, 'CA file for the discovery service', { ignored: noDiscovery }),
+  text('discovery-user', undefined, 'user name for the discovery service', { ignored: noDiscovery }),
+  text('discovery-password', undefined, 'password for the discovery service', { ignored: noDiscovery }),
   text('discovery-fallback', undefined, 'behavior when discovery fails', { ignored: noDiscovery }),
-  text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { unsupported: noDiscovery }),
+  text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { ignored: noDiscovery }),
   text('discovery-srv', undefined, 'DNS domain whose SRV records list the members', {
     unsupported: noDiscovery,
   }),
-  text('discovery-srv-name', undefined, 'suffix of the SRV record names', { unsupported: noDiscovery }),
+  text('discovery-srv-name', undefined, 'suffix of the SRV record names', { ignored: noDiscovery }),
   toggle('strict-reconfig-check', true, 'reject membership changes that would cause a loss of quorum'),
   toggle('pre-vote', true, 'enable the Raft pre-vote phase', {
     unsupported:
@@ -323,7 +322,7 @@ const logging = [
     unsupported: noRotation,
     acceptedValue: 'false',
   }),
-  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { unsupported: noRotation }),
+  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { ignored: noRotation }),
 ] as const;
 
 const tracing = [
@@ -454,6 +453,18 @@ const features = [
   }),
 ] as const;
 
+/** Flags that etcd 3.6 has removed. Many configurations for 3.5 still set them to their defaults. */
+const v2 = [
+  toggle('enable-v2', false, 'serve the v2 API', { unsupported: noV2, acceptedValue: 'false' }),
+  text('experimental-enable-v2v3', undefined, 'key prefix of the emulated v2 store', { unsupported: noV2 }),
+  text('proxy', undefined, 'mode of the v2 proxy', { unsupported: noProxy, acceptedValue: 'off' }),
+  count('proxy-failure-wait', undefined, 'time for which a failed endpoint is avoided', { ignored: noProxy }),
+  count('proxy-refresh-interval', undefined, 'interval between endpoint refreshes', { ignored: noProxy }),
+  count('proxy-dial-timeout', undefined, 'dial timeout of the v2 proxy', { ignored: noProxy }),
+  count('proxy-write-timeout', undefined, 'write timeout of the v2 proxy', { ignored: noProxy }),
+  count('proxy-read-timeout', undefined, 'read timeout of the v2 proxy', { ignored: noProxy }),
+] as const;
+
 const unsafe = [
   toggle(
     'force-new-cluster',
@@ -476,6 +487,7 @@ export const flagGroups = [
   { title: 'Logging:', flags: logging },
   { title: 'Distributed tracing:', flags: tracing },
   { title: 'Features:', flags: features },
+  { title: 'v2 API:', flags: v2 },
   { title: 'Unsafe:', flags: unsafe },
 ] as const;
 

@@ -4,6 +4,7 @@ import { createRequire } from 'node:module';
 import { Option, type Command } from 'commander';
 
 import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
+import { addressOf } from '../../../etcd/membership/cluster.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
@@ -26,6 +27,12 @@ export function addEtcdFlags(command: Command): void {
   );
   command.addOption(file.env('ETCD_CONFIG_FILE').helpGroup('Options:'));
   flagSet.addTo(command);
+  for (const option of command.options) {
+    const parse = option.parseArg?.bind(option);
+    // An empty value means that the flag is not set, so it need not be one of the choices.
+    if (parse !== undefined)
+      option.argParser((value, previous) => (value === '' ? '' : parse(value, previous)));
+  }
 }
 
 /**
@@ -48,9 +55,10 @@ export function withDoubleDashes(args: readonly string[]): string[] {
  * @throws UserError if a flag is invalid or unsupported
  */
 export function readEtcdFlags(command: Command, warn: (warning: string) => void = () => {}): EtcdFlags {
-  const file = command.getOptionValue('configFile') as string | undefined;
-  const explicit = file === undefined ? flagSet.explicitFlags(command) : readConfigFile(file);
-  if (file !== undefined && flagSet.explicitFlags(command).size > 0) {
+  const file = (command.getOptionValue('configFile') as string | undefined) || undefined;
+  const given = new Map([...flagSet.explicitFlags(command)].filter(([name, value]) => isSet(name, value)));
+  const explicit = file === undefined ? given : readConfigFile(file);
+  if (file !== undefined && given.size > 0) {
     warn(`--config-file ${file} is set, ignoring other flags and environment variables`);
   }
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
@@ -58,6 +66,20 @@ export function readEtcdFlags(command: Command, warn: (warning: string) => void 
   if (gates !== undefined)
     for (const [name, value] of parseFeatureGates(String(gates))) explicit.set(name, value);
   return flagSet.values(explicit, warn);
+}
+
+/** The flags for which an empty argument is a mistake that the default would hide. */
+const nonEmptyFlags: ReadonlySet<FlagName> = new Set([
+  'initial-cluster',
+  'initial-advertise-peer-urls',
+  'advertise-client-urls',
+  'listen-client-urls',
+  'listen-peer-urls',
+]);
+
+/** Templates of unit files and containers set every flag or variable, and leave the unused ones empty. */
+function isSet(name: FlagName, value: string | boolean): boolean {
+  return value !== '' || (nonEmptyFlags.has(name) && process.env[variableOf(name)] !== '');
 }
 
 /** Returns the ETCD_* variables that match no flag, so that a typo is not silently ignored. */
@@ -108,8 +130,8 @@ function readConfigFile(path: string): ExplicitFlags<FlagName> {
 
 function setFromFile(explicit: ExplicitFlags<FlagName>, path: string, name: string, value: unknown): void {
   if (value === null || value === '') return;
-  // Ignore the v2 proxy settings, which every file copied from etcd's sample contains.
-  if (name === 'proxy' ? value === 'off' : name.startsWith('proxy-')) return;
+  // Every file copied from etcd's sample contains the v2 proxy settings, so they cause no warning.
+  if (name.startsWith('proxy-')) return;
   const flag = flagSet.find(name);
   if (flag === undefined)
     throw usageError(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
@@ -145,7 +167,7 @@ export interface EtcdUrl {
   readonly address: Address;
 }
 
-/** Parses a comma-separated list of http or https URLs. */
+/** Parses a comma-separated list of http, https, unix or unixs URLs. */
 export function readUrls(flag: string, text: string): readonly EtcdUrl[] {
   return text
     .split(',')
@@ -155,16 +177,13 @@ export function readUrls(flag: string, text: string): readonly EtcdUrl[] {
 }
 
 function readUrl(flag: string, text: string): EtcdUrl {
-  const match = /^(https?):\/\/(?:\[([0-9a-fA-F:.]+)\]|([^/:[\]]+)):(\d{1,5})\/?$/.exec(text);
-  const port = Number(match?.[4]);
-  if (match === null || port > 65_535) {
-    throw usageError(`invalid --${flag} "${text}": expected http://HOST:PORT or https://HOST:PORT`);
+  const address = addressOf(text);
+  if (address === undefined) {
+    throw usageError(
+      `invalid --${flag} "${text}": expected http://HOST:PORT, https://HOST:PORT, unix://PATH or unixs://PATH`,
+    );
   }
-  return {
-    text: text.replace(/\/$/, ''),
-    secure: match[1] === 'https',
-    address: { host: (match[2] ?? match[3])!, port },
-  };
+  return { text: text.replace(/\/$/, ''), secure: /^(https|unixs):/.test(text), address };
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { ClusterConfig, ConfiguredMember } from '../../../etcd/membership/cluster.ts';
-import type { EtcdServiceOptions } from '../../../etcd/server/etcd-service.ts';
+import type { EtcdServiceOptions, ListenAddress } from '../../../etcd/server/etcd-service.ts';
 import { LmdbBackends } from '../../../platform/os/disk/lmdb-backend.ts';
 import { createBcrypt } from '../../../platform/os/crypto/bcrypt.ts';
 import { openTokenSigner } from '../../../platform/os/crypto/token-signer.ts';
@@ -13,7 +13,8 @@ import { readTextFile } from '../../../host/files/input-file.ts';
 interface MemberSetup {
   readonly name: string;
   readonly dataDirectory: string;
-  /** Whether the data directory already contains a WAL. */
+  readonly walDirectory: string;
+  /** Whether the member already has a WAL. */
   readonly hasData: boolean;
   readonly clientUrls: readonly EtcdUrl[];
   readonly clientHttpUrls: readonly EtcdUrl[];
@@ -23,7 +24,8 @@ interface MemberSetup {
 
 /** Converts etcd's flags to the options of an EtcdService, except for TLS. @throws UserError */
 export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdServiceOptions {
-  const { name, dataDirectory, hasData, clientUrls, clientHttpUrls, peerUrls, metricsUrls } = setup;
+  const { name, dataDirectory, walDirectory, hasData, clientUrls, clientHttpUrls, peerUrls, metricsUrls } =
+    setup;
   const heartbeat = integerOption('--heartbeat-interval', String(flags['heartbeat-interval']), 1, 60_000);
   const election = integerOption('--election-timeout', String(flags['election-timeout']), 2, 600_000);
   if (election < 5 * heartbeat) {
@@ -44,6 +46,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       name,
       cluster: readCluster(name, flags, hasData),
       dataDirectory,
+      walDirectory,
       backends: new LmdbBackends(
         batchInterval === undefined ? {} : { commitMillis: millis('backend-batch-interval') },
       ),
@@ -65,9 +68,9 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       slowApplyMillis: millis('warning-apply-duration'),
       ...(compaction !== undefined && { autoCompaction: compaction }),
     },
-    listenClient: clientUrls.map(({ address }) => address),
-    listenClientHttp: clientHttpUrls.map(({ address }) => address),
-    listenMetrics: metricsUrls.map(({ address, secure: encrypted }) => ({ ...address, secure: encrypted })),
+    listenClient: clientUrls.map(listenAddressOf),
+    listenClientHttp: clientHttpUrls.map(listenAddressOf),
+    listenMetrics: metricsUrls.map(listenAddressOf),
     gateway: flags['enable-grpc-gateway'] === true,
     access: { origins: parseAllowList(flags.cors), hosts: parseAllowList(flags['host-whitelist']) },
     extensiveMetrics: flags.metrics === 'extensive',
@@ -88,6 +91,10 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
     readFile: (path) => readTextFile('auth-token', path),
     processStats: readProcessMetrics,
   };
+}
+
+function listenAddressOf({ address, secure }: EtcdUrl): ListenAddress {
+  return { ...address, secure };
 }
 
 /** Reads the `--initial-*` flags. They need not include this member once it has data. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 
 import type { ServerTls } from '../../../platform/http.ts';
-import type { TlsPolicy } from '../../../platform/network.ts';
+import { isUnixSocket, type TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/net/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue } from '../flag-set.ts';
@@ -101,7 +101,7 @@ function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-
 
 /** Returns the hosts that a self-signed certificate must cover. */
 export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
-  return certificateHosts(urls.map(({ address }) => address.host));
+  return certificateHosts(urls.flatMap(({ address }) => (isUnixSocket(address) ? [] : [address.host])));
 }
 
 function readFlag(flags: EtcdFlags, flag: keyof EtcdFlags): string {

@@ -2,6 +2,7 @@ import type { Server, Socket } from 'node:net';
 
 import { isUnixSocket, type Address, type Listener } from '../../network.ts';
 import { breakSocket, isShuttingDown } from './socket-stream.ts';
+import { prepareSocketPath } from './unix-sockets.ts';
 import { listenError } from '../system-errors.ts';
 
 /**
@@ -23,6 +24,7 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
   };
   server.on('connection', trackIn(sockets));
   server.on('secureConnection', trackIn(secured));
+  if (isUnixSocket(address)) await prepareSocketPath(address.host);
   await new Promise<void>((resolve, reject) => {
     const fail = (error: Error): void => reject(listenError(error, address));
     server.once('error', fail);
@@ -50,7 +52,9 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
           ending.add(peerOf(socket));
           socket.destroy();
         }
-        for (const socket of sockets) if (!ending.has(peerOf(socket))) breakSocket(socket);
+        // The peers of a Unix socket have no addresses by which to tell them apart, and are never reset.
+        for (const socket of sockets)
+          if (isUnixSocket(address) || !ending.has(peerOf(socket))) breakSocket(socket);
       });
       return closed;
     },

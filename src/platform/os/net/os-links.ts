@@ -7,9 +7,10 @@ import { must } from '../../../base/assert.ts';
 
 import { NetworkError } from '../../errors.ts';
 import type { Link, LinkEvents, LinkMetrics, Links } from '../../links.ts';
-import type { Address, Identity, Listener } from '../../network.ts';
+import { isUnixSocket, type Address, type Identity, type Listener } from '../../network.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
 import { listenOn } from './listening.ts';
+import { connectUnixSocket } from './unix-sockets.ts';
 import { addressText, connectError } from '../system-errors.ts';
 import { peerIdentity, tlsOptions, rejectDisallowedClients } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
@@ -76,10 +77,14 @@ export class OsLinks implements Links {
     const host = address.host.includes(':') ? `[${address.host}]` : address.host;
     const material = this.#material();
     const scheme = material === 'plain' ? 'ws' : 'wss';
-    const webSocket = new WebSocket(`${scheme}://${host}:${address.port}/`, {
-      ...(material === 'plain'
-        ? {}
-        : { ...tlsOptions(material), rejectUnauthorized: material.policy?.unchecked !== true }),
+    const tls =
+      material === 'plain'
+        ? undefined
+        : { ...tlsOptions(material), rejectUnauthorized: material.policy?.unchecked !== true };
+    const isUnix = isUnixSocket(address);
+    const webSocket = new WebSocket(`${scheme}://${isUnix ? 'localhost' : `${host}:${address.port}`}/`, {
+      ...tls,
+      ...(isUnix && { createConnection: () => connectUnixSocket(address.host, tls) }),
       handshakeTimeout: linkConnectMillisMax,
       maxPayload: linkMessageBytesMax,
       perMessageDeflate: false,
