@@ -3,6 +3,7 @@ import type { Result } from '../../src/base/result.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import { selectorKeys, type Role } from '../cluster/roles.ts';
+import type { Guests } from '../guests/guests.ts';
 import type { Task } from '../operator/task.ts';
 import type { Host } from '../core/host.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
@@ -41,6 +42,7 @@ export interface OperatorContext<H extends TargetHost = TargetHost> extends Targ
 export interface SimulationContext extends OperatorContext<Host> {
   readonly world: World;
   readonly state: ClusterState;
+  readonly guests: Guests;
 }
 
 /** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */

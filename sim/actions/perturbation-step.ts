@@ -5,7 +5,7 @@ import * as resources from '../../src/client/resources.ts';
 import { managerAccount } from '../../src/controllers/controller.ts';
 import { controllers } from '../../src/controllers/registry.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import { clientComponents, type ClientComponent, type Selection } from '../perturbations/selection.ts';
+import { clientComponents, type Selection } from '../perturbations/selection.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import {
   hostsOf,
@@ -31,6 +31,9 @@ const controllerAccounts: ReadonlyMap<string, string> = new Map(
     .filter(([, account]) => account !== managerAccount),
 );
 
+/** The names that `component` accepts in every scenario. */
+export const builtInComponents: readonly string[] = [...clientComponents, ...controllerAccounts.keys()];
+
 const builtInResources = Object.values(resources).map(({ resource }) => resource);
 const subresources = ['status', 'binding', 'eviction', 'scale', 'finalize', 'approval', 'token'];
 
@@ -54,18 +57,27 @@ export function perturbationAction<V extends PerturbationStep>(definition: Defin
       ...objectSchema({ ...shared, ...properties }, ['component', ...required]),
       description: example,
     },
-    roles: (value) => rolesOf(targetOf(value as V)),
+    // `check` reports an unknown component, so it must not also be reported as an unknown role.
+    roles: (value) =>
+      rolesOf((value as V).host ?? (runsOnAgents((value as V).component) ? 'agents' : 'servers')),
     check: (value, scope) =>
       validateComponent(value as V, affectsInformers, scope) ??
       validateResource(value as V, affectsInformers, scope) ??
       definition.check?.(value as V),
     perform(value, context) {
-      const { component, resource } = value as V;
-      const hosts = hostsOf(targetOf(value as V), context);
+      const { component, host, resource } = value as V;
+      // A controller's pods may move to any node.
+      const isInPods =
+        host === undefined &&
+        !builtInComponents.includes(component) &&
+        context.guests.get(component)?.spec.image !== undefined;
+      const hosts = isInPods
+        ? context.world.hosts.filter(({ name }) => name.startsWith('agent-'))
+        : hostsOf(targetOf(value as V), context);
       const account = controllerAccounts.get(component);
       const selection = {
         hosts: new Set(hosts),
-        component: account === undefined ? (component as ClientComponent) : 'controller-manager',
+        component: account === undefined ? component : 'controller-manager',
         account,
         resource,
       };
@@ -94,17 +106,22 @@ function runsOnAgents(component: string): boolean {
 }
 
 function targetOf({ component, host }: PerturbationStep): unknown {
-  return host ?? (runsOnAgents(component) ? 'agents' : 'servers');
+  if (host !== undefined) return host;
+  // The name of one of the scenario's controllers is also a role.
+  if (!builtInComponents.includes(component)) return component;
+  return runsOnAgents(component) ? 'agents' : 'servers';
 }
 
 function validateComponent(
   value: PerturbationStep,
   affectsInformers: boolean,
-  { agents }: ScenarioScope,
+  { agents, guests }: ScenarioScope,
 ): string | undefined {
   const { component } = value;
-  if (agents === 0) return 'requires servers and agents; set `servers: 1` and `agents: 2` in cluster';
-  const names = [...clientComponents, ...(affectsInformers ? [] : controllerAccounts.keys())];
+  if (guests.includes(component)) return undefined;
+  if (agents === 0 && guests.length === 0)
+    return 'requires servers and agents; set `servers: 1` and `agents: 2` in cluster';
+  const names = [...guests, ...clientComponents, ...(affectsInformers ? [] : controllerAccounts.keys())];
   if (affectsInformers && controllerAccounts.has(component))
     return `names the controller ${component}, but all controllers share their informers; use \`component: controller-manager\` and a \`resource\``;
   if (!names.includes(component))
@@ -122,9 +139,9 @@ function validateComponent(
 }
 
 function validateResource(
-  { resource }: PerturbationStep,
+  { component, resource }: PerturbationStep,
   affectsInformers: boolean,
-  { objects }: ScenarioScope,
+  { objects, catalog, guests }: ScenarioScope,
 ): string | undefined {
   if (resource === undefined || objects === undefined) return undefined;
   const [plural = '', ...rest] = resource.split('/');
@@ -132,7 +149,8 @@ function validateResource(
     .filter(({ kind }) => kind === 'CustomResourceDefinition')
     .map(({ metadata }) => metadata.name?.split('.')[0] ?? '');
   const known = [...builtInResources, ...custom];
-  if (!known.includes(plural))
+  const isOfGuest = guests.includes(component) && catalog.kinds.named(plural)?.resource === plural;
+  if (!known.includes(plural) && !isOfGuest)
     return `has the unknown resource ${plural}; use a plural name such as pods${suggestion(plural, known)}`;
   if (rest.length === 0) return undefined;
   if (affectsInformers) return `names a subresource, which cannot be watched; use ${plural}`;

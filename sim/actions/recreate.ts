@@ -29,7 +29,7 @@ export const recreate: Action = {
     const found = catalog.versions.findLast(
       ({ object }) => object.kind === 'Pod' && object.metadata.name === pod,
     );
-    return found !== undefined || !catalog.isComplete
+    return found !== undefined || !catalog.isReadable
       ? ok(found?.object)
       : err(`names ${pod}, but \`objects\` has no such Pod; add it there`);
   },

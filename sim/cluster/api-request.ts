@@ -1,4 +1,5 @@
-import { mapOf, textOf } from '../../src/api/formats/json.ts';
+import { mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import { decodeProtobuf } from '../../src/api/formats/protobuf.ts';
 import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json-web-token.ts';
 import { parseRequestInfo, type Verb } from '../../src/apiserver/requests/request-info.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
@@ -10,6 +11,8 @@ import type { InvolvedOperation } from './violation.ts';
 export interface ApiRequest extends RequestTarget {
   /** The subject of the bearer token or the client certificate. */
   readonly user: string;
+  /** The name of the scenario's controller that sent it, if one did. */
+  readonly guest?: string;
   /** The client's host. */
   readonly host: string;
   readonly sentAtMillis: number;
@@ -43,6 +46,9 @@ interface DeletionOptions {
   readonly preconditions?: { readonly uid?: string; readonly resourceVersion?: string };
 }
 
+/** Carries `ApiRequest.guest`. */
+export const guestHeader = 'x-drydock-controller';
+
 const controllerAccountPrefix = 'system:serviceaccount:kube-system:';
 
 /** Returns the user name of a controller's service account. */
@@ -51,14 +57,16 @@ export function controllerUser(account: string): string {
 }
 
 /** Returns the leader-elected component that sent a request, which is also the name of its Lease. */
-export function electedComponentOf({ user }: ApiRequest): string | undefined {
+export function electedComponentOf({ user, guest }: ApiRequest): string | undefined {
+  if (guest !== undefined) return undefined;
   if (user === 'system:kube-scheduler') return 'kube-scheduler';
   const isController = user === 'system:kube-controller-manager' || user.startsWith(controllerAccountPrefix);
   return isController ? 'kube-controller-manager' : undefined;
 }
 
 /** Returns a short name for the sender of a request, such as `replicaset-controller on server-1`. */
-export function actorOf({ user, host }: ApiRequest): string {
+export function actorOf({ user, guest, host }: ApiRequest): string {
+  if (guest !== undefined) return guest === host ? guest : `${guest} on ${host}`;
   if (user.startsWith('system:node:')) return `the kubelet on ${host}`;
   return `${user.replace(controllerAccountPrefix, '').replace(/^system:/, '')} on ${host}`;
 }
@@ -83,11 +91,28 @@ export function parseTarget({ method, path, body }: HttpRequest): RequestTarget 
   if (!info.isResource || info.verb === undefined) return undefined;
   const { verb, resource, subresource, namespace, name } = info;
   const target = { verb, resource, subresource, namespace, name };
-  if (method === 'DELETE') return { ...target, deletion: parseBody(body) };
-  if (subresource === 'eviction') return { ...target, deletion: mapOf(parseBody(body)['deleteOptions']) };
-  return target;
+  if (method === 'DELETE') {
+    const deletion = body.length === 0 ? deletionIn(info.query) : parseBody(body, 'meta/v1.DeleteOptions');
+    return { ...target, deletion };
+  }
+  if (subresource !== 'eviction') return target;
+  return { ...target, deletion: mapOf(parseBody(body, 'policy/v1.Eviction')['deleteOptions']) };
 }
 
-function parseBody(body: Uint8Array): ReturnType<typeof mapOf> {
-  return body.length === 0 ? {} : mapOf(JSON.parse(decodeUtf8(body)));
+function deletionIn(query: URLSearchParams): DeletionOptions {
+  const [grace, policy] = [query.get('gracePeriodSeconds'), query.get('propagationPolicy')];
+  return {
+    ...(grace !== null && { gracePeriodSeconds: Number(grace) }),
+    ...(policy !== null && { propagationPolicy: policy }),
+  };
+}
+
+/** Decodes JSON, or protobuf if `type` is given. A guest may send anything, so other bodies count as empty. */
+export function parseBody(body: Uint8Array, type?: string): JsonMap {
+  try {
+    return mapOf(JSON.parse(decodeUtf8(body)));
+  } catch {
+    const decoded = type === undefined ? undefined : decodeProtobuf(body, type);
+    return decoded?.ok === true ? mapOf(decoded.value.object) : {};
+  }
 }

@@ -12,6 +12,7 @@ import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { Host, HostMain } from '../core/host.ts';
 import type { World } from '../core/world.ts';
+import type { Guests } from '../guests/guests.ts';
 import { AgentHost } from './agent-host.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
@@ -35,6 +36,8 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   /** The template of each agent, in order. */
   readonly nodes?: readonly NodeTemplate[];
   readonly behaviours?: readonly Behaviour[];
+  /** The scenario's controllers, some of which run in containers. */
+  readonly guests?: Guests;
   /** Receives the changes of containers. */
   readonly facts?: FactSink;
   /** Defaults to `differences.failover`. */
@@ -78,7 +81,7 @@ export class Cluster {
       failover: this.#failover,
       apiServers: apiAddressesFrom(this.servers, 0),
       observeClient,
-      containers: new ClusterContainers(options.behaviours ?? [], options.facts),
+      containers: new ClusterContainers(options.behaviours ?? [], options.facts, options.guests),
     };
     this.#agentHosts = Array.from(
       { length: options.agents ?? 0 },

@@ -10,7 +10,14 @@ import type { Identity } from '../../src/platform/network.ts';
 import { clockFaultKinds } from '../core/fault-hits.ts';
 import type { World } from '../core/world.ts';
 import type { ExchangeEnded, HttpListener } from '../network/http-tap.ts';
-import { claimedUser, controllerUser, parseTarget, type ApiRequest } from './api-request.ts';
+import {
+  claimedUser,
+  controllerUser,
+  guestHeader,
+  parseBody,
+  parseTarget,
+  type ApiRequest,
+} from './api-request.ts';
 
 /** A write request that has reached an API server. */
 interface Exchange {
@@ -87,9 +94,11 @@ export class RequestTracker implements HttpListener {
     const last = this.#lastEnded.get(client);
     const decidedAfterMillis = last?.atMillis === sentAtMillis ? last.decidedAfterMillis : sentAtMillis;
     const target = method === 'GET' ? undefined : parseTarget(http);
+    const guest = http.headers[guestHeader];
     const request: ApiRequest | undefined = target && {
       ...target,
       user,
+      ...(guest !== undefined && { guest }),
       host,
       sentAtMillis,
       sentAtWallMillis: this.#wallMillisOf(host),
@@ -236,7 +245,7 @@ function held(compare: Compare, { kv, prevKv }: Event, stored: (key: Key) => Key
 /** Prefers a request with the transaction's fencing token, whatever its fit, and then one whose body was stored. */
 function tieBreakOf({ http, request, failedAtMillis }: Exchange, txn: TxnRequest, object: ApiObject): number {
   const hasObject = request.verb === 'update' || request.verb === 'create';
-  const sent = hasObject ? mapOf(JSON.parse(decodeUtf8(http.body))) : {};
+  const sent = hasObject ? parseBody(http.body) : {};
   const differences = ['metadata', 'spec', 'status'].flatMap((part) =>
     Object.entries(mapOf(sent[part])).filter(
       ([field, value]) =>

@@ -20,6 +20,18 @@ export interface Engine {
    * attributed to the right host.
    */
   onUnhandledRejection?(listener: (reason: unknown) => void): () => void;
+  /**
+   * Calls `run`, which should return soon after `isLate` returns true. If it is still running `limitMillis` of
+   * real time later, it is stopped without running its `finally` blocks, and the result is false.
+   */
+  readonly runWatched?: (limitMillis: number, run: (isLate: () => boolean) => void) => boolean;
+}
+
+/** Fails a run in which one event and its microtasks do not end. It needs `Engine.runWatched`. */
+export interface Watchdog {
+  /** In real time. */
+  readonly limitMillis: number;
+  errorOf(owner: EventOwner | undefined): Error;
 }
 
 /** The process that an event belongs to. */
@@ -146,6 +158,7 @@ export class EventLoop {
   #failure: RunFailure | undefined;
   /** Reports whether an unhandled error is expected from its owner, and so does not fail the run. */
   isExpectedError: (owner: EventOwner, error: unknown) => boolean = () => false;
+  watchdog: Watchdog | undefined;
 
   constructor(seed: number | string, engine: Engine, trace: Trace, options: EventLoopOptions = {}) {
     this.#engine = engine;
@@ -280,28 +293,48 @@ export class EventLoop {
     try {
       this.#executing = true;
       if (drain !== undefined) this.#assertDrains(drain);
-      for (let count = 0; ; count++) {
-        // Without `drainMicrotasks`, the previous event's microtasks ran between the two macrotasks.
-        this.#current = undefined;
-        if (this.#failure !== undefined) return 'failed';
-        if (this.#holds(until)) return 'until';
-        if (this.failure !== undefined) return 'failed';
-        if (this.#trace.events >= eventsEnd) return 'events';
-        if (count === (drain === undefined ? 1 : eventsPerMacrotask)) return undefined;
-        const event = this.#next(endMillis);
-        if (event === undefined) {
-          if (endMillis === Infinity) return 'idle';
-          this.#nowMillis = Math.max(this.#nowMillis, endMillis);
-          return 'time';
-        }
-        if (!crashesInstead(event.owner)) this.#execute(event);
-        if (drain !== undefined) drain();
-      }
+      const { watchdog } = this;
+      const { runWatched } = this.#engine;
+      if (watchdog === undefined || runWatched === undefined)
+        return this.#events(endMillis, eventsEnd, until);
+      let reason: RunResult['reason'] | undefined;
+      const hasEnded = runWatched(watchdog.limitMillis, (isLate) => {
+        reason = this.#events(endMillis, eventsEnd, until, isLate);
+      });
+      if (hasEnded) return reason;
+      this.fail(this.#current, watchdog.errorOf(this.#current));
+      return 'failed';
     } finally {
       // Between macrotasks, only the microtasks of simulated events may schedule, and none remain after a
       // drain.
       if (drain !== undefined) this.#executing = false;
       restore?.();
+    }
+  }
+
+  #events(
+    endMillis: number,
+    eventsEnd: number,
+    until: (() => boolean) | undefined,
+    isLate?: () => boolean,
+  ): RunResult['reason'] | undefined {
+    const drain = this.#engine.drainMicrotasks;
+    for (let count = 0; ; count++) {
+      // Without `drainMicrotasks`, the previous event's microtasks ran between the two macrotasks.
+      this.#current = undefined;
+      if (this.#failure !== undefined) return 'failed';
+      if (this.#holds(until)) return 'until';
+      if (this.failure !== undefined) return 'failed';
+      if (this.#trace.events >= eventsEnd) return 'events';
+      if (count === (drain === undefined ? 1 : eventsPerMacrotask) || isLate?.() === true) return undefined;
+      const event = this.#next(endMillis);
+      if (event === undefined) {
+        if (endMillis === Infinity) return 'idle';
+        this.#nowMillis = Math.max(this.#nowMillis, endMillis);
+        return 'time';
+      }
+      if (!crashesInstead(event.owner)) this.#execute(event);
+      if (drain !== undefined) drain();
     }
   }
 

@@ -123,6 +123,11 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     return must(this.#platform);
   }
 
+  /** The main process. @throws AssertionError if the host is down */
+  get incarnation(): Incarnation {
+    return must(this.#incarnation, () => `${this.name} is down`);
+  }
+
   /**
    * Returns the current platform with a different client certificate, for a component that has its own
    * identity.
@@ -170,6 +175,12 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   kill(): void {
     if (this.isUp) this.#world.hits.hit('kill');
     this.#incarnation?.end('kill');
+    this.#release();
+  }
+
+  /** Ends the main process, which has finished by itself. */
+  exit(): void {
+    this.#incarnation?.end('exit');
     this.#release();
   }
 

@@ -165,6 +165,11 @@ class SimulatedProcess {
     });
   }
 
+  /** Ends the process within the current event, as SIGKILL would. */
+  kill(): void {
+    this.#exit({ exitCode: 128 + signalNumbers.SIGKILL, signal: 'SIGKILL' });
+  }
+
   #exit(status: ExitStatus): void {
     if (!this.incarnation.alive) return;
     this.incarnation.end('exit');

@@ -55,6 +55,10 @@ export interface TimelineOptions<H extends TargetHost> {
   readonly conditions: ReadonlyMap<Condition, Monitor>;
   /** Called after each completed step. */
   readonly done: (action: string, hosts: readonly H[]) => void;
+  /** Called when the scenario's objects have been applied. */
+  readonly installed?: () => void;
+  /** Returns the hosts of the scenario's controller with this name, if it has one. */
+  readonly guestHosts?: (name: string) => readonly H[] | undefined;
   /** Called after the last step. */
   readonly stepsEnded?: () => void;
 }
@@ -91,6 +95,7 @@ export class Timeline<H extends TargetHost> {
       const context = this.#contextOf(new Task(this.#platform.clock, installMillisMax));
       if (scenario.manifests.some(podTemplateOf)) await this.#awaitNodes();
       await applyManifests(scenario.manifests, { ...context, api }, { isInstall: true });
+      this.#options.installed?.();
     }
     for (const step of scenario.timeline) {
       try {
@@ -276,7 +281,7 @@ export class Timeline<H extends TargetHost> {
       }
       default: {
         const match = /^follower\[(\d+)\]$/.exec(role);
-        if (match === null) return undefined;
+        if (match === null) return this.#options.guestHosts?.(role);
         const follower = store.followers()[Number(match[1])];
         return follower === undefined ? [] : [follower];
       }

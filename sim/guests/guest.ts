@@ -65,6 +65,8 @@ export interface GuestEnvironment {
    * completes the sentence "controller NAME tried to ...", as in `write the file /etc/hosts`.
    */
   escape(attempt: string): void;
+  /** Fails the run, after the current event, for a runtime that notices this before the core's next poll. */
+  exceedMemoryLimit(): void;
 }
 
 export interface GuestRequest extends Pick<HttpRequest, 'method' | 'headers' | 'body'> {

@@ -53,9 +53,17 @@ export class ObjectCatalog {
   readonly #versions: Manifest[] = [];
   readonly #notices = new Notices();
   #kinds = new Kinds();
-  #isComplete = true;
+  readonly #hasControllers: boolean;
+  readonly #isVerbatim: boolean;
+  #isReadable = true;
 
-  constructor(files: ManifestFiles) {
+  /**
+   * `hasControllers` is set if the scenario runs controllers of its own. With `isVerbatim`, objects are not
+   * adapted to a simulated cluster, and no placeholders are added.
+   */
+  constructor(files: ManifestFiles, { hasControllers = false, isVerbatim = false } = {}) {
+    this.#isVerbatim = isVerbatim;
+    this.#hasControllers = hasControllers;
     this.#files = files;
   }
 
@@ -73,9 +81,14 @@ export class ObjectCatalog {
     return this.#notices.lines;
   }
 
-  /** False if some objects could not be read. No error should then report a missing object. */
+  /** False if some objects could not be read. */
+  get isReadable(): boolean {
+    return this.#isReadable;
+  }
+
+  /** False if a run may have objects that are not known here. No error should then report a missing object. */
   get isComplete(): boolean {
-    return this.#isComplete;
+    return this.#isReadable && !this.#hasControllers;
   }
 
   /** Records the result of a patch. */
@@ -105,13 +118,13 @@ export class ObjectCatalog {
       !isDefinition(object) && (errors.length === 0 || this.#kinds.resourceOf(object).ok);
     const others = check(isReadable).flatMap(inInstallOrder);
     if (errors.length > 0) {
-      this.#isComplete = false;
+      this.#isReadable = false;
       return err(errors);
     }
     const all = [...definitions, ...others];
     const isEarly = ({ resource, hook }: Manifest): boolean =>
       hook === undefined && resource.isCustom !== true && prerequisites.has(resource.kind);
-    const placeholders = placeholdersFor(all, [...this.#versions, ...all]);
+    const placeholders = this.#isVerbatim ? [] : placeholdersFor(all, [...this.#versions, ...all]);
     for (const placeholder of placeholders) {
       this.#notices.addFor(
         placeholder,
@@ -184,8 +197,11 @@ export class ObjectCatalog {
         }
         seen.add(identityOf(manifest));
       }
-      const { object, notice: difference } = adapt(manifest, siblings);
-      if (difference !== undefined) notice(difference);
+      const { object, notice: difference } = this.#isVerbatim
+        ? { object: manifest.object, notice: undefined }
+        : adapt(manifest, siblings);
+      const isReconciled = this.#hasControllers && resource.value.isCustom === true;
+      if (difference !== undefined && !isReconciled) notice(difference);
       if (object === undefined) continue;
       // Deleting a definition or a namespace, as for other hooks, would delete the objects in it.
       const isPermanent = hooks.length === 0 || isDefinition(object) || resource.value === namespaces;

@@ -1,4 +1,5 @@
 import type { Engine } from '../core/event-loop.ts';
+import { runWatched } from './watchdog.ts';
 
 /**
  * Runs pending microtasks and reports unhandled rejections immediately, within the current macrotask, as Node
@@ -11,6 +12,7 @@ const tickCallback = (process as { readonly _tickCallback?: () => void })._tickC
 export const nodeEngine: Engine = {
   macrotask: (callback) => void setImmediate(callback),
   ...(tickCallback === undefined ? {} : { drainMicrotasks: () => tickCallback() }),
+  runWatched,
   onUnhandledRejection(listener) {
     const others = process.listeners('unhandledRejection');
     process.removeAllListeners('unhandledRejection');

@@ -31,6 +31,12 @@ export function renderRun(scenario: Scenario, report: TimedReport): string {
     `  trace      ${report.traceHash}`,
     ...outcomeLines(report),
     ...serviceLines(report.services),
+    ...labelled(
+      'controller',
+      (report.controllers ?? []).map(
+        ({ name, starts, requests }) => `${name}: starts ${starts}, requests ${requests}`,
+      ),
+    ),
     ...labelled('notice', report.notices),
     ...podProblemLines(report),
     ...violationLines(report),

@@ -13,6 +13,7 @@ import { generateScenario, swarmScopes, type SwarmScope } from '../swarm/scopes.
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
 import { quoteWord } from '../../src/host/policies/policy-text.ts';
+import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './manifest-files.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
@@ -148,8 +149,12 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
 export function readScenario(text: string, file: string, directory: string): Scenario {
-  const parsed = parseScenario(text, file, fileReader(directory), (policy) =>
-    readScenarioPolicy(policy, directory),
+  const parsed = parseScenario(
+    text,
+    file,
+    fileReader(directory),
+    (policy) => readScenarioPolicy(policy, directory),
+    (program) => prepareGuest(program, directory),
   );
   if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
@@ -166,20 +171,24 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
   );
 }
 
-/** Rewrites the relative paths of manifests and the policy, so that the scenario also runs from the directory `to`. */
+/** Rewrites the relative paths of manifests, programs and the policy, so that the scenario also runs from the directory `to`. */
 export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
+  const rebasePath = (path: string): string =>
+    isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
   const rebase = <T>(item: T): T => {
     const { file } = item as { readonly file?: unknown };
-    if (typeof file !== 'string' || isAbsolute(file)) return item;
-    return { ...item, file: relative(to, resolve(from, file)) || '.' };
+    return typeof file === 'string' ? { ...item, file: rebasePath(file) } : item;
   };
-  const { cluster, objects, timeline } = scenario;
+  const { cluster, objects, controllers, timeline } = scenario;
   return {
     ...scenario,
     ...(cluster.policy !== undefined && {
       cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) },
     }),
     ...(objects && { objects: objects.map(rebase) }),
+    ...(controllers && {
+      controllers: controllers.map((one) => ({ ...one, program: rebasePath(one.program) })),
+    }),
     ...(timeline && {
       timeline: timeline.map((step) => ('apply' in step ? { ...step, apply: rebase(step['apply']) } : step)),
     }),

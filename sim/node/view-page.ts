@@ -12,6 +12,7 @@ import { parseScenario } from '../scenario/parse-scenario.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
 import { scenarioText } from '../swarm/generate-scenario.ts';
 import { style } from '../view/style.ts';
+import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
 import { readScenarioPolicy } from './read-policy.ts';
@@ -39,6 +40,7 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
     'scenario.yaml',
     (name) => (files[name] = readFile(name)),
     policy && (() => policy),
+    (program) => prepareGuest(program, baseDirectoryOf(source)),
   );
   const steps = (raw.timeline ?? []).map((step) =>
     stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),

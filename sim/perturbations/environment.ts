@@ -5,13 +5,17 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { FaultHits } from '../core/fault-hits.ts';
 import type { HttpListener } from '../network/http-tap.ts';
 
-export interface PerturbedHost {
-  readonly name: string;
+/** The process that sends a request: a host's main process, or a container. */
+export interface Sender {
   readonly isUp: boolean;
-  /** The number of times that the host has booted. */
+  /** The number of times that it has started. */
   readonly epoch: number;
   kill(): void;
   restart(): void;
+}
+
+export interface PerturbedHost extends Sender {
+  readonly name: string;
   platformAs(identity: Identity): Platform;
 }
 

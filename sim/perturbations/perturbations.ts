@@ -10,11 +10,11 @@ import type { Clock } from '../../src/platform/clock.ts';
 import type { Http, HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { PerturbedHost, PerturbedWorld } from './environment.ts';
+import type { PerturbedHost, PerturbedWorld, Sender } from './environment.ts';
 import type { TapOptions } from '../network/simulated-http.ts';
 import { PerturbedWatch } from './perturbed-watch.ts';
 import { componentOf, selects, type ComponentRequest, type Selection } from './selection.ts';
-import type { WriteFault } from './write-faults.ts';
+import { failureResponse, type WriteFault } from './write-faults.ts';
 
 export const writeVerbs = ['create', 'update', 'patch', 'delete'] as const;
 
@@ -42,6 +42,17 @@ interface StaleCache {
 
 /** Heartbeats, events and credential checks, which count as writes only if a step names their resource. */
 const routineWrites = /^(leases|events|tokenreviews|subjectaccessreviews)\/|^serviceaccounts\/token$/;
+
+const streamingListsDisabled =
+  'sendInitialEvents is forbidden for watch unless the WatchList feature gate is enabled';
+
+/** Makes a watch accept only JSON, so that a perturbation can add an event to it. */
+function withJsonEvents(request: HttpRequest): HttpRequest {
+  const types = (request.headers['accept'] ?? '').split(',');
+  const kept = types.filter((type) => !/protobuf|cbor/.test(type));
+  if (kept.length === types.length) return request;
+  return { ...request, headers: { ...request.headers, accept: kept.join(',') || 'application/json' } };
+}
 
 /** The active perturbations of a run. */
 export class Perturbations {
@@ -119,6 +130,21 @@ export class Perturbations {
     if (this.#storeRevision === undefined || identity === undefined) return platform;
     const component = componentOf(identity);
     if (component === undefined) return platform;
+    return this.#intercept(platform, { host, sender: host, component }, identity);
+  }
+
+  /** Like `intercept`, for a process of the scenario's controller `name`. It authenticates with a token. */
+  interceptGuest(platform: Platform, host: PerturbedHost, name: string, sender: Sender): Platform {
+    if (this.#storeRevision === undefined) return platform;
+    return this.#intercept(platform, { host, sender, component: name }, { user: name, groups: [] });
+  }
+
+  #intercept(
+    platform: Platform,
+    client: Pick<ComponentRequest, 'host' | 'sender' | 'component'>,
+    identity: Identity,
+  ): Platform {
+    const { host, sender } = client;
     const { clock, network } = platform;
     const http: Http = {
       serve: (...args) => network.http.serve(...args),
@@ -127,16 +153,22 @@ export class Perturbations {
         // Requests without TLS are probes of containers.
         const info = options.tls === 'none' ? undefined : parseRequestInfo(original.method, original.path);
         if (info?.isResource !== true || info.verb === 'get') return send();
-        const request = { host, component, http: original, info };
+        const request = { ...client, http: original, info };
         if (info.verb === 'list') return this.#list(request, send);
-        if (info.verb === 'watch') return send().then((response) => this.#watch(request, response, clock));
+        if (info.verb === 'watch') {
+          // A streaming list is always consistent. A stale server is one that does not support them, so that the
+          // client falls back to a list.
+          if (info.query.get('sendInitialEvents') === 'true' && this.#staleCacheOf(request) !== undefined)
+            return clock.sleep(1).then(() => failureResponse(422, 'Invalid', streamingListsDisabled));
+          return send(withJsonEvents(original)).then((response) => this.#watch(request, response, clock));
+        }
         const fault = this.#faultOf(request);
         if (fault === undefined) return send();
-        const sender = options.tls === 'mutual' ? identity : undefined;
-        const ended = this.#world.fabric.httpListener?.sent(host.name, sender, original);
+        const presented = options.tls === 'mutual' ? identity : undefined;
+        const ended = this.#world.fabric.httpListener?.sent(host.name, presented, original);
         const reported: HttpRequestOptions & TapOptions = { tls: options.tls, isReported: true };
         const response = fault({
-          host,
+          sender,
           clock,
           signal: options.signal,
           send: () => network.http.request(address, original, { ...options, ...reported }),
@@ -169,14 +201,17 @@ export class Perturbations {
     return due?.fault;
   }
 
+  #staleCacheOf(request: ComponentRequest): StaleCache | undefined {
+    const { now } = this.#world;
+    return this.#staleCaches.find((each) => each.untilMillis > now && selects(each.selection, request));
+  }
+
   async #list(
     request: ComponentRequest,
     send: (request?: HttpRequest) => Promise<HttpResponse>,
   ): Promise<HttpResponse> {
-    const { now, hits } = this.#world;
-    const cache = this.#staleCaches.find(
-      (each) => each.untilMillis > now && selects(each.selection, request),
-    );
+    const { hits } = this.#world;
+    const cache = this.#staleCacheOf(request);
     const { path, query, resource } = request.info;
     // A list without a resourceVersion is linearizable, so a stale server cannot respond to it.
     const atLeast = query.get('resourceVersion') ?? '';
@@ -213,14 +248,14 @@ export class Perturbations {
       dueMillis,
       closed: () => this.#watches.delete(watch),
     });
-    this.#watches.set(watch, { request, epoch: request.host.epoch });
+    this.#watches.set(watch, { request, epoch: request.sender.epoch });
     return { ...response, body: watch.chunks() };
   }
 
   /** Returns the open watches, after removing those of processes that have ended. */
   #openWatches(): ReadonlyMap<PerturbedWatch, { request: ComponentRequest }> {
     for (const [watch, { request, epoch }] of this.#watches)
-      if (!request.host.isUp || request.host.epoch !== epoch) this.#watches.delete(watch);
+      if (!request.sender.isUp || request.sender.epoch !== epoch) this.#watches.delete(watch);
     return this.#watches;
   }
 

@@ -3,16 +3,18 @@ import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json
 import type { ResourceRequest } from '../../src/apiserver/requests/request-info.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
-import type { PerturbedHost } from './environment.ts';
+import type { PerturbedHost, Sender } from './environment.ts';
 
 /** The components that have their own API client and informers. */
 export const clientComponents = ['controller-manager', 'scheduler', 'kubelet', 'proxy'] as const;
-export type ClientComponent = (typeof clientComponents)[number];
+type ClientComponent = (typeof clientComponents)[number];
 
 /** A request of a component to an API server. */
 export interface ComponentRequest {
   readonly host: PerturbedHost;
-  readonly component: ClientComponent;
+  readonly sender: Sender;
+  /** A ClientComponent, or the name of one of the scenario's controllers. */
+  readonly component: string;
   readonly http: HttpRequest;
   readonly info: ResourceRequest;
 }
@@ -21,7 +23,7 @@ export interface ComponentRequest {
 export interface Selection {
   /** A host is removed when its faults are cleared. */
   readonly hosts: Set<PerturbedHost>;
-  readonly component: ClientComponent;
+  readonly component: string;
   /** The service account of one controller. If undefined, all controllers are selected. */
   readonly account: string | undefined;
   /** `pods` includes its subresources, and `pods/status` is only that one. */

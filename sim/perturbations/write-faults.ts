@@ -5,11 +5,11 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
-import type { PerturbedHost, PerturbedWorld } from './environment.ts';
+import type { PerturbedHost, PerturbedWorld, Sender } from './environment.ts';
 
 /** A write that a component is about to send. */
 interface PendingWrite {
-  readonly host: PerturbedHost;
+  readonly sender: Sender;
   /** The sender's clock. Its timers do not fire after the sender has crashed, or while it is paused. */
   readonly clock: Clock;
   /** Aborts when the sender gives up. */
@@ -31,13 +31,13 @@ export function crashSender(
   restartAfterMillis?: number,
 ): WriteFault {
   return async (write) => {
-    const { host } = write;
+    const { sender } = write;
     if (when === 'after') await write.send();
     world.hits.hit(`crash-${when}-write`);
-    host.kill();
+    sender.kill();
     if (restartAfterMillis !== undefined) {
       world.schedule(restartAfterMillis, 'restart after a crash at a write', () => {
-        if (!host.isUp) host.restart();
+        if (!sender.isUp) sender.restart();
       });
     }
     return new Promise(() => {});
@@ -95,7 +95,7 @@ export function failureStatus(code: number, reason: StatusReason, message: strin
   return { apiVersion: 'v1', kind: 'Status', metadata: {}, status: 'Failure', message, reason, code };
 }
 
-function failureResponse(code: number, reason: StatusReason, message: string): HttpResponse {
+export function failureResponse(code: number, reason: StatusReason, message: string): HttpResponse {
   const body = encodeUtf8(JSON.stringify(failureStatus(code, reason, message)));
   return { status: code, headers: { 'content-type': 'application/json' }, body };
 }

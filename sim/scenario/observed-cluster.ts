@@ -5,6 +5,7 @@ import { observeMembers } from '../cluster/member-observations.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import { RequestTracker } from '../cluster/request-tracker.ts';
 import type { World } from '../core/world.ts';
+import type { Guests } from '../guests/guests.ts';
 import { withRaftTrace } from '../history/raft-trace.ts';
 import { needsGrpc } from '../workloads/registry.ts';
 import type { Scenario } from './scenario.ts';
@@ -17,6 +18,7 @@ export function createObservedCluster(
   bus: ObservationBus,
   { raftTrace, onDecision }: SimulationOptions,
   policy: PolicySource | undefined,
+  guests: Guests,
 ): Cluster {
   const requests = new RequestTracker(world);
   world.fabric.httpListener = requests;
@@ -26,6 +28,7 @@ export function createObservedCluster(
     ...(policy !== undefined && { policy }),
     grpc: needsGrpc(scenario.workload),
     facts: bus,
+    guests,
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
     observeClient: (client, user) => observeApiClient(client, bus, user),
     observeStore: (etcd, server) => observeStoreClient(requests.observeStore(etcd, server), bus, server),

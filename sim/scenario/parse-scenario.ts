@@ -19,6 +19,7 @@ import { durationMillis } from '../actions/action.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
+import { readGuests, validateGuests, type PrepareGuest } from '../guests/guest-spec.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
 import { scopeOf } from './scenario-scope.ts';
 import type { RawCluster, RawScenario } from './raw-scenario.ts';
@@ -57,6 +58,7 @@ export function parseScenario(
   file: string,
   readFile: ReadFile,
   loadPolicy?: LoadScenarioPolicy,
+  prepareGuest?: PrepareGuest,
 ): Result<Scenario, readonly string[]> {
   const lines = new LineCounter();
   const document = parseDocument(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
@@ -96,7 +98,8 @@ export function parseScenario(
     errorAt(line, `${formatPath(path)}${message}`);
   };
   const directory = file.slice(0, file.lastIndexOf('/') + 1);
-  const catalog = new ObjectCatalog({ readFile, directory });
+  const { controllers = [] } = raw;
+  const catalog = new ObjectCatalog({ readFile, directory }, { hasControllers: controllers.length > 0 });
   const manifests = catalog.add(
     (raw.objects ?? []).map((item, i) => ({
       item,
@@ -117,17 +120,24 @@ export function parseScenario(
     behaviours: raw.behaviours ?? [],
     ...(policy && { policy }),
   };
-  const scope = scopeOf(cluster, catalog);
+  const scope = scopeOf(
+    cluster,
+    catalog,
+    controllers.map(({ name }) => name),
+  );
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
   }
   const timeline = readTimeline(raw.timeline ?? [], scope, file, lineAt, report);
   const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
   validateBehaviours(cluster.behaviours, scope, report);
+  validateGuests(controllers, scope, report);
   validateJoins(raw, cluster, report);
   checkWorkloads(raw, report);
   validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
+  // Building a program can take minutes, so it waits until the rest is valid.
+  const guests = errors.length > 0 ? [] : readGuests(controllers, prepareGuest, report);
   if (errors.length > 0 || !manifests.ok) return failure();
   return ok({
     name: raw.name,
@@ -136,6 +146,7 @@ export function parseScenario(
     modes: raw.modes ?? ['sim'],
     cluster,
     manifests: manifests.value,
+    guests,
     notices: [
       ...catalog.notices,
       ...(policy?.notices ?? []),

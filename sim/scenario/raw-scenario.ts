@@ -2,6 +2,7 @@ import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { RawExpectations } from '../assertions/read-expectations.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { Release } from '../cluster/releases.ts';
+import type { RawGuest } from '../guests/guest-spec.ts';
 import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import type { RawNodeGroup, RawServerGroup } from './read-hosts.ts';
@@ -15,6 +16,7 @@ export interface RawScenario {
   readonly modes?: readonly Mode[];
   readonly cluster: RawCluster;
   readonly objects?: readonly RawObject[];
+  readonly controllers?: readonly RawGuest[];
   readonly behaviours?: readonly Behaviour[];
   readonly workload?: Workloads;
   readonly timeline?: readonly RawStep[];

@@ -5,6 +5,8 @@ import type { ServiceReport } from '../availability/service-report.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { RunFailure } from '../core/event-loop.ts';
+import { GuestError } from '../guests/guest-error.ts';
+import type { GuestReport } from '../guests/guest-report.ts';
 
 /** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
@@ -39,6 +41,8 @@ export interface SimulationReport {
   readonly podProblems: readonly PodProblem[];
   /** What the clients of the `service` workload observed, if the scenario has one. */
   readonly services?: readonly ServiceReport[];
+  /** What the scenario's controllers did, if it has any. */
+  readonly controllers?: readonly GuestReport[];
 }
 
 /** Returns the outcome of each checker of a finished run. */
@@ -57,6 +61,7 @@ export function outcomesOf(
 export function violationOfFailure({ host, atMillis, error }: RunFailure): Violation {
   const at = { where: host, atMillis };
   if (error instanceof AssertionError) return { checker: 'assertion', ...at, message: error.message };
+  if (error instanceof GuestError) return { checker: error.checker, ...at, message: error.message };
   if (error instanceof PolicyError) return { checker: 'policy', ...at, message: error.message };
   if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -6,6 +6,7 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { Violation } from '../cluster/observations.ts';
 import { Timeline } from '../core/timeline.ts';
 import type { World } from '../core/world.ts';
+import type { Guests } from '../guests/guests.ts';
 import type { Recorder } from '../recording/recorder.ts';
 import { firstElectionGate } from './first-election.ts';
 import type { Scenario } from './scenario.ts';
@@ -14,6 +15,7 @@ interface OperatorOptions {
   readonly scenario: Scenario;
   readonly world: World;
   readonly cluster: Cluster;
+  readonly guests: Guests;
   readonly state: ClusterState;
   readonly expectations: RunExpectations;
   readonly recorder: Recorder | undefined;
@@ -41,7 +43,7 @@ export class ScenarioOperator {
 
   /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
   async #operate(platform: Platform): Promise<void> {
-    const { scenario, world, cluster, state, expectations, recorder } = this.#options;
+    const { scenario, world, cluster, guests, state, expectations, recorder } = this.#options;
     const { store } = cluster;
     const api = cluster.apiClient(platform, 'operator');
     const timeline = new Timeline(platform, {
@@ -51,7 +53,10 @@ export class ScenarioOperator {
       api,
       state,
       notice: (text) => this.notices.push(text),
-      perform: ({ action, value }, context) => action.perform(value, { ...context, world, api, state }),
+      perform: ({ action, value }, context) =>
+        action.perform(value, { ...context, world, api, state, guests }),
+      installed: () => guests.bootHosts(),
+      guestHosts: (name) => guests.hostsOf(name, state),
       conditions: expectations.conditions,
       stepsEnded: () => expectations.stepsEnded(world.now),
       ...(scenario.cluster.hasDefaultRaftTiming && {

@@ -9,6 +9,7 @@ import { actions } from '../actions/registry.ts';
 import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
 import { expectationsSchema, releaseSchema } from '../assertions/read-expectations.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
+import { guestsSchema } from '../guests/guest-spec.ts';
 import { workloadsSchema } from '../workloads/registry.ts';
 import { agentsSchema, serversSchema } from './read-hosts.ts';
 import { modes } from './scenario.ts';
@@ -79,6 +80,7 @@ const scenario = objectSchema(
       'corrupt-check': durationSchema,
     }),
     objects: { type: 'array', items: manifestSchema },
+    controllers: guestsSchema,
     behaviours: behavioursSchema,
     workload: workloadsSchema,
     timeline: { type: 'array', items: step },

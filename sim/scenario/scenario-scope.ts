@@ -26,6 +26,8 @@ export interface ScenarioScope {
   readonly agents: number;
   /** The names bound by earlier steps with `as`, and the line of each. */
   readonly names: Map<string, number>;
+  /** The names of the scenario's controllers. */
+  readonly guests: readonly string[];
   readonly isStoreOnly: boolean;
   readonly nodes: readonly NodeTemplate[];
   readonly serverZones: readonly (string | undefined)[];
@@ -44,8 +46,10 @@ export function scopeOf(
     serverZones,
   }: Pick<ScenarioScope, 'servers' | 'nodes' | 'serverZones'> & { readonly agents: number | undefined },
   catalog: ObjectCatalog,
+  guests: readonly string[] = [],
 ): ScenarioScope {
   return {
+    guests,
     servers,
     agents: agents ?? 0,
     isStoreOnly: agents === undefined,
@@ -54,7 +58,7 @@ export function scopeOf(
     names: new Map(),
     catalog,
     get objects() {
-      return catalog.isComplete ? catalog.versions.map(({ object }) => object) : undefined;
+      return catalog.isReadable ? catalog.versions.map(({ object }) => object) : undefined;
     },
   };
 }
@@ -93,11 +97,12 @@ export function validateRole(
 }
 
 /** Returns every valid role. */
-export function rolesIn({ servers, agents, names }: ScenarioScope): readonly string[] {
+export function rolesIn({ servers, agents, names, guests }: ScenarioScope): readonly string[] {
   const numbered = (count: number, word: (n: number) => string): string[] =>
     Array.from({ length: count }, (_, n) => word(n));
   return [
     ...names.keys(),
+    ...guests,
     'leader',
     'servers',
     ...numbered(servers, (n) => `server-${n + 1}`),
@@ -106,13 +111,14 @@ export function rolesIn({ servers, agents, names }: ScenarioScope): readonly str
   ];
 }
 
-function listed({ servers, agents, names }: ScenarioScope): readonly string[] {
+function listed({ servers, agents, names, guests }: ScenarioScope): readonly string[] {
   return [
     'leader',
     ...(servers === 1 ? [] : ['followers', followers(servers)]),
     'servers',
     span('server-', 1, servers),
     ...(agents === 0 ? [] : ['agents', span('agent-', 1, agents)]),
+    ...guests,
     ...names.keys(),
   ];
 }
@@ -134,8 +140,8 @@ export function validateSelector(selector: HostSelector, scope: ScenarioScope): 
   if (scope.isStoreOnly) return 'a store-only cluster has no zones, nodes or pods; use a role such as leader';
   if (namespace !== undefined && (pod ?? pods) === undefined) return 'only pods have a namespace; remove it';
   if (count !== undefined && pod !== undefined) return '`count` does not apply to a single pod; remove it';
+  if (zone !== undefined && scope.catalog.isReadable) return validateZone(zone, scope);
   if (!scope.catalog.isComplete) return undefined;
-  if (zone !== undefined) return validateZone(zone, scope);
   if (nodes !== undefined) return validateNodeLabels(nodes, scope);
   if (pod === undefined) {
     if (!scope.catalog.versions.some(podTemplateOf)) return '`objects` has no pods; add one';
@@ -218,7 +224,7 @@ export function validateContainer(
     .map((manifest) => mapOf(podTemplateOf(manifest)?.['spec']))
     .flatMap(({ initContainers, containers }) => [...listOf(initContainers), ...listOf(containers)])
     .map((container) => textOf(mapOf(container)['name']));
-  return names.length === 0 || names.includes(name)
+  return !scope.catalog.isComplete || names.length === 0 || names.includes(name)
     ? undefined
     : `the pods have no container ${name}; use ${[...new Set(names)].join(', ')}`;
 }

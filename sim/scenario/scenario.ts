@@ -7,6 +7,7 @@ import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
+import type { GuestSpec } from '../guests/guest-spec.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
@@ -25,6 +26,8 @@ export interface Scenario {
   readonly cluster: ScenarioCluster;
   /** Objects that the operator applies, in order, as soon as the API is available. */
   readonly manifests: readonly Manifest[];
+  /** The user's controllers. */
+  readonly guests: readonly GuestSpec[];
   /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */
   readonly notices: readonly string[];
   readonly workload: Workloads;

@@ -8,6 +8,8 @@ import type { Cluster } from '../cluster/cluster.ts';
 import type { RunResult } from '../core/event-loop.ts';
 import { ObservationBus, tickMillis, type Checker, type Violation } from '../cluster/observations.ts';
 import { podProblems } from '../cluster/pod-problems.ts';
+import { guestNotices } from '../guests/guest-report.ts';
+import { Guests, loadGuests, type LoadedGuest } from '../guests/guests.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
@@ -37,7 +39,7 @@ const clusterNetwork = { coalesceProbability: 0.97 };
 
 /** Runs and checks a scenario with one seed. */
 export async function simulate(scenario: Scenario, options: SimulationOptions): Promise<SimulationReport> {
-  const simulation = new Simulation(scenario, options);
+  const simulation = new Simulation(scenario, await loadGuests(scenario.guests), options);
   return simulation.run();
 }
 
@@ -49,10 +51,11 @@ export async function simulateTwice(
   scenario: Scenario,
   options: SimulationOptions,
 ): Promise<SimulationReport> {
-  const first = new Simulation(scenario, { ...options, keepEvents: true });
+  const guests = await loadGuests(scenario.guests);
+  const first = new Simulation(scenario, guests, { ...options, keepEvents: true });
   const report = await first.run();
   const { onLog: _, ...withoutLog } = options;
-  const second = new Simulation(scenario, { ...withoutLog, keepEvents: true });
+  const second = new Simulation(scenario, guests, { ...withoutLog, keepEvents: true });
   const secondReport = await second.run();
   const violation =
     differenceOfEvents(first.world, second.world) ?? differenceOfReports(report, secondReport);
@@ -66,7 +69,7 @@ export async function recordSimulation(
   text: string,
   options: SimulationOptions,
 ): Promise<Recording> {
-  const simulation = new Simulation(scenario, options, text);
+  const simulation = new Simulation(scenario, await loadGuests(scenario.guests), options, text);
   const report = await simulation.run();
   return must(simulation.recorder).recording(report);
 }
@@ -78,6 +81,7 @@ class Simulation {
   readonly world: World;
   readonly #bus: ObservationBus;
   readonly #cluster: Cluster;
+  readonly #guests: Guests;
   readonly #policy: ReturnType<typeof trackProfiles> | undefined;
   readonly recorder: Recorder | undefined;
   readonly #untilMillis: number;
@@ -92,7 +96,12 @@ class Simulation {
     | { readonly services: SimulationReport['services']; readonly unmet: readonly Violation[] }
     | undefined;
 
-  constructor(scenario: Scenario, options: SimulationOptions, recordedText?: string) {
+  constructor(
+    scenario: Scenario,
+    guests: readonly LoadedGuest[],
+    options: SimulationOptions,
+    recordedText?: string,
+  ) {
     const {
       seed,
       engine,
@@ -136,7 +145,17 @@ class Simulation {
     }
     this.#bus = new ObservationBus(() => this.world.now, [...this.#checkers, ...observers]);
     this.#policy = scenario.cluster.policy && trackProfiles(scenario.cluster.policy);
-    this.#cluster = createObservedCluster(this.world, scenario, this.#bus, options, this.#policy);
+    this.#guests = new Guests(this.world, guests, () => this.#cluster);
+    this.#cluster = createObservedCluster(
+      this.world,
+      scenario,
+      this.#bus,
+      options,
+      this.#policy,
+      this.#guests,
+    );
+    this.#guests.addHosts();
+    this.world.loop.watchdog = this.#guests.watchdog;
     this.#settlePhase = new SettlePhase(
       this.world,
       this.#cluster,
@@ -148,6 +167,7 @@ class Simulation {
       scenario,
       world: this.world,
       cluster: this.#cluster,
+      guests: this.#guests,
       state: this.#bus.state,
       expectations: this.#expectations,
       recorder: this.recorder,
@@ -174,6 +194,7 @@ class Simulation {
     this.#policy?.dispose();
     const services = this.#conclusion?.services ?? this.#serviceClients?.finish();
     const violations = this.#violations(result);
+    const controllers = this.#guests.reports;
     return {
       scenario: this.#scenario.name,
       seed: this.#seed,
@@ -188,9 +209,10 @@ class Simulation {
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
       probes: this.#probes.counts,
-      notices: [...this.#scenario.notices, ...this.#operator.notices],
+      notices: [...this.#scenario.notices, ...this.#operator.notices, ...controllers.flatMap(guestNotices)],
       podProblems: podProblems(this.#bus.state),
       ...(services !== undefined && { services }),
+      ...(controllers.length > 0 && { controllers }),
     };
   }
 

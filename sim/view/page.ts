@@ -153,6 +153,12 @@ class Page {
         element('div', {}, this.#violations, this.#side),
       ),
     );
+    if (report.controllers === undefined) return;
+    for (const id of ['seed', 'run', 'fork', 'without'])
+      document.getElementById(id)?.setAttribute('disabled', '');
+    this.#status.textContent =
+      "This page cannot run the scenario again, because it does not contain the controllers' programs. " +
+      'Use `drydock sim view` with another seed, or `drydock sim replay`.';
   }
 
   #listen(): void {

@@ -85,7 +85,7 @@ export function hasLabels({ metadata }: PodLike, labels: Readonly<Record<string,
 }
 
 /** A pattern may omit the image's registry and leading directories, and its tag and digest. */
-function matchesImage(pattern: string, image: string): boolean {
+export function matchesImage(pattern: string, image: string): boolean {
   const withoutDigest = image.replace(/@.*$/, '');
   return [image, withoutDigest, withoutDigest.replace(/:[^/]*$/, '')].some((name) => {
     const parts = name.split('/');

@@ -10,6 +10,7 @@ import type { Host } from '../../core/host.ts';
 import type { ProcessSupervisor, ProgramSpec } from '../../core/processes.ts';
 import type { RandomStream } from '../../core/random-streams.ts';
 import type { World } from '../../core/world.ts';
+import { runInContainer } from '../../guests/guest-container.ts';
 import type { Program } from '../programs.ts';
 import { adaptPersistentVolume, adaptPod } from './adapt-pod.ts';
 import { findBehaviour, type Behaviour, type Dependency } from './behaviour.ts';
@@ -115,7 +116,13 @@ export class NodeContainers implements ProcessSupervisor {
         this.#contextOf(entry, running),
         entry.plan.config.resources ?? {},
       );
-      return running.model.run();
+      const exited = running.model.run();
+      const { plan, pod, container } = entry;
+      const guest = this.#cluster.guests?.ofContainer(pod, container);
+      if (guest === undefined) return exited;
+      // The model still responds to probes, because a guest cannot accept connections.
+      const { pid } = running.facts;
+      return Promise.race([exited, runInContainer(guest, { host: this.#host, pid, plan, container, self })]);
     };
   }
 
@@ -160,7 +167,9 @@ export class NodeContainers implements ProcessSupervisor {
 
   #contextOf(entry: NodeContainer, running: RunningContainer): ModelContext {
     const cluster = this.#cluster;
-    const { pod, container, behaviour = {} } = running;
+    const { pod, container, behaviour: matched = {} } = running;
+    const isGuest = cluster.guests?.ofContainer(pod, container) !== undefined;
+    const behaviour: Behaviour = isGuest ? { exit: 'never', ...matched } : matched;
     const command = commandOutcome(entry.plan.command, entry.plan.environment);
     const earlierExits = cluster.exitsOf(pod, container);
     const nowMillis = this.#world.now;
@@ -179,7 +188,7 @@ export class NodeContainers implements ProcessSupervisor {
             other.plan.pod.uid === pod.metadata.uid &&
             other.container.name === name,
         )?.running?.model,
-      readyPeers: () => cluster.ready.filter((peer) => peer.behaviour === behaviour).length,
+      readyPeers: () => cluster.ready.filter((peer) => peer.behaviour === matched).length,
       reportReadiness: (ready, failed) => {
         const name = failed && `${failed.namespace ?? pod.metadata.namespace}/${failed.service}`;
         const { failedDependency, ...facts } = running.facts;

@@ -35,7 +35,7 @@ export function validateBehaviours(
   for (const [i, behaviour] of behaviours.entries()) {
     const path = ['behaviours', i];
     validateTimes({ ...behaviour, labels: {} }, path, report);
-    if (objects === undefined) continue;
+    if (objects === undefined || !catalog.isComplete) continue;
     const { labels = {} } = behaviour;
     const labelProblem = validateLabels({ labels }, scope);
     if (labelProblem !== undefined) {

@@ -1,0 +1,106 @@
+import type { Container, Pod } from '../../src/api/types/pod.ts';
+import { AssertionError } from '../../src/base/assert.ts';
+import { pods } from '../../src/client/resources.ts';
+import type { ClusterState } from '../cluster/cluster-state.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { matchesImage } from '../cluster/containers/behaviour.ts';
+import { apiAddressesFrom } from '../cluster/server-host.ts';
+import type { Watchdog } from '../core/event-loop.ts';
+import type { Host } from '../core/host.ts';
+import type { World } from '../core/world.ts';
+import { GuestError } from './guest-error.ts';
+import { GuestHost } from './guest-host.ts';
+import type { GuestReport } from './guest-report.ts';
+import type { GuestSpec } from './guest-spec.ts';
+import type { GuestProgram } from './guest.ts';
+import { Guest } from './scenario-guest.ts';
+
+export interface LoadedGuest {
+  readonly spec: GuestSpec;
+  readonly program: GuestProgram;
+}
+
+/** Loads the programs of a scenario's controllers. It must be called outside a simulation. @throws UserError */
+export function loadGuests(specs: readonly GuestSpec[]): Promise<readonly LoadedGuest[]> {
+  return Promise.all(specs.map(async (spec) => ({ spec, program: await spec.load() })));
+}
+
+/** The controllers of one run. */
+export class Guests {
+  readonly #world: World;
+  readonly #cluster: () => Cluster;
+  readonly #all: readonly Guest[];
+  readonly #ownHosts = new Map<Guest, GuestHost>();
+
+  /** `cluster` is not called before `addHosts`. */
+  constructor(world: World, loaded: readonly LoadedGuest[], cluster: () => Cluster) {
+    this.#world = world;
+    this.#cluster = cluster;
+    const servers = () => apiAddressesFrom(cluster().servers, 0);
+    this.#all = loaded.map(({ spec, program }) => new Guest(spec, program, world, servers));
+  }
+
+  get reports(): readonly GuestReport[] {
+    return this.#all.map(({ report }) => report);
+  }
+
+  /** Stops an event that does not end. Undefined without controllers, because no other code is expected to spin. */
+  get watchdog(): Watchdog | undefined {
+    if (this.#all.length === 0) return undefined;
+    const limitMillis = Math.max(...this.#all.map(({ spec }) => spec.spinLimitMillis));
+    const limit = `${limitMillis / 1000} s of real time`;
+    return {
+      limitMillis,
+      errorOf: (owner) => {
+        const guest = this.#all.find((one) => one.runsAs(owner));
+        if (guest === undefined) return new AssertionError(`an event did not end within ${limit}`);
+        return new GuestError(
+          'controller-spin',
+          `controller ${guest.spec.name} computed for ${limit} without waiting for a timer or a response; ` +
+            'look for a loop that never blocks, because virtual time stands still meanwhile, or raise `spinLimit`',
+        );
+      },
+    };
+  }
+
+  get(name: string): Guest | undefined {
+    return this.#all.find(({ spec }) => spec.name === name);
+  }
+
+  /** Returns the guest that runs in a container. Init containers run none. */
+  ofContainer({ spec }: Pod, container: Container): Guest | undefined {
+    if (!spec.containers.includes(container)) return undefined;
+    return this.#all.find(
+      ({ spec: { image } }) => image !== undefined && matchesImage(image, container.image ?? ''),
+    );
+  }
+
+  /** Returns a controller's own host or the nodes of its pods, whether they are up or not. */
+  hostsOf(name: string, state: ClusterState): readonly Host[] | undefined {
+    const guest = this.get(name);
+    if (guest === undefined) return undefined;
+    const own = this.#ownHosts.get(guest);
+    if (own !== undefined) return [own.host];
+    const nodes = new Set(
+      state
+        .list(pods)
+        .filter((pod) => pod.spec.containers.some((container) => this.ofContainer(pod, container) === guest))
+        .map(({ spec }) => spec.nodeName),
+    );
+    return this.#cluster().agents.filter((host) => nodes.has(host.name));
+  }
+
+  /** Adds the hosts of the controllers that do not run in pods. */
+  addHosts(): void {
+    for (const guest of this.#all.filter(({ spec }) => spec.image === undefined)) {
+      const host = new GuestHost(this.#world, guest, (platform) =>
+        this.#cluster().apiClient(platform, 'operator'),
+      );
+      this.#ownHosts.set(guest, host);
+    }
+  }
+
+  bootHosts(): void {
+    for (const host of this.#ownHosts.values()) host.boot();
+  }
+}

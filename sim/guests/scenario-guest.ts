@@ -1,0 +1,217 @@
+import { decodeUtf8, emptyBytes } from '../../src/base/bytes.ts';
+import { deferred } from '../../src/base/deferred.ts';
+import { withoutQuery, type HttpRequest, type HttpResponse } from '../../src/platform/http.ts';
+import type { Address } from '../../src/platform/network.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import { guestHeader } from '../cluster/api-request.ts';
+import type { Host } from '../core/host.ts';
+import type { Incarnation } from '../core/incarnation.ts';
+import type { World } from '../core/world.ts';
+import type { Sender } from '../perturbations/environment.ts';
+import { accountDirectory, apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-route.ts';
+import { GuestError } from './guest-error.ts';
+import { GuestOutput } from './guest-output.ts';
+import { GuestTally, type GuestReport } from './guest-report.ts';
+import type { GuestSpec } from './guest-spec.ts';
+import type { GuestEnvironment, GuestProgram, GuestRequest, GuestResponse } from './guest.ts';
+
+/** The simulated process in which a guest runs: a container, or the main process of its own host. */
+export interface GuestPlace {
+  readonly host: Host;
+  readonly incarnation: Incarnation;
+  readonly platform: Platform;
+  /** What `crash-at-write` kills and restarts. */
+  readonly sender: Sender;
+  readonly hostname: string;
+  readonly namespace: string;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  /** Returns the current token of the service account, or '' if there is none. */
+  token(): string;
+  /** Kills the process, which then starts again. */
+  kill(): void;
+  onTerminate(handle: () => void): void;
+}
+
+/** Receives what a guest does. With an observer, a panic does not end the run. */
+export interface GuestObserver {
+  /** Handles each request. `send` passes one to the API server. May reject with a NetworkError. */
+  intercept(
+    request: HttpRequest,
+    send: (request: HttpRequest) => Promise<HttpResponse>,
+  ): Promise<HttpResponse>;
+  logged(line: string): void;
+  panicked?(message: string): void;
+  /** A process has exited by itself. */
+  exited(code: number): void;
+}
+
+const memoryPollMillis = 1000;
+const homeDefault = '/home/guest';
+/** client-go logs this at every start, because the simulated cluster has no CA. */
+const missingCaMessage = 'Expected to load root CA config from';
+
+/** One of a scenario's controllers during a run, with all its processes. */
+export class Guest {
+  readonly spec: GuestSpec;
+  readonly #program: GuestProgram;
+  readonly #world: World;
+  readonly #servers: () => readonly Address[];
+  readonly #tally = new GuestTally();
+  readonly #places = new Set<GuestPlace>();
+  #observer: GuestObserver | undefined;
+
+  constructor(spec: GuestSpec, program: GuestProgram, world: World, servers: () => readonly Address[]) {
+    this.spec = spec;
+    this.#program = program;
+    this.#world = world;
+    this.#servers = servers;
+  }
+
+  /** The hosts on which it is running. */
+  get hosts(): readonly Host[] {
+    return [...new Set([...this.#places].map(({ host }) => host))];
+  }
+
+  get report(): GuestReport {
+    return this.#tally.report(this.spec.name);
+  }
+
+  attach(observer: GuestObserver): void {
+    this.#observer = observer;
+  }
+
+  /** Sends SIGKILL to its processes, which then start again. */
+  kill(): void {
+    for (const place of this.#places) place.kill();
+  }
+
+  runsAs(process: object | undefined): boolean {
+    return [...this.#places].some(({ incarnation }) => incarnation === process);
+  }
+
+  /** Runs one process, and resolves with its exit code. Never settles if the process is killed. */
+  async run(place: GuestPlace): Promise<number> {
+    const { incarnation, platform, hostname } = place;
+    let lastLine = '';
+    const output = new GuestOutput((line) => {
+      if (line.includes(missingCaMessage)) return;
+      lastLine = line;
+      this.#log(hostname, 'info', line);
+      this.#observer?.logged(line);
+    });
+    this.#tally.starts++;
+    this.#places.add(place);
+    incarnation.attach({ incarnationEnded: () => this.#places.delete(place) });
+    this.#log(hostname, 'info', 'controller started', { host: place.host.name });
+    const environment = this.#environmentOf(place, output);
+    const running = this.#program.start(environment);
+    const pollMemory = (): void => {
+      if (running.memoryBytes() > this.spec.memoryLimitBytes) environment.exceedMemoryLimit();
+      else platform.clock.setTimer(memoryPollMillis, pollMemory);
+    };
+    pollMemory();
+    const code = await running.exited;
+    if (!incarnation.alive) return deferred<never>().promise;
+    output.flush();
+    this.#log(hostname, code === 0 ? 'info' : 'warn', 'controller exited', { code });
+    this.#tally.exited(code, lastLine);
+    this.#observer?.exited(code);
+    return code;
+  }
+
+  #environmentOf(place: GuestPlace, output: GuestOutput): GuestEnvironment {
+    const { incarnation, platform, hostname } = place;
+    const { name, memoryLimitBytes } = this.spec;
+    const env = {
+      HOME: homeDefault,
+      ...serviceEnvironment,
+      ...place.env,
+      HOSTNAME: hostname,
+      ...this.spec.env,
+    };
+    const fail = (checker: GuestError['checker'], text: string): void => {
+      if (incarnation.alive)
+        this.#world.loop.fail(incarnation, new GuestError(checker, `controller ${name} ${text}`));
+    };
+    const escape = (attempt: string): void =>
+      fail(
+        'controller-escape',
+        `tried to ${attempt}, but a simulated controller can use only the API server and its own read-only files; ` +
+          'disable that feature with `args` or `env`, or test the program with `drydock sim test --native`',
+      );
+    const send = this.#connect(place);
+    const kubeconfig = [
+      `${env.HOME.replace(/\/$/, '')}/.kube/config`,
+      kubeconfigFile(place.token(), place.namespace),
+    ] as const;
+    return {
+      name,
+      hostname,
+      args: [...place.args, ...this.spec.args],
+      env: this.spec.image === undefined ? { KUBECONFIG: kubeconfig[0], ...env } : env,
+      clock: platform.clock,
+      random: platform.random,
+      files: new Map([kubeconfig, ...place.files]),
+      memoryLimitBytes,
+      request: (request) => {
+        const path = apiPathOf(request.url, env.KUBERNETES_SERVICE_HOST);
+        if (path !== undefined && incarnation.alive) return send(request, path);
+        escape(`send a request to ${withoutQuery(request.url)}`);
+        return deferred<never>().promise;
+      },
+      write: (stream, text) => {
+        if (incarnation.alive) output.write(stream, text);
+      },
+      onTerminate: (handle) => place.onTerminate(handle),
+      panic: (message) => {
+        if (this.#observer === undefined) fail('controller-panic', `panicked: ${message}`);
+        else if (incarnation.alive) this.#observer.panicked?.(message);
+      },
+      escape,
+      exceedMemoryLimit: () =>
+        fail(
+          'controller-memory',
+          `exceeded its memory limit of ${Math.round(memoryLimitBytes / 2 ** 20)} MiB; look for a leak, or raise \`memoryLimit\``,
+        ),
+    };
+  }
+
+  /** Returns the function that sends the requests of one process. */
+  #connect(place: GuestPlace): (request: GuestRequest, path: string) => Promise<GuestResponse> {
+    const { host, platform, sender, hostname } = place;
+    const world = this.#world;
+    const { name } = this.spec;
+    const { http } = world.perturbations.interceptGuest(platform, host, name, sender).network;
+    const route = new ApiRoute(http, platform.random, this.#servers);
+    const mounted = `Bearer ${decodeUtf8(place.files.get(`${accountDirectory}/token`) ?? emptyBytes)}`;
+    return ({ method, headers, body, signal }, path) => {
+      this.#tally.requests++;
+      world.trace('guest request', host, `${method} ${path} ${body.length}`);
+      const send = async (request: HttpRequest): Promise<HttpResponse> => {
+        // The guest's files do not change, so the token is replaced with the one that the kubelet has renewed.
+        const { authorization = mounted, ...others } = request.headers;
+        const current = authorization === mounted ? `Bearer ${place.token()}` : authorization;
+        const credentials = current === 'Bearer ' ? {} : { authorization: current };
+        const all = { ...others, ...credentials, [guestHeader]: name };
+        const response = await route.send({ ...request, headers: all }, signal);
+        const reason = this.#tally.responded(response);
+        if (reason !== undefined) this.#log(hostname, 'warn', 'request denied', { reason });
+        return response;
+      };
+      const request = { method, path, headers, body };
+      return this.#observer === undefined ? send(request) : this.#observer.intercept(request, send);
+    };
+  }
+
+  #log(
+    host: string,
+    level: 'info' | 'warn',
+    message: string,
+    fields: Record<string, string | number> = {},
+  ): void {
+    const { logs, now } = this.#world;
+    if (logs.isEnabled(level)) logs.add({ atMillis: now, host, level, message, fields });
+  }
+}

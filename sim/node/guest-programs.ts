@@ -1,0 +1,50 @@
+/** Finds, builds and loads the programs of a scenario's controllers. */
+
+import { realpathSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
+
+import { UserError } from '../../src/base/user-error.ts';
+import type { GuestSpec } from '../guests/guest-spec.ts';
+import type { GuestProgram } from '../guests/guest.ts';
+import { buildGoPackage } from './go-build.ts';
+import { loadGoGuest } from './go-guest.ts';
+
+/** The programs that this thread has loaded, by path. */
+const loaded = new Map<string, Promise<GuestProgram>>();
+
+/** Implements `PrepareGuest` for a scenario in `directory`. A Go package is built now, once per process. */
+export function prepareGuest(program: string, directory: string): GuestSpec['load'] {
+  const path = locate(program, directory);
+  if (statSync(path).isDirectory()) return loaderOf(buildOnce(path), loadGoGuest);
+  if (program.endsWith('.wasm')) return loaderOf(path, loadGoGuest);
+  throw new UserError(
+    `cannot run ${program}: expected the directory of a Go package, or a file that ends in .wasm, .js, .mjs, .cjs or .ts`,
+  );
+}
+
+function locate(program: string, directory: string): string {
+  try {
+    return realpathSync(resolve(directory, program));
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    const cause =
+      code === 'ENOENT' ? "it does not exist; its path is relative to the scenario's directory" : message;
+    throw new UserError(`cannot read ${program}: ${cause}`, { cause: error });
+  }
+}
+
+/** Worker threads that start later inherit the result. */
+function buildOnce(directory: string): string {
+  const key = `drydock go build ${directory}`;
+  const path = (getEnvironmentData(key) as string | undefined) ?? buildGoPackage(directory);
+  setEnvironmentData(key, path);
+  return path;
+}
+
+function loaderOf(path: string, load: (path: string) => Promise<GuestProgram>): GuestSpec['load'] {
+  return () => {
+    if (!loaded.has(path)) loaded.set(path, load(path));
+    return loaded.get(path)!;
+  };
+}

@@ -1,0 +1,33 @@
+import { availableParallelism, loadavg } from 'node:os';
+import { createContext, Script, type Context } from 'node:vm';
+
+import type { Engine } from '../core/event-loop.ts';
+
+/** How long one watched call starts new events. Each call costs a thread, and its last event gets the whole limit. */
+const batchMillis = 100;
+/** On an overloaded machine, a limit is multiplied by the load per core, up to this factor. */
+const loadFactorMax = 8;
+
+/** The simulation's traps replace `performance.now`. */
+const realMillis = performance.now.bind(performance);
+let sandbox: { readonly context: Context; readonly call: Script } | undefined;
+
+/** Implements `Engine.runWatched`. Only a script's timeout can stop synchronous code in the same thread. */
+export const runWatched: NonNullable<Engine['runWatched']> = (limitMillis, run) => {
+  sandbox ??= { context: createContext({}), call: new Script('run()') };
+  const { context, call } = sandbox;
+  const loadFactor = Math.min(loadFactorMax, Math.max(1, loadavg()[0]! / availableParallelism()));
+  const lateAtMillis = realMillis() + batchMillis;
+  context['run'] = () => run(() => realMillis() > lateAtMillis);
+  try {
+    call.runInContext(context, {
+      timeout: Math.min(2 ** 31, Math.ceil(limitMillis * loadFactor + batchMillis)),
+    });
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+    return false;
+  } finally {
+    context['run'] = undefined;
+  }
+};
