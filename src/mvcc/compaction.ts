@@ -1,6 +1,6 @@
 import { assert } from '../base/assert.ts';
 import type { Backend } from './backend.ts';
-import { CompactionHash, hashCost, type KvHash } from './hash-kv.ts';
+import { CompactionHash, type CompactionPin, hashCost, type KvHash } from './hash-kv.ts';
 import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey } from './key-value-codec.ts';
 import { encodeMark, readMark, revisionMarks } from './revision-marks.ts';
@@ -48,6 +48,8 @@ export class Compaction {
   /** The revision of the previous compaction. */
   #previous = -1;
   #hashes: readonly KvHash[] = [];
+  /** The pins of the reads in progress, oldest first. */
+  readonly #pins = new Set<CompactionPin>();
 
   constructor(backend: Backend, index: KeyIndex) {
     this.#backend = backend;
@@ -72,6 +74,16 @@ export class Compaction {
     return this.#hashes.find((hash) => hash.revision === revision);
   }
 
+  /** Retains the revisions that can be read now until the pin is released, even if they are compacted. */
+  pin(): CompactionPin {
+    const pin: CompactionPin = {
+      compactRevision: this.#revision,
+      release: () => void this.#pins.delete(pin),
+    };
+    this.#pins.add(pin);
+    return pin;
+  }
+
   schedule(revision: number): void {
     assert(revision > this.#revision, 'compaction revision must increase');
     this.#hash =
@@ -90,17 +102,19 @@ export class Compaction {
   /**
    * Scrubs one batch, and reports whether there is more to do. Only keys that changed since the last
    * compaction have records to delete. Each change deletes its predecessor, so a batch deletes about as many
-   * records as it reads, however often a key changed.
+   * records as it reads, however often a key changed. Changes after the oldest pin wait for its release.
    */
   scrub(recordsMax: number): boolean {
     if (this.#next.main > this.#revision) return false;
     if (this.#hashRetained(recordsMax)) return true;
+    const [oldestPin] = this.#pins;
+    const end = (oldestPin?.compactRevision ?? this.#revision) + 1;
+    if (this.#next.main >= end) return true;
     const hash = this.#hash;
     const changes: (readonly [key: Key, change: Change])[] = [];
-    const next = scanSlice(this.#backend, this.#next, this.#revision + 1, recordsMax, (main, sub, record) => {
+    const next = scanSlice(this.#backend, this.#next, end, recordsMax, (main, sub, record) => {
       changes.push([decodeKey(record), { main, sub }]);
-      if (hash === undefined || main <= this.#previous) return 1;
-      hash.add(main, sub, record);
+      if (main > this.#previous) hash?.add(main, sub, record);
       return hashCost(record);
     });
     const superseded = changes.flatMap(([key, { main, sub }]) =>
@@ -110,8 +124,8 @@ export class Compaction {
     // ones.
     for (const { main, sub } of superseded.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
       this.#backend.delete(main, sub);
-    this.#next = next ?? startOf(this.#revision + 1);
-    if (next !== undefined) return true;
+    this.#next = next ?? startOf(end);
+    if (this.#next.main <= this.#revision) return true;
     this.#finished = this.#revision;
     this.#backend.setValue(revisionMarks.finished, encodeMark(this.#finished));
     if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax);

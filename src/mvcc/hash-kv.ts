@@ -4,8 +4,10 @@ import { crc32c } from '../base/crc32c.ts';
 import type { BackendView } from './backend.ts';
 import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey, isTombstone } from './key-value-codec.ts';
-import { unboundedEnd } from './key-range.ts';
+import { allKeys, type Keyspace } from './keyspace.ts';
 import { scanSlice, startOf } from './sliced-scan.ts';
+import { Budget } from './slices.ts';
+import type { Key } from './types.ts';
 
 const bucketName = encodeUtf8('key');
 const underscore = '_'.charCodeAt(0);
@@ -19,6 +21,13 @@ export interface KvHash {
   readonly hash: number;
   readonly revision: number;
   readonly compactRevision: number;
+}
+
+/** Keeps a later compaction from deleting the records that were readable when a read started. */
+export interface CompactionPin {
+  /** The compacted revision at the start of the read. -1 if the store was never compacted. */
+  readonly compactRevision: number;
+  release(): void;
 }
 
 /**
@@ -54,43 +63,63 @@ export function hashCost(record: Uint8Array): number {
  * only those that are current at the *given* revision count. If no key exists at that revision, etcd instead
  * counts everything that the compaction retains except tombstones.
  *
- * It runs in steps over a view, so that a large store does not block its member. If the store is compacted in
- * the meantime, the index no longer shows which records were current, and the caller must start again.
+ * It runs in steps over a view, so that a large store does not block its member. Its result is that of the
+ * store at its start, even if the store is written or compacted in the meantime.
  */
 export class HashKvRun {
   readonly revision: number;
   /** -1 if the store was never compacted. */
   readonly compactRevision: number;
   readonly #view: BackendView;
-  readonly #index: KeyIndex;
+  readonly #keyspace: Keyspace;
+  readonly #pin: CompactionPin;
   /** A compacted record is hashed only if it is current at this revision. */
-  readonly #currentAt: number;
+  #currentAt: number;
+  /** Where the search for a key that exists at `revision` continues. Undefined when it has ended. */
+  #nextKey: Key | undefined = '';
   readonly #sum = new RevisionSum();
   /** The next record to hash. Undefined when all are hashed. */
   #next: Change | undefined = startOf(0);
 
-  constructor(view: BackendView, index: KeyIndex, revision: number, compactRevision: number) {
+  constructor(view: BackendView, keyspace: Keyspace, revision: number, pin: CompactionPin) {
     this.#view = view;
-    this.#index = index;
+    this.#keyspace = keyspace;
+    this.#pin = pin;
     this.revision = revision;
-    this.compactRevision = compactRevision;
-    this.#currentAt = existsAny(index, revision) ? revision : compactRevision;
+    this.compactRevision = pin.compactRevision;
+    this.#currentAt = pin.compactRevision;
   }
 
   /** Hashes about `recordsMax` more records, and reports whether any remain. */
   step(recordsMax: number): boolean {
+    return this.runSlice(new Budget(recordsMax));
+  }
+
+  /** Hashes records until `budget` is spent, and reports whether any remain. */
+  runSlice(budget: Budget): boolean {
     if (this.#next === undefined) return false;
-    this.#next = scanSlice(this.#view, this.#next, this.revision + 1, recordsMax, (main, sub, record) => {
+    if (this.#searchExistingKey(budget)) return true;
+    const { index } = this.#keyspace;
+    this.#next = scanSlice(this.#view, this.#next, this.revision + 1, budget.left, (main, sub, record) => {
       const tombstone = isTombstone(record);
-      if (
-        main > this.compactRevision ||
-        (!tombstone && isCurrentAt(this.#index, record, main, this.#currentAt))
-      ) {
+      if (main > this.compactRevision || (!tombstone && isCurrentAt(index, record, main, this.#currentAt))) {
         this.#sum.add(main, sub, tombstone, record);
       }
-      return hashCost(record);
+      const cost = hashCost(record);
+      budget.spend(cost);
+      return cost;
     });
     return this.#next !== undefined;
+  }
+
+  /** Continues the search that determines `#currentAt`. Reports whether it needs another slice. */
+  #searchExistingKey(budget: Budget): boolean {
+    if (this.#nextKey === undefined) return false;
+    this.#nextKey = this.#keyspace.scanSlice(allKeys, this.#nextKey, this.revision, budget, () => {
+      this.#currentAt = this.revision;
+      return false;
+    });
+    return this.#nextKey !== undefined;
   }
 
   get hash(): number {
@@ -100,6 +129,7 @@ export class HashKvRun {
 
   close(): void {
     this.#view.close();
+    this.#pin.release();
   }
 }
 
@@ -141,15 +171,6 @@ function isCurrentAt(index: KeyIndex, record: Uint8Array, main: number, revision
   const history = index.get(decodeKey(record));
   const at = history === undefined ? -1 : history.at(revision);
   return at >= 0 && history!.mainAt(at) === main;
-}
-
-/** Reports whether any key exists at `revision`. */
-function existsAny(index: KeyIndex, revision: number): boolean {
-  const cursor = index.all('', unboundedEnd);
-  while (cursor.next()) {
-    if (cursor.value.at(revision) >= 0) return true;
-  }
-  return false;
 }
 
 function putUint64(bytes: Uint8Array, at: number, value: number): void {

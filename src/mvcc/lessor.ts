@@ -103,10 +103,16 @@ export class Lessor {
     return [...this.#leases.values()].map(withoutKeys).toSorted((a, b) => compareIds(a.id, b.id));
   }
 
-  /** Returns the lease's keys in order, or undefined if there is no such lease. */
-  keys(id: LeaseId): Key[] | undefined {
+  /** Returns at most `limit` of the lease's keys in order, none before `from`. Undefined if there is no such lease. */
+  keys(id: LeaseId, from: Key = '', limit = Infinity): Key[] | undefined {
     const lease = this.#leases.get(id);
-    return lease && [...lease.keys].toSorted(compareStrings);
+    return (
+      lease &&
+      [...lease.keys]
+        .filter((key) => key >= from)
+        .toSorted(compareStrings)
+        .slice(0, limit)
+    );
   }
 
   #save(lease: Lease): void {

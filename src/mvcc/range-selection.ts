@@ -1,60 +1,50 @@
-import { compareBytes } from '../base/bytes.ts';
-import { compareStrings } from '../base/order.ts';
-import type { KeyValue, RangeRequest } from './types.ts';
+import type { KeyHistory } from './key-index.ts';
+import type { Keyspace } from './keyspace.ts';
+import type { Budget } from './slices.ts';
+import type { RangeRequest } from './types.ts';
 
-/** Reports whether the result is the first `limit` kvs in key order, so that the scan can stop there. */
-export function isPlain(request: RangeRequest): boolean {
-  const sort = request.sort;
-  return (sort === undefined || (sort.target === 'key' && sort.order === 'ascend')) && !hasFilters(request);
+/** Returns the maximum number of kvs in the result. */
+export function limitOf({ limit = 0 }: RangeRequest): number {
+  return limit > 0 ? limit : Infinity;
 }
 
-/** Returns how many kvs must be scanned, in key order, to select a result of `limit` kvs. */
-export function scannedMax(request: RangeRequest, limit: number): number {
-  if (isPlain(request)) return limit;
+/** Reports whether the result is in key order, so that it needs no sorting. */
+export function isInKeyOrder({ sort }: RangeRequest): boolean {
+  return sort === undefined || (sort.target === 'key' && sort.order !== 'descend');
+}
+
+/** Returns how many keys are sorted, counted in key order. */
+export function sortedMax(request: RangeRequest): number {
   // etcd's rangeLimit considers only the sort order. Without one, it stops just past the limit and sorts what
   // it has.
-  return request.sort?.order === 'none' && !hasFilters(request) ? limit + 1 : Infinity;
+  return request.sort?.order === 'none' && !hasFilters(request) ? limitOf(request) + 1 : Infinity;
 }
 
-/** Filters and sorts `kvs`, which are in key order, as `request` specifies. Ties stay in key order. */
-export function select(kvs: KeyValue[], request: RangeRequest): KeyValue[] {
-  const kept = hasFilters(request) ? kvs.filter((kv) => passes(kv, request)) : kvs;
-  const sort = request.sort;
-  if (sort === undefined) return kept;
-  const sign = sort.order === 'descend' ? -1 : 1;
-  return kept.toSorted((a, b) => sign * orderBy(sort.target, a, b) || compareStrings(a.key, b.key));
-}
-
-function hasFilters(request: RangeRequest): boolean {
+export function hasFilters(request: RangeRequest): boolean {
   return (
-    (request.minModRevision ?? 0) !== 0 ||
-    (request.maxModRevision ?? 0) !== 0 ||
-    (request.minCreateRevision ?? 0) !== 0 ||
-    (request.maxCreateRevision ?? 0) !== 0
+    (request.minModRevision ?? 0) !== 0 || (request.maxModRevision ?? 0) !== 0 || hasCreateFilter(request)
   );
 }
 
-/** Applies the revision filters. As on the wire, 0 means no bound. */
-function passes(kv: KeyValue, request: RangeRequest): boolean {
-  return (
-    kv.modRevision >= (request.minModRevision ?? 0) &&
-    kv.modRevision <= (request.maxModRevision || Infinity) &&
-    kv.createRevision >= (request.minCreateRevision ?? 0) &&
-    kv.createRevision <= (request.maxCreateRevision || Infinity)
-  );
+function hasCreateFilter(request: RangeRequest): boolean {
+  return (request.minCreateRevision ?? 0) !== 0 || (request.maxCreateRevision ?? 0) !== 0;
 }
 
-function orderBy(target: NonNullable<RangeRequest['sort']>['target'], a: KeyValue, b: KeyValue): number {
-  switch (target) {
-    case 'key':
-      return compareStrings(a.key, b.key);
-    case 'version':
-      return a.version - b.version;
-    case 'create':
-      return a.createRevision - b.createRevision;
-    case 'mod':
-      return a.modRevision - b.modRevision;
-    case 'value':
-      return compareBytes(a.value, b.value);
-  }
+/** Applies the revision filters to a put. As on the wire, 0 means no bound. */
+export function passesFilters(
+  request: RangeRequest,
+  keyspace: Keyspace,
+  history: KeyHistory,
+  at: number,
+  budget: Budget,
+): boolean {
+  const modRevision = history.mainAt(at);
+  if (modRevision < (request.minModRevision ?? 0) || modRevision > (request.maxModRevision || Infinity))
+    return false;
+  if (!hasCreateFilter(request)) return true;
+  const { createRevision } = keyspace.fields(history, at, budget);
+  return (
+    createRevision >= (request.minCreateRevision ?? 0) &&
+    createRevision <= (request.maxCreateRevision || Infinity)
+  );
 }

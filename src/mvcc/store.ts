@@ -1,35 +1,32 @@
-import { assert, must } from '../base/assert.ts';
-import { emptyBytes } from '../base/bytes.ts';
+import { assert } from '../base/assert.ts';
 import { err, ok, type Result } from '../base/result.ts';
 import type { Backend, BackendView } from './backend.ts';
-import { evaluateCompare } from './compare.ts';
 import { Compaction } from './compaction.ts';
 import { HashKvRun, type KvHash } from './hash-kv.ts';
-import { type KeyHistory, KeyIndex } from './key-index.ts';
-import {
-  decodeHead,
-  decodeKeyValue,
-  encodeRecord,
-  encodeTombstone,
-  withoutValue,
-} from './key-value-codec.ts';
-import { contains, endOf, isSingleKey, unboundedEnd } from './key-range.ts';
+import { IncrementalHash } from './incremental-hash.ts';
+import { KeyIndex } from './key-index.ts';
+import { unboundedEnd } from './key-range.ts';
+import { decodeHead } from './key-value-codec.ts';
+import { Keyspace } from './keyspace.ts';
+import { decodedKvs, EncodedKvs, type KvFormat, recordKvs } from './kv-format.ts';
+import { visitLeaseKeys } from './lease-keys.ts';
 import { type Lease, Lessor } from './lessor.ts';
 import { MemoryBackend } from './memory-backend.ts';
-import { isPlain, scannedMax, select } from './range-selection.ts';
+import { readRange } from './range-read.ts';
 import { RecordCache } from './record-cache.ts';
-import { asRuns, RunBuilder } from './record-run.ts';
-import { checkDeleteRange, checkPut, checkRange, checkTxn } from './request-check.ts';
-import { addDigest, digestOf, formatHash, removeDigest } from './state-hash.ts';
+import { checkDeleteRange, checkPut, checkRange, isReadOnly } from './request-check.ts';
+import { RevisionWriter, type StoreTotals } from './revision-writer.ts';
+import { type Budget, finish, type Sliced, unlimited } from './slices.ts';
+import { formatHash } from './state-hash.ts';
+import { checkRecords } from './store-invariants.ts';
+import { checkRevision, type Readable, Transaction } from './transaction.ts';
 import {
-  type Compare,
   type DeleteRangeRequest,
   type DeleteRangeResponse,
   type Key,
   type KeyValue,
   type LeaseId,
   type MvccError,
-  type MvccErrorCode,
   noLease,
   type PutRequest,
   type PutResponse,
@@ -37,29 +34,17 @@ import {
   type RangeRecords,
   type RangeResponse,
   type RangeRuns,
-  type RequestOp,
-  type ResponseOp,
   type Revision,
   revision,
   type TxnRequest,
   type TxnResponse,
 } from './types.ts';
-import { type StoreChange, WatchHub } from './watch-hub.ts';
+import { WatchHub } from './watch-hub.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
 
 export interface StoreOptions {
   /** The size limit of the cache of newest records. Defaults to 64 MiB. */
   readonly cacheBytesMax?: number;
-}
-
-/** Operation counts since the store was opened. Operations inside transactions are counted too. */
-export interface StoreTotals {
-  ranges: number;
-  puts: number;
-  /** The total size of the keys and values put. */
-  putBytes: number;
-  deletes: number;
-  txns: number;
 }
 
 const cacheBytesDefault = 64 * 1024 * 1024;
@@ -76,6 +61,10 @@ const cacheBytesDefault = 64 * 1024 * 1024;
  * driver commits once per applied batch, together with the applied index, so that both become durable
  * atomically.
  *
+ * Requests whose cost grows with the data also have an `…InSlices` form (slices.ts). Any number of sliced reads
+ * may be paused, and one sliced write. While a write is paused, the driver must neither start another write
+ * nor commit the backend.
+ *
  * Invariants
  * - M1: A request that is rejected or changes nothing consumes no revision. All checks precede the first
  *   write.
@@ -89,43 +78,45 @@ const cacheBytesDefault = 64 * 1024 * 1024;
  * - M6: The incremental state hash equals the hash of the state.
  * - M7: The backend has one record for each change in the key index, and otherwise only records that await
  *   `scrub`.
- * - M8: Results do not depend on the progress of `scrub` or on the cache.
+ * - M8: Results do not depend on the progress of `scrub`, on the cache or on the size of slices.
+ * - M9: A sliced read returns what it would have returned had it run to its end at once, even if the store is
+ *   written or compacted meanwhile. No read sees part of a sliced write.
  */
 export class Store {
   readonly #backend: Backend;
   readonly #index = new KeyIndex();
-  readonly #cache: RecordCache;
+  readonly #keyspace: Keyspace;
+  readonly #writer: RevisionWriter;
+  readonly #hash: IncrementalHash;
   readonly #lessor: Lessor;
   readonly #hub: WatchHub;
   readonly #compaction: Compaction;
   /** Used for metrics. Not part of the replicated state. */
   readonly #totals: StoreTotals = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
-  #revision = 1;
-  /**
-   * The sum of the digests of all current records. It is maintained from the first call of `hash` onwards.
-   */
-  #hashSum: number | undefined;
-  /** The changes of the transaction in progress, indexed by sub revision. */
-  #changes: StoreChange[] = [];
+  #isWriting = false;
   /** Guards against watch sinks that write to the store. */
   #notifying = false;
 
   /** Loads the state from `backend`, which may be empty. */
   constructor(backend: Backend = new MemoryBackend(), options: StoreOptions = {}) {
     this.#backend = backend;
-    this.#cache = new RecordCache(this.#index, options.cacheBytesMax ?? cacheBytesDefault);
     this.#lessor = new Lessor(backend);
     this.#compaction = new Compaction(backend, this.#index);
+    const loaded = this.#load();
+    const cache = new RecordCache(this.#index, options.cacheBytesMax ?? cacheBytesDefault);
+    this.#keyspace = new Keyspace(backend, this.#index, cache, loaded);
+    this.#hash = new IncrementalHash(this.#keyspace);
+    this.#writer = new RevisionWriter(this.#keyspace, this.#lessor, this.#hash, this.#totals, loaded);
     this.#hub = new WatchHub({
-      revision: () => this.#revision,
+      revision: () => this.revision,
       compactRevision: () => this.compactRevision,
       kvAt: (key, main, held) => this.#kvAt(key, main, held),
       scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
     });
-    this.#load();
   }
 
-  #load(): void {
+  /** Builds the index from the backend, and returns the current revision. */
+  #load(): number {
     const index = this.#index;
     let last = 1;
     this.#backend.scan(0, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
@@ -135,19 +126,24 @@ export class Store {
       if (version === 0) index.delete(history, { main, sub });
       else index.put(history, { main, sub }, createRevision, version, lease);
     });
-    // The newest revision may be a delete that compaction removed, so the compacted revision counts too
-    // (etcd#17780).
-    this.#revision = Math.max(last, this.compactRevision, 1);
     const cursor = index.existing('', unboundedEnd);
     while (cursor.next()) {
       const history = cursor.value;
       if (history.lease !== noLease) this.#lessor.attach(history.lease, history.key);
     }
+    // The newest revision may be a delete that compaction removed, so the compacted revision counts too
+    // (etcd#17780).
+    return Math.max(last, this.compactRevision, 1);
   }
 
   /** The current revision. An empty store is at 1. */
   get revision(): Revision {
-    return this.#revision as Revision;
+    return this.#writer.revision as Revision;
+  }
+
+  /** Whether a sliced write has started and not ended. */
+  get isWriting(): boolean {
+    return this.#isWriting;
   }
 
   /** The oldest revision that can still be read, or 0 if there has been no compaction. */
@@ -175,47 +171,68 @@ export class Store {
 
   /** The number of keys that currently exist. */
   get keyCount(): number {
-    return this.#index.existingCount('', unboundedEnd);
+    return this.#index.existingCount('', unboundedEnd) - this.#writer.addedKeyCount;
   }
 
   /**
    * Reads a range, in key order unless `sort` is set. Errors: key-not-provided, compacted, future-revision.
    */
   range(request: RangeRequest): Result<RangeResponse, MvccError> {
-    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return errorCode === undefined ? ok(this.#range(request)) : err({ code: errorCode });
+    return finish(this.rangeInSlices(request, decodedKvs, unlimited));
   }
 
   /** Like `range`, but returns the encoded KeyValues without decoding them. Callers must not modify them. */
   rangeRecords(request: RangeRequest): Result<RangeRecords, MvccError> {
-    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return errorCode === undefined ? ok(this.#rangeRecords(request)) : err({ code: errorCode });
+    const result = finish(this.rangeInSlices(request, recordKvs, unlimited));
+    if (!result.ok) return result;
+    const { kvs: records, count, more } = result.value;
+    return ok({ records, count, more });
   }
 
-  /**
-   * Like `rangeRecords`, for large results. Returns runs of records that can be sent with no work per key.
-   */
+  /** Like `rangeRecords`, but returns runs of records that can be sent with no work per key. */
   rangeRuns(request: RangeRequest): Result<RangeRuns, MvccError> {
-    const errorCode = checkRange(request) ?? this.#checkRevision(request.revision ?? 0);
-    return errorCode === undefined ? ok(this.#rangeRuns(request)) : err({ code: errorCode });
+    const result = finish(this.rangeInSlices(request, new EncodedKvs(), unlimited));
+    if (!result.ok) return result;
+    const { kvs, count, more } = result.value;
+    return ok({ ...kvs, count, more });
+  }
+
+  /** The sliced form of `range`. The current revision is the one at its first slice. */
+  *rangeInSlices<List>(
+    request: RangeRequest,
+    format: KvFormat<List>,
+    budget: Budget,
+  ): Sliced<Result<RangeResponse<List>, MvccError>> {
+    const errorCode = checkRange(request) ?? checkRevision(request.revision ?? 0, this.#readable());
+    if (errorCode !== undefined) return err({ code: errorCode });
+    this.#totals.ranges++;
+    return ok(yield* this.#read(readRange(this.#keyspace, request, this.revision, format, budget)));
   }
 
   /** Puts a key. Errors: key-not-provided, value-provided, lease-provided, key-not-found, lease-not-found. */
   put(request: PutRequest): Result<PutResponse, MvccError> {
-    const errorCode = checkPut(request) ?? this.#checkPutLease(request) ?? this.#checkPutKey(request);
+    const writer = this.#writer;
+    const errorCode = checkPut(request) ?? writer.checkPutLease(request) ?? writer.checkPutKey(request);
     if (errorCode !== undefined) return err({ code: errorCode });
-    const response = this.#put(request);
-    this.#end();
+    this.#beginWrite();
+    const response = writer.put(request, unlimited);
+    this.#endWrite();
     return ok(response);
   }
 
   /** Deletes the keys in a range, in one revision. Errors: key-not-provided. */
   deleteRange(request: DeleteRangeRequest): Result<DeleteRangeResponse, MvccError> {
+    return finish(this.deleteRangeInSlices(request, decodedKvs, unlimited));
+  }
+
+  *deleteRangeInSlices<List>(
+    request: DeleteRangeRequest,
+    format: KvFormat<List>,
+    budget: Budget,
+  ): Sliced<Result<DeleteRangeResponse<List>, MvccError>> {
     const errorCode = checkDeleteRange(request);
     if (errorCode !== undefined) return err({ code: errorCode });
-    const response = this.#deleteRange(request);
-    this.#end();
-    return ok(response);
+    return ok(yield* this.#write(this.#writer.deleteRange(request, format, budget)));
   }
 
   /**
@@ -225,18 +242,18 @@ export class Store {
    * Errors: duplicate-key, and those of the operations that would run.
    */
   txn(request: TxnRequest): Result<TxnResponse, MvccError> {
-    // The operation limit is enforced before proposing. Members may have different limits, but must agree
-    // here.
-    let errorCode = checkTxn(request, Infinity);
-    if (errorCode !== undefined) return err({ code: errorCode });
-    const path: boolean[] = [];
-    this.#choosePath(request, path);
-    errorCode = this.#checkOperations(request, path);
-    if (errorCode !== undefined) return err({ code: errorCode });
-    this.#totals.txns++;
-    const response = this.#txn(request, path.values());
-    this.#end();
-    return ok(response);
+    return finish(this.txnInSlices(request, decodedKvs, unlimited));
+  }
+
+  /** The sliced form of `txn`. It counts as a read if neither branch can write. */
+  *txnInSlices<List>(
+    request: TxnRequest,
+    format: KvFormat<List>,
+    budget: Budget,
+  ): Sliced<Result<TxnResponse<List>, MvccError>> {
+    const parts = { keyspace: this.#keyspace, writer: this.#writer, totals: this.#totals };
+    const run = new Transaction(parts, this.#readable(), format, budget).run(request);
+    return yield* isReadOnly(request) ? this.#read(run) : this.#write(run);
   }
 
   /**
@@ -244,15 +261,19 @@ export class Store {
    * needed. Errors: compacted (if not after the last compaction), future-revision.
    */
   compact(compactRevision: number): Result<void, MvccError> {
-    if (compactRevision > this.#revision) return err({ code: 'future-revision' });
+    if (compactRevision > this.revision) return err({ code: 'future-revision' });
     if (compactRevision <= this.#compaction.revision) return err({ code: 'compacted' });
     this.#compaction.schedule(revision(compactRevision));
     return ok(undefined);
   }
 
-  /** Deletes compacted records, examining about `recordsMax` of them. Reports whether there is more to do. */
+  /**
+   * Deletes compacted records, examining about `recordsMax` of them. Reports whether there is more to do. It
+   * makes no progress during a sliced write, and leaves the records that a paused read may still need.
+   */
   scrub(recordsMax: number): boolean {
-    return this.#hub.heldRevision < this.compactRevision || this.#compaction.scrub(recordsMax);
+    if (this.#isWriting || this.#hub.heldRevision < this.compactRevision) return true;
+    return this.#compaction.scrub(recordsMax);
   }
 
   /**
@@ -269,14 +290,12 @@ export class Store {
 
   /** Revokes a lease and deletes its keys, in key order and in one revision. Errors: lease-not-found. */
   leaseRevoke(id: LeaseId): Result<void, MvccError> {
-    const keys = this.#lessor.keys(id);
-    if (keys === undefined) return err({ code: 'lease-not-found' });
-    // etcd counts a separate delete for each key.
-    this.#totals.deletes += keys.length;
-    for (const key of keys) this.#delete(must(this.#index.get(key)));
-    this.#lessor.drop(id);
-    this.#end();
-    return ok(undefined);
+    return finish(this.leaseRevokeInSlices(id, unlimited));
+  }
+
+  *leaseRevokeInSlices(id: LeaseId, budget: Budget): Sliced<Result<void, MvccError>> {
+    if (!this.#lessor.has(id)) return err({ code: 'lease-not-found' });
+    return ok(yield* this.#write(this.#writer.revoke(id, budget)));
   }
 
   /** Returns the lease that `key` is attached to, or noLease if it has none or does not exist. */
@@ -293,9 +312,18 @@ export class Store {
     return this.#lessor.leases();
   }
 
-  /** Returns the lease's keys in order, or undefined if there is no such lease. */
-  leaseKeys(id: LeaseId): readonly Key[] | undefined {
-    return this.#lessor.keys(id);
+  /**
+   * Returns the lease's keys in order, or undefined if there is no such lease. At most `limit` keys are
+   * returned, none before `from`. No sliced write may be paused.
+   */
+  leaseKeys(id: LeaseId, from: Key = '', limit = Infinity): readonly Key[] | undefined {
+    assert(!this.#isWriting, 'keys of a lease must not be listed during a write');
+    return this.#lessor.keys(id, from, limit);
+  }
+
+  /** Visits the keys that the lease has at the first slice, in order. This is a sliced read. */
+  *visitLeaseKeys(id: LeaseId, budget: Budget, visit: (key: Key) => void): Sliced<void> {
+    yield* this.#read(visitLeaseKeys(this.#keyspace, this.#lessor, id, this.revision, budget, visit));
   }
 
   /**
@@ -304,11 +332,10 @@ export class Store {
    * future-revision.
    */
   hash(atRevision = 0): Result<string, MvccError> {
-    const errorCode = this.#checkRevision(atRevision);
+    const errorCode = checkRevision(atRevision, this.#readable());
     if (errorCode !== undefined) return err({ code: errorCode });
-    if (atRevision <= 0 || atRevision === this.#revision)
-      return ok(formatHash(this.#currentHashSum(), this.#revision));
-    return ok(formatHash(this.#hashAt(atRevision), atRevision));
+    const main = atRevision > 0 ? atRevision : this.revision;
+    return ok(formatHash(this.#hash.sumAt(main), main));
   }
 
   /**
@@ -316,13 +343,13 @@ export class Store {
    * nothing. The caller steps the run to its end and closes it. Errors: compacted, future-revision.
    */
   hashKv(atRevision = 0, view: BackendView = this.#backend.view()): Result<HashKvRun, MvccError> {
-    const errorCode = this.#checkRevision(atRevision);
+    const errorCode = checkRevision(atRevision, this.#readable());
     if (errorCode !== undefined) {
       view.close();
       return err({ code: errorCode });
     }
-    const hashed = atRevision === 0 ? this.#revision : atRevision;
-    return ok(new HashKvRun(view, this.#index, hashed, this.#compaction.revision));
+    const hashed = atRevision === 0 ? this.revision : atRevision;
+    return ok(new HashKvRun(view, this.#keyspace, hashed, this.#compaction.pin()));
   }
 
   /**
@@ -364,352 +391,63 @@ export class Store {
 
   /** Checks the invariants by reading the whole store, for tests and simulation. @throws AssertionError */
   checkInvariants(): void {
-    assert(this.#changes.length === 0, 'no transaction may be in progress');
-    assert(
-      this.#compaction.revision <= this.#revision,
-      'compacted revision must not exceed the current revision',
-    );
+    const { revision: current } = this;
+    assert(this.#compaction.revision <= current, 'compacted revision must not exceed the current revision');
     this.#index.checkInvariants();
     this.#hub.checkInvariants();
-    let records = 0;
-    let leased = 0;
-    const cursor = this.#index.all('', unboundedEnd);
-    while (cursor.next()) {
-      const history = cursor.value;
-      const { key, length } = history;
-      records += length;
-      let kv: KeyValue | undefined;
-      for (let i = 0; i < length; i++) {
-        // Bypasses the cache, so that the check does not fill it.
-        const main = history.mainAt(i);
-        kv = decodeKeyValue(this.#stored(history, i), main);
-        assert(kv.key === key, 'M7: record must have the key of its history');
-        assert(
-          (kv.version === 0) === history.isTombstone(i),
-          'M7: record must have version 0 exactly if it is a tombstone',
-        );
-        assert(main <= this.#revision, 'M2: record must not be newer than the current revision');
-        const superseded = i + 1 < length && history.mainAt(i + 1) <= this.#compaction.scrubbedRevision;
-        assert(!superseded, 'M3: superseded record must have been scrubbed');
-      }
-      const last = history.mainAt(length - 1);
-      assert(
-        history.exists || last >= this.#compaction.scrubbedRevision,
-        'M3: tombstone before the compaction must have been scrubbed',
-      );
-      if (!history.exists) continue;
-      assert(
-        kv?.version === history.version && kv.lease === history.lease,
-        'index must match the version and lease of the newest record',
-      );
-      assert(
-        kv.createRevision === history.createRevision,
-        'index must match the create revision of the newest record',
-      );
-      if (kv.lease === noLease) continue;
-      leased++;
-      assert(this.#lessor.holds(kv.lease, kv.key), 'M4: lease must list its key');
-    }
+    const newest = this.#isWriting ? current + 1 : current;
+    checkRecords({
+      backend: this.#backend,
+      keyspace: this.#keyspace,
+      lessor: this.#lessor,
+      revision: newest,
+      scrubbedRevision: this.#compaction.scrubbedRevision,
+    });
     assert(
-      records === this.#backend.recordCount,
-      'M7: backend and index must have the same number of records',
-    );
-    assert(this.#lessor.keyCount === leased, 'M4: leases must list only their own keys');
-    assert(
-      this.#hashSum === undefined || this.#hashAt(this.#revision) === this.#hashSum,
+      !this.#hash.isMaintained || this.#hash.recompute(newest) === this.#hash.sumAt(newest),
       'M6: incremental hash must match the state',
     );
   }
 
-  /**
-   * The revision that a current read sees. Inside a transaction that has changed something, it is the
-   * transaction's own.
-   */
-  get #readRevision(): number {
-    return this.#changes.length > 0 ? this.#revision + 1 : this.#revision;
+  #readable(): Readable {
+    return { revision: this.revision, compactRevision: this.#compaction.revision };
   }
 
-  #checkRevision(atRevision: number): MvccErrorCode | undefined {
-    if (atRevision <= 0) return undefined;
-    if (atRevision > this.#revision) return 'future-revision';
-    return atRevision < this.#compaction.revision ? 'compacted' : undefined;
-  }
-
-  #checkPutLease({ lease = noLease }: PutRequest): MvccErrorCode | undefined {
-    return lease === noLease || this.#lessor.has(lease) ? undefined : 'lease-not-found';
-  }
-
-  /**
-   * Checks that the key exists if the put needs it to. `deleted` has the earlier deletes of the same
-   * transaction.
-   */
-  #checkPutKey(request: PutRequest, deleted: readonly DeleteRangeRequest[] = []): MvccErrorCode | undefined {
-    if (request.ignoreValue !== true && request.ignoreLease !== true) return undefined;
-    if (this.#index.get(request.key)?.exists !== true) return 'key-not-found';
-    // etcd checks only the state before the transaction, applies half of it, and then crashes on every
-    // member.
-    return deleted.some((range) => contains(range, request.key)) ? 'key-not-found' : undefined;
-  }
-
-  /**
-   * Appends the branch that each transaction takes to `path`, in operation order with parents before
-   * children.
-   */
-  #choosePath(txn: TxnRequest, path: boolean[]): void {
-    const succeeded = txn.compare.every((compare) => this.#compare(compare));
-    path.push(succeeded);
-    for (const op of succeeded ? txn.success : txn.failure) {
-      if (op.type === 'txn') this.#choosePath(op.request, path);
+  /** Runs a read. Everything that is readable at its start stays in the store until it ends (M9). */
+  *#read<T>(read: Sliced<T>): Sliced<T> {
+    const first = read.next();
+    if (first.done === true) return first.value;
+    const pin = this.#compaction.pin();
+    try {
+      yield;
+      return yield* read;
+    } finally {
+      pin.release();
     }
   }
 
-  #compare(compare: Compare): boolean {
-    if (isSingleKey(compare)) {
-      const history = this.#index.get(compare.key);
-      return evaluateCompare(compare, history?.exists === true ? history : undefined, this.#valueOf);
-    }
-    const cursor = this.#index.existing(compare.key, endOf(compare));
-    if (!cursor.next()) return evaluateCompare(compare, undefined, this.#valueOf);
-    do {
-      if (!evaluateCompare(compare, cursor.value, this.#valueOf)) return false;
-    } while (cursor.next());
-    return true;
+  /** Runs a write as one revision. */
+  *#write<T>(write: Sliced<T>): Sliced<T> {
+    this.#beginWrite();
+    const result = yield* write;
+    this.#endWrite();
+    return result;
   }
 
-  /** Validates the operations that will run: first all puts and then all reads, as etcd does. */
-  #checkOperations(txn: TxnRequest, path: readonly boolean[]): MvccErrorCode | undefined {
-    const deleted: DeleteRangeRequest[] = [];
-    const errorCode = this.#firstError(txn, path.values(), (op) => {
-      if (op.type === 'delete-range') deleted.push(op.request);
-      if (op.type !== 'put') return undefined;
-      return this.#checkPutKey(op.request, deleted) ?? this.#checkPutLease(op.request);
-    });
-    if (errorCode !== undefined) return errorCode;
-    return this.#firstError(txn, path.values(), (op) => {
-      if (op.type !== 'range') return undefined;
-      const at = op.request.revision ?? 0;
-      // Only inside a transaction, etcd takes a negative revision literally. It is compacted, except for -1
-      // before the first compaction.
-      return at < 0 && at < this.#compaction.revision ? 'compacted' : this.#checkRevision(at);
-    });
-  }
-
-  #firstError(
-    txn: TxnRequest,
-    path: IterableIterator<boolean>,
-    check: (op: RequestOp) => MvccErrorCode | undefined,
-  ): MvccErrorCode | undefined {
-    const succeeded = path.next().value as boolean;
-    for (const op of succeeded ? txn.success : txn.failure) {
-      const errorCode = op.type === 'txn' ? this.#firstError(op.request, path, check) : check(op);
-      if (errorCode !== undefined) return errorCode;
-    }
-    return undefined;
-  }
-
-  #txn(txn: TxnRequest, path: IterableIterator<boolean>): TxnResponse {
-    const succeeded = path.next().value as boolean;
-    const responses: ResponseOp[] = [];
-    for (const op of succeeded ? txn.success : txn.failure) responses.push(this.#op(op, path));
-    return { succeeded, responses };
-  }
-
-  #op(op: RequestOp, path: IterableIterator<boolean>): ResponseOp {
-    switch (op.type) {
-      case 'range':
-        return { type: 'range', response: this.#range(op.request) };
-      case 'put':
-        return { type: 'put', response: this.#put(op.request) };
-      case 'delete-range':
-        return { type: 'delete-range', response: this.#deleteRange(op.request) };
-      case 'txn':
-        return { type: 'txn', response: this.#txn(op.request, path) };
-    }
-  }
-
-  #range(request: RangeRequest): RangeResponse {
-    this.#totals.ranges++;
-    const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity;
-    const plain = isPlain(request);
-    const found: KeyValue[] = [];
-    const kvsMax = request.countOnly === true ? 0 : scannedMax(request, limit);
-    const count = this.#visit(request, kvsMax, (history, at) => {
-      found.push(decodeKeyValue(this.#record(history, at), history.mainAt(at)));
-    });
-    if (request.countOnly === true) return { kvs: found, count, more: false };
-    const selected = plain ? found : select(found, request);
-    const more = plain ? count > found.length : selected.length > limit;
-    const kvs = selected.length > limit ? selected.slice(0, limit) : selected;
-    return {
-      kvs: request.keysOnly === true ? kvs.map((kv) => ({ ...kv, value: emptyBytes })) : kvs,
-      count,
-      more,
-    };
-  }
-
-  #rangeRecords(request: RangeRequest): RangeRecords {
-    this.#totals.ranges++;
-    const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity;
-    if (request.countOnly === true) {
-      return { records: [], count: this.#visit(request, 0, () => {}), more: false };
-    }
-    let records: Uint8Array[] = [];
-    let count: number;
-    let more: boolean;
-    if (isPlain(request)) {
-      count = this.#visit(request, limit, (history, at) => records.push(this.#record(history, at)));
-      more = count > records.length;
-    } else {
-      const found: { readonly record: Uint8Array; readonly kv: KeyValue }[] = [];
-      count = this.#visit(request, scannedMax(request, limit), (history, at) => {
-        const record = this.#record(history, at);
-        found.push({ record, kv: decodeKeyValue(record, history.mainAt(at)) });
-      });
-      const recordOf = new Map(found.map(({ kv, record }) => [kv, record]));
-      const selected = select([...recordOf.keys()], request);
-      more = selected.length > limit;
-      records = selected.slice(0, limit).map((kv) => must(recordOf.get(kv)));
-    }
-    return { records: request.keysOnly === true ? records.map(withoutValue) : records, count, more };
-  }
-
-  #rangeRuns(request: RangeRequest): RangeRuns {
-    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
-    const isNewest = main === this.#readRevision && !isSingleKey(request);
-    if (!isNewest || !isPlain(request) || request.keysOnly === true || request.countOnly === true) {
-      return asRuns(this.#rangeRecords(request));
-    }
-    this.#totals.ranges++;
-    const limit = (request.limit ?? 0) > 0 ? request.limit! : Infinity;
-    const end = endOf(request);
-    const runs: Uint8Array[] = [];
-    let length = 0;
-    let kvCount = 0;
-    let lastKey = '';
-    const leaf = this.#index.existingLeaves(request.key, end);
-    while (kvCount < limit && leaf.next()) {
-      const { values, from } = leaf;
-      const to = Math.min(leaf.to, from + limit - kvCount);
-      const bytes =
-        this.#cache.run(leaf, to, this.#readNewest)?.part(from, to) ?? this.#joinRecords(values, from, to);
-      runs.push(bytes);
-      length += bytes.length;
-      kvCount += to - from;
-      lastKey = values[to - 1]!.key;
-    }
-    const count = kvCount < limit ? kvCount : this.#index.existingCount(request.key, end);
-    return { runs, length, kvCount, lastKey, count, more: count > kvCount };
-  }
-
-  /** Joins records [from, to) of a leaf without caching the result. */
-  #joinRecords(histories: readonly KeyHistory[], from: number, to: number): Uint8Array {
-    const builder = new RunBuilder();
-    for (let i = from; i < to; i++) builder.addRecord(this.#record(histories[i]!, histories[i]!.length - 1));
-    return builder.finish();
-  }
-
-  /** Visits the first `kvsMax` kvs of the range in key order, and returns the total number in the range. */
-  #visit(request: RangeRequest, kvsMax: number, visit: (history: KeyHistory, at: number) => void): number {
-    const main = (request.revision ?? 0) > 0 ? request.revision! : this.#readRevision;
-    if (isSingleKey(request)) {
-      const history = this.#index.get(request.key);
-      const at = history === undefined ? -1 : history.at(main);
-      if (at < 0) return 0;
-      if (kvsMax > 0) visit(history!, at);
-      return 1;
-    }
-    const end = endOf(request);
-    let count = 0;
-    if (main === this.#readRevision) {
-      const cursor = this.#index.existing(request.key, end);
-      while (count < kvsMax && cursor.next()) {
-        const history = cursor.value;
-        visit(history, history.length - 1);
-        count++;
-      }
-      return count < kvsMax ? count : this.#index.existingCount(request.key, end);
-    }
-    const cursor = this.#index.all(request.key, end);
-    while (cursor.next()) {
-      const at = cursor.value.at(main);
-      if (at < 0) continue;
-      if (count++ < kvsMax) visit(cursor.value, at);
-    }
-    return count;
-  }
-
-  #put(request: PutRequest): PutResponse {
-    const history = this.#index.open(request.key);
-    const previous =
-      history.exists && (request.prevKv === true || request.ignoreValue === true)
-        ? this.#newestOf(history)
-        : undefined;
-    const modRevision = this.#revision + 1;
-    const createRevision = history.exists ? history.createRevision : modRevision;
-    const version = history.version + 1;
-    const lease = request.ignoreLease === true ? history.lease : (request.lease ?? noLease);
-    const value = request.ignoreValue === true ? must(previous).value : request.value;
-    const record = encodeRecord(request.key, createRevision, modRevision, version, value, lease);
-    this.#totals.puts++;
-    this.#totals.putBytes += request.key.length + value.length;
-    const detached = history.lease;
-    const at = { main: modRevision, sub: this.#changes.length };
-    this.#index.put(history, at, createRevision, version, lease);
-    this.#change(history, at, record, false);
-    if (detached !== lease) {
-      if (detached !== noLease) this.#lessor.detach(detached, request.key);
-      if (lease !== noLease) this.#lessor.attach(lease, request.key);
-    }
-    return request.prevKv === true && previous !== undefined ? { prevKv: previous } : {};
-  }
-
-  #deleteRange(request: DeleteRangeRequest): DeleteRangeResponse {
-    this.#totals.deletes++;
-    const found: KeyHistory[] = [];
-    const prevKvs: KeyValue[] = [];
-    this.#visit({ key: request.key, rangeEnd: request.rangeEnd ?? '' }, Infinity, (history) => {
-      found.push(history);
-      if (request.prevKv === true) prevKvs.push(this.#newestOf(history));
-    });
-    for (const history of found) this.#delete(history);
-    return { deleted: found.length, prevKvs };
-  }
-
-  #delete(history: KeyHistory): void {
-    const { key, lease } = history;
-    if (lease !== noLease) this.#lessor.detach(lease, key);
-    const at = { main: this.#revision + 1, sub: this.#changes.length };
-    this.#index.delete(history, at);
-    this.#change(history, at, encodeTombstone(key), true);
-  }
-
-  /** Writes the next sub revision of the transaction in progress. */
-  #change(
-    history: KeyHistory,
-    { main, sub }: { readonly main: number; readonly sub: number },
-    record: Uint8Array,
-    tombstone: boolean,
-  ): void {
+  #beginWrite(): void {
     assert(!this.#notifying, 'watch sink must not write to the store');
-    this.#changes.push({ key: history.key, main, record, tombstone });
-    this.#backend.put(main, sub, record);
-    this.#cache.drop(history);
-    if (this.#hashSum === undefined) return;
-    const digest = tombstone ? 0 : digestOf(record);
-    this.#hashSum = addDigest(removeDigest(this.#hashSum, history.digest), digest);
-    history.digest = digest;
+    assert(!this.#isWriting, 'a write must not start before the previous one has ended');
+    this.#isWriting = true;
   }
 
-  /**
-   * Ends the transaction in progress. If it changed something, advances the revision and notifies watchers.
-   */
-  #end(): void {
-    const changes = this.#changes;
-    if (changes.length === 0) return;
-    this.#changes = [];
-    this.#revision++;
+  /** Ends the write in progress. If it changed something, advances the revision and notifies watchers. */
+  #endWrite(): void {
+    this.#isWriting = false;
+    const changes = this.#writer.end();
+    if (changes === undefined) return;
     this.#startNotifying();
-    this.#hub.notify(changes);
+    if (changes === 'stored') this.#hub.notifyStored();
+    else this.#hub.notify(changes);
     this.#notifying = false;
   }
 
@@ -718,63 +456,11 @@ export class Store {
     this.#notifying = true;
   }
 
-  readonly #valueOf = (history: KeyHistory): Uint8Array => this.#newestOf(history).value;
-
-  #newestOf(history: KeyHistory): KeyValue {
-    return this.#readAt(history, history.length - 1);
-  }
-
   #kvAt(key: Key, main: number, held: boolean): KeyValue | undefined {
     // Compacted revisions are unreadable even before they are scrubbed (M8).
     if (!held && main < this.#compaction.revision) return undefined;
     const history = this.#index.get(key);
     const at = history === undefined ? -1 : history.at(main);
-    return at < 0 ? undefined : this.#readAt(history!, at);
-  }
-
-  #readAt(history: KeyHistory, at: number): KeyValue {
-    return decodeKeyValue(this.#record(history, at), history.mainAt(at));
-  }
-
-  /** Returns the record of a change. The newest record of a key goes through the cache. */
-  #record(history: KeyHistory, at: number): Uint8Array {
-    if (at !== history.length - 1 || !history.exists) return this.#stored(history, at);
-    return this.#cache.get(history) ?? this.#cache.add(history, this.#stored(history, at));
-  }
-
-  readonly #readNewest = (history: KeyHistory): Uint8Array => this.#stored(history, history.length - 1);
-
-  #stored(history: KeyHistory, at: number): Uint8Array {
-    return must(
-      this.#backend.get(history.mainAt(at), history.subAt(at)),
-      'M7: indexed change must have a record',
-    );
-  }
-
-  /**
-   * Returns the current hash sum, and maintains it from now on. It is computed lazily, because few stores
-   * need it and a large one takes seconds to read.
-   */
-  #currentHashSum(): number {
-    if (this.#hashSum !== undefined) return this.#hashSum;
-    let sum = 0;
-    const cursor = this.#index.existing('', unboundedEnd);
-    while (cursor.next()) {
-      const history = cursor.value;
-      history.digest = digestOf(this.#readNewest(history));
-      sum = addDigest(sum, history.digest);
-    }
-    this.#hashSum = sum;
-    return sum;
-  }
-
-  #hashAt(main: number): number {
-    let sum = 0;
-    const cursor = this.#index.all('', unboundedEnd);
-    while (cursor.next()) {
-      const at = cursor.value.at(main);
-      if (at >= 0) sum = addDigest(sum, digestOf(this.#stored(cursor.value, at)));
-    }
-    return sum;
+    return at < 0 ? undefined : this.#keyspace.kv(history!, at);
   }
 }

@@ -67,12 +67,15 @@ export interface RangeRequest extends KeyRange {
   readonly maxModRevision?: number;
   readonly minCreateRevision?: number;
   readonly maxCreateRevision?: number;
+  /** Set by a caller that ignores `count`, so that the read can stop at the limit. It is not on the wire. */
+  readonly withoutCount?: boolean;
   /** An error found while decoding. Validation reports it later, so that errors keep etcd's precedence. */
   readonly decodeError?: MvccErrorCode;
 }
 
-export interface RangeResponse {
-  readonly kvs: readonly KeyValue[];
+/** `List` is the form of the kvs in this and the other responses (kv-format.ts). */
+export interface RangeResponse<List = readonly KeyValue[]> {
+  readonly kvs: List;
   /** The number of keys in the range at that revision, regardless of `limit` and the filters. */
   readonly count: number;
   /** Whether `limit` truncated the result. */
@@ -86,8 +89,8 @@ export interface RangeRecords {
   readonly more: boolean;
 }
 
-/** A RangeResponse whose kvs are runs that are already encoded as its `kvs` field. */
-export interface RangeRuns {
+/** A list of kvs as runs that are already encoded as a repeated field of a response. */
+export interface KvRuns {
   readonly runs: readonly Uint8Array[];
   /** The total size of the runs in bytes. */
   readonly length: number;
@@ -95,6 +98,13 @@ export interface RangeRuns {
   readonly kvCount: number;
   /** The last key, or '' if there is none. */
   readonly lastKey: Key;
+}
+
+/** A list of kvs in either of the forms that responses can be encoded from. */
+export type KvList = readonly KeyValue[] | KvRuns;
+
+/** A RangeResponse whose kvs are runs. */
+export interface RangeRuns extends KvRuns {
   readonly count: number;
   readonly more: boolean;
 }
@@ -116,9 +126,9 @@ export interface DeleteRangeRequest extends KeyRange {
   readonly prevKv?: boolean;
 }
 
-export interface DeleteRangeResponse {
+export interface DeleteRangeResponse<List = readonly KeyValue[]> {
   readonly deleted: number;
-  readonly prevKvs: readonly KeyValue[];
+  readonly prevKvs: List;
 }
 
 export type CompareResult = 'equal' | 'greater' | 'less' | 'not-equal';
@@ -137,11 +147,11 @@ export type RequestOp =
   | { readonly type: 'delete-range'; readonly request: DeleteRangeRequest }
   | { readonly type: 'txn'; readonly request: TxnRequest };
 
-export type ResponseOp =
-  | { readonly type: 'range'; readonly response: RangeResponse }
+export type ResponseOp<List = readonly KeyValue[]> =
+  | { readonly type: 'range'; readonly response: RangeResponse<List> }
   | { readonly type: 'put'; readonly response: PutResponse }
-  | { readonly type: 'delete-range'; readonly response: DeleteRangeResponse }
-  | { readonly type: 'txn'; readonly response: TxnResponse };
+  | { readonly type: 'delete-range'; readonly response: DeleteRangeResponse<List> }
+  | { readonly type: 'txn'; readonly response: TxnResponse<List> };
 
 export interface TxnRequest {
   readonly compare: readonly Compare[];
@@ -149,9 +159,9 @@ export interface TxnRequest {
   readonly failure: readonly RequestOp[];
 }
 
-export interface TxnResponse {
+export interface TxnResponse<List = readonly KeyValue[]> {
   readonly succeeded: boolean;
-  readonly responses: readonly ResponseOp[];
+  readonly responses: readonly ResponseOp<List>[];
 }
 
 export interface Event {

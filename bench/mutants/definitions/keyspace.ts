@@ -127,9 +127,9 @@ export const keyspaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/mvcc/store.ts',
-        find: 'for (const key of keys) this.#delete(must(this.#index.get(key)));',
+        find: '    return ok(yield* this.#write(this.#writer.revoke(id, budget)));',
         replace:
-          'for (const key of keys) {\n      this.#delete(must(this.#index.get(key)));\n      this.#end();\n    }',
+          '    for (const key of this.leaseKeys(id)) this.deleteRange({ key });\n    return ok(yield* this.#write(this.#writer.revoke(id, budget)));',
       },
     ],
     witnesses: ['bench/mutants/witnesses/store/leases.yaml'],

@@ -99,9 +99,8 @@ export function checkLease(
   permissions: Permissions,
   leases: LeaseKeys,
 ): AuthErrorCode | undefined {
-  const keys = id === noLease ? undefined : leases.leaseKeys(id);
-  if (keys === undefined || permissions.admin() === undefined) return undefined;
-  for (const key of keys) {
+  if (id === noLease || permissions.admin() === undefined) return undefined;
+  for (const key of leases.leaseKeys(id) ?? []) {
     const denied = permissions.write({ key });
     if (denied !== undefined) return denied;
   }
