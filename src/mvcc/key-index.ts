@@ -1,7 +1,8 @@
 import { assert } from '../base/assert.ts';
-import { type Cursor, type LeafCursor, OrderedMap } from '../base/ordered-map.ts';
+import { HistoryRows } from './index/history-rows.ts';
+import { KeyTree, type Leaf, type LeafWalk } from './index/key-tree.ts';
+import { KeyBuffer } from './index/packed-keys.ts';
 import { unboundedEnd } from './key-range.ts';
-import type { RecordRun } from './record-run.ts';
 import { type Key, type LeaseId, noLease } from './types.ts';
 
 /**
@@ -14,54 +15,75 @@ export interface Change {
 }
 
 /**
+ * The estimated memory of a key apart from its bytes, and of each change. test/mvcc/key-index.test.ts
+ * compares them with the real allocations.
+ */
+const keyOverheadBytes = 56;
+const changeBytes = 16;
+
+const sought = new KeyBuffer();
+
+/**
  * The changes to one key, oldest first (etcd's keyIndex). A generation of the key is a run of puts that ends
- * with a tombstone. Half a million changes are common, so each is stored as two numbers in two arrays instead
- * of as an object.
+ * with a tombstone. A transaction may change a key more than once, by putting and deleting it in either
+ * order. A read at that revision sees the last change.
  *
- * A transaction may change a key more than once, by putting and deleting it in either order. A read at that
- * revision sees the last change.
+ * This is a handle for a row of the index. It is valid until a key is added to the index or removed from it,
+ * which `KeyIndex.open` and `KeyIndex.compactBefore` may do.
  */
 export class KeyHistory {
-  readonly key: Key;
-  /** 2 × main, plus 1 for a tombstone. */
-  #mains: number[] = [];
-  /** The sub revisions. Undefined while all are 0, which is the common case. */
-  #subs: number[] | undefined;
-  /**
-   * The number of compacted changes still at the front of the arrays. Shifting the rest each time would be
-   * too slow.
-   */
-  #compactedCount = 0;
-  /**
-   * The fields of the newest change, so that a put need not read it. They are zero while the key does not
-   * exist.
-   */
-  createRevision = 0;
-  version = 0;
-  lease: LeaseId = noLease;
-  /** The digest of the newest record, or 0 while the key does not exist. See state-hash.ts. */
-  digest = 0;
-  /** The newest record, if it is cached (record-cache.ts). */
-  record: Uint8Array | undefined;
-  /** The cache's reference bit: whether `record` was read since the last eviction pass. */
-  recordUsed = false;
-  /** The cached run that contains the newest record, if any (record-run.ts). */
-  run: RecordRun<KeyHistory> | undefined;
+  readonly #leaf: Leaf<HistoryRows>;
+  readonly #layout: number;
+  /** The position in `leaf`. */
+  readonly row: number;
+  #key: Key | undefined;
 
-  constructor(key: Key) {
-    this.key = key;
+  constructor(leaf: Leaf<HistoryRows>, row: number, key?: Key) {
+    this.#leaf = leaf;
+    this.#layout = leaf.layout;
+    this.row = row;
+    this.#key = key;
+  }
+
+  /** The leaf that has the key. Only the index and the record cache use it. */
+  get leaf(): Leaf<HistoryRows> {
+    assert(this.#leaf.layout === this.#layout, 'history must not be used after keys were added or removed');
+    return this.#leaf;
+  }
+
+  get key(): Key {
+    this.#key ??= this.leaf.keys.text(this.row);
+    return this.#key;
   }
 
   get length(): number {
-    return this.#mains.length - this.#compactedCount;
+    return this.leaf.rows.length(this.row);
   }
 
   get exists(): boolean {
-    return this.version > 0;
+    return this.leaf.rows.isLive(this.row);
   }
 
-  get newest(): Change {
-    return this.change(this.length - 1);
+  /** The create revision of the newest record. Like `version` and `lease`, it is 0 if the key is deleted. */
+  get createRevision(): number {
+    return this.leaf.rows.createRevision(this.row);
+  }
+
+  get version(): number {
+    return this.leaf.rows.version(this.row);
+  }
+
+  get lease(): LeaseId {
+    return this.leaf.rows.lease(this.row);
+  }
+
+  /** The digest of the newest record, or 0 while the key does not exist. See state-hash.ts. */
+  get digest(): number {
+    return this.leaf.rows.digest(this.row);
+  }
+
+  set digest(digest: number) {
+    this.leaf.rows.setDigest(this.row, digest);
   }
 
   change(at: number): Change {
@@ -69,192 +91,252 @@ export class KeyHistory {
   }
 
   mainAt(at: number): number {
-    return Math.floor(this.#mains[this.#compactedCount + at]! / 2);
+    return Math.floor(this.leaf.rows.stamp(this.row, at) / 2);
   }
 
   subAt(at: number): number {
-    return this.#subs?.[this.#compactedCount + at] ?? 0;
+    return this.leaf.rows.sub(this.row, at);
   }
 
   isTombstone(at: number): boolean {
-    return this.#mains[this.#compactedCount + at]! % 2 === 1;
-  }
-
-  add(main: number, sub: number, tombstone: boolean): void {
-    const last = this.length - 1;
-    const lastMain = last < 0 ? 0 : this.mainAt(last);
-    assert(
-      lastMain < main || (lastMain === main && this.subAt(last) < sub),
-      'changes to a key must be added in revision order',
-    );
-    if (sub > 0) this.#subs ??= this.#mains.map(() => 0);
-    this.#mains.push(main * 2 + (tombstone ? 1 : 0));
-    this.#subs?.push(sub);
+    return (this.leaf.rows.stamp(this.row, at) & 1) === 1;
   }
 
   /**
    * Returns the index of the put that is current at revision `main`, or -1 if the key does not exist then.
    */
   at(main: number): number {
-    const at = this.#indexAt(main);
+    const at = this.leaf.rows.search(this.row, main);
     return at < 0 || this.isTombstone(at) ? -1 : at;
   }
 
-  /**
-   * Returns the index of the last change at or before `main`, or -1. Within one revision, only the subs are
-   * ordered.
-   */
-  #indexAt(main: number): number {
-    const mains = this.#mains;
-    const bound = main * 2 + 1;
-    const last = mains.length - 1;
-    if (mains[last]! <= bound) return last - this.#compactedCount;
-    let low = this.#compactedCount;
-    let high = last;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (mains[middle]! <= bound) low = middle + 1;
-      else high = middle;
-    }
-    return low - 1 - this.#compactedCount;
-  }
-
-  /**
-   * Removes and returns the changes that the last change at `main` superseded. That change is removed too if
-   * it is a tombstone before `compactRevision`. A tombstone at the compacted revision stays, because a watch
-   * that starts there must see the delete.
-   *
-   * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far
-   * has yet to hash the later record, and calls this again when it gets there.
-   */
-  compactBefore(main: number, compactRevision: number, visitedSub = Infinity): Change[] {
-    const at = this.#indexAt(main);
-    if (at < 0 || (this.mainAt(at) === main && this.subAt(at) > visitedSub)) return [];
-    const drop = this.isTombstone(at) && this.mainAt(at) < compactRevision ? at + 1 : at;
-    if (drop === 0) return [];
-    const dropped: Change[] = [];
-    for (let i = 0; i < drop; i++) dropped.push(this.change(i));
-    this.#dropOldest(drop);
-    return dropped;
-  }
-
-  #dropOldest(count: number): void {
-    this.#compactedCount += count;
-    // Copies the arrays only when half of them is waste, which keeps the amortized cost constant.
-    if (this.#compactedCount * 2 < this.#mains.length) return;
-    this.#mains = this.#mains.slice(this.#compactedCount);
-    this.#subs = this.#subs?.slice(this.#compactedCount);
-    this.#compactedCount = 0;
+  /** Returns how many of the oldest changes `KeyIndex.compactBefore` removes. */
+  countSuperseded(main: number, compactRevision: number, visitedSub: number): number {
+    const at = this.leaf.rows.search(this.row, main);
+    if (at < 0 || (this.mainAt(at) === main && this.subAt(at) > visitedSub)) return 0;
+    return this.isTombstone(at) && this.mainAt(at) < compactRevision ? at + 1 : at;
   }
 }
 
 /**
- * The in-memory index of all keys that have a history, and a second index of the keys that currently exist.
+ * The in-memory index of all keys that have a history. Its data is outside the JavaScript heap, in the
+ * leaves of a tree that also counts the keys that currently exist. docs/design/storage.md has the layout.
  */
 export class KeyIndex {
-  readonly #all = new OrderedMap<KeyHistory>();
-  readonly #existing = new OrderedMap<KeyHistory>();
+  readonly #tree = new KeyTree(new HistoryRows());
+  #memoryBytes = 0;
+
+  /** An estimate of the index's memory. It depends only on the contents, and falls as soon as they do. */
+  get memoryBytes(): number {
+    return this.#memoryBytes;
+  }
 
   get(key: Key): KeyHistory | undefined {
-    return this.#all.get(key);
+    const leaf = this.#tree.leafOf(sought.setText(key));
+    const row = leaf.keys.search(sought);
+    return row < 0 ? undefined : new KeyHistory(leaf, row, key);
   }
 
-  /** Returns the history of `key`, creating it if necessary. */
+  /** Returns the history of `key`, creating it if necessary. The caller then adds a change to it. */
   open(key: Key): KeyHistory {
-    let history = this.#all.get(key);
-    if (history === undefined) {
-      history = new KeyHistory(key);
-      this.#all.set(key, history);
-    }
-    return history;
+    return this.#open(sought.setText(key), key);
   }
 
-  put(
-    history: KeyHistory,
-    { main, sub }: Change,
-    createRevision: number,
-    version: number,
-    lease: LeaseId,
-  ): void {
-    history.add(main, sub, false);
-    if (!history.exists) this.#existing.set(history.key, history);
-    history.createRevision = createRevision;
-    history.version = version;
-    history.lease = lease;
+  /** Like `open`, for the key `bytes[start..end)`. It saves the creation of a string. */
+  openBytes(bytes: Uint8Array, start: number, end: number): KeyHistory {
+    return this.#open(sought.setBytes(bytes, start, end), undefined);
   }
 
-  delete(history: KeyHistory, { main, sub }: Change): void {
-    history.add(main, sub, true);
-    if (history.exists) this.#existing.delete(history.key);
-    history.createRevision = 0;
-    history.version = 0;
-    history.lease = noLease;
+  put(history: KeyHistory, change: Change, createRevision: number, version: number, lease: LeaseId): void {
+    this.#add(history, change, createRevision, version, lease);
+  }
+
+  /** Adds a tombstone. The key stays in the index, so handles and cursors stay valid. */
+  delete(history: KeyHistory, change: Change): void {
+    this.#add(history, change, 0, 0, noLease);
   }
 
   /**
-   * Calls `KeyHistory.compactBefore` and returns its result. Removes the key if its history is then empty.
+   * Removes and returns the changes of `key` that its last change at `main` superseded. That change is
+   * removed too if it is a tombstone before `compactRevision`. A tombstone at the compacted revision stays,
+   * because a watch that starts there must see the delete. Removes the key if its history is then empty.
+   *
+   * Removes nothing if the key changes again in `main` after `visitedSub`. A scan that has only come that far
+   * has yet to hash the later record, and calls this again when it gets there.
    */
   compactBefore(key: Key, main: number, compactRevision: number, visitedSub = Infinity): readonly Change[] {
-    const history = this.#all.get(key);
-    if (history === undefined) return [];
-    const dropped = history.compactBefore(main, compactRevision, visitedSub);
-    if (history.length === 0) this.#all.delete(key);
+    const history = this.get(key);
+    const count = history?.countSuperseded(main, compactRevision, visitedSub) ?? 0;
+    if (history === undefined || count === 0) return [];
+    const dropped: Change[] = [];
+    for (let i = 0; i < count; i++) dropped.push(history.change(i));
+    const { leaf, row } = history;
+    leaf.rows.dropOldest(row, count);
+    this.#memoryBytes -= count * changeBytes;
+    if (history.length === 0) {
+      this.#memoryBytes -= keyOverheadBytes + key.length;
+      this.#tree.remove(leaf, row);
+    }
     return dropped;
   }
 
-  /** Iterates over the keys in [from, end) that currently exist. */
-  existing(from: Key, end: Key): Cursor<KeyHistory> {
-    return this.#existing.scan(from, end);
+  /** Iterates over the keys in [from, end) that currently exist. Runs of deleted keys take O(log n). */
+  existing(from: Key, end: Key): KeyCursor {
+    return new KeyCursor(this.#tree.leaves(from, end, 'live'), true);
   }
 
   /** Like `existing`, but iterates a whole leaf of the index at a time. */
-  existingLeaves(from: Key, end: Key): LeafCursor<KeyHistory> {
-    return this.#existing.scanLeaves(from, end);
+  existingLeaves(from: Key, end: Key): LeafCursor {
+    return new LeafCursor(this.#tree.leaves(from, end, 'live'));
   }
 
   /** Counts the keys in [from, end) that currently exist, in O(log n). */
   existingCount(from: Key, end: Key): number {
-    return this.#existing.count(from, end);
+    return from < end ? this.#tree.countLiveBefore(end) - this.#tree.countLiveBefore(from) : 0;
   }
 
   /** Iterates over the keys in [from, end) that have a history. */
-  all(from: Key, end: Key): Cursor<KeyHistory> {
-    return this.#all.scan(from, end);
+  all(from: Key, end: Key): KeyCursor {
+    return new KeyCursor(this.#tree.leaves(from, end, 'all'), false);
   }
 
   checkInvariants(): void {
-    this.#all.checkInvariants();
-    this.#existing.checkInvariants();
-    let existing = 0;
-    const cursor = this.#all.scan('', unboundedEnd);
+    this.#tree.checkInvariants();
+    let memoryBytes = 0;
+    const cursor = this.all('', unboundedEnd);
     while (cursor.next()) {
       const history = cursor.value;
       const { length } = history;
       assert(length > 0, 'indexed key must have a history');
-      assert(history.key === cursor.key, 'history must be stored under its own key');
       assert(
         history.exists === !history.isTombstone(length - 1),
         'key must exist unless its newest change is a tombstone',
       );
-      if (history.exists) {
-        existing++;
-        assert(
-          this.#existing.get(history.key) === history,
-          'existing key must be in the index of existing keys',
-        );
-      }
+      memoryBytes += keyOverheadBytes + history.leaf.keys.lengthAt(history.row) + length * changeBytes;
       for (let i = 1; i < length; i++) {
-        assert(isBefore(history.change(i - 1), history.change(i)), 'changes must be in revision order');
+        assert(isBefore(history, i - 1, history.change(i)), 'changes must be in revision order');
         assert(
           !(history.isTombstone(i - 1) && history.isTombstone(i)),
           'tombstone must not follow a tombstone',
         );
       }
     }
-    assert(this.#existing.size === existing, 'index of existing keys must contain only existing keys');
+    assert(memoryBytes === this.#memoryBytes, 'memory estimate must match the contents');
+  }
+
+  #open(key: KeyBuffer, text: Key | undefined): KeyHistory {
+    const tree = this.#tree;
+    const leaf = tree.leafOf(key);
+    const row = leaf.keys.search(key);
+    if (row >= 0) return new KeyHistory(leaf, row, text);
+    this.#memoryBytes += keyOverheadBytes + key.length;
+    const target = tree.insert(leaf, ~row, key);
+    return new KeyHistory(target, tree.insertedAt, text);
+  }
+
+  /** Adds a change, which is a tombstone if `version` is 0. */
+  #add(history: KeyHistory, change: Change, createRevision: number, version: number, lease: LeaseId): void {
+    const { leaf, row, length, exists } = history;
+    assert(
+      length === 0 ? change.main > 0 : isBefore(history, length - 1, change),
+      'changes to a key must be added in revision order',
+    );
+    leaf.rows.add(row, change.main * 2 + (version === 0 ? 1 : 0), change.sub, createRevision, version, lease);
+    if (exists !== version > 0) leaf.addLive(exists ? -1 : 1);
+    this.#memoryBytes += changeBytes;
   }
 }
 
-function isBefore(a: Change, b: Change): boolean {
-  return a.main < b.main || (a.main === b.main && a.sub < b.sub);
+/** A position in the index. It is valid until a key is added or removed. */
+export class KeyCursor {
+  readonly #walk: LeafWalk<HistoryRows>;
+  readonly #skipsDeleted: boolean;
+  #nextRow = 0;
+  #value: KeyHistory | undefined;
+
+  constructor(walk: LeafWalk<HistoryRows>, skipsDeleted: boolean) {
+    this.#walk = walk;
+    this.#skipsDeleted = skipsDeleted;
+  }
+
+  /** Advances to the next key. Returns false at the end. */
+  next(): boolean {
+    const walk = this.#walk;
+    for (;;) {
+      while (this.#nextRow < walk.to) {
+        const row = this.#nextRow++;
+        if (this.#skipsDeleted && !walk.leaf.rows.isLive(row)) continue;
+        this.#value = new KeyHistory(walk.leaf, row);
+        return true;
+      }
+      if (!walk.next()) return false;
+      this.#nextRow = walk.from;
+    }
+  }
+
+  get key(): Key {
+    return this.value.key;
+  }
+
+  /** The history of the key that `next` found. */
+  get value(): KeyHistory {
+    return this.#value!;
+  }
+}
+
+/**
+ * A cursor over the leaves of the index. It numbers the existing keys of each leaf from 0, and is valid until
+ * the index changes.
+ */
+export class LeafCursor {
+  readonly #walk: LeafWalk<HistoryRows>;
+  /** The rows of the existing keys, once they are needed for a leaf that also has deleted keys. */
+  #liveRows: number[] | undefined;
+  /** The existing keys [from, to) of this leaf are in the range. */
+  from = 0;
+  to = 0;
+
+  constructor(walk: LeafWalk<HistoryRows>) {
+    this.#walk = walk;
+  }
+
+  /** Advances to the next leaf that has an existing key in the range. Returns false at the end. */
+  next(): boolean {
+    const walk = this.#walk;
+    this.#liveRows = undefined;
+    while (walk.next()) {
+      const { leaf } = walk;
+      this.from = leaf.rows.countLive(walk.from);
+      this.to = walk.to === leaf.keys.count ? leaf.live : leaf.rows.countLive(walk.to);
+      if (this.to > this.from) return true;
+    }
+    return false;
+  }
+
+  /** The number of existing keys in the leaf. */
+  get length(): number {
+    return this.#walk.leaf.live;
+  }
+
+  /** The rows of the leaf. Only the record cache uses them. */
+  get rows(): HistoryRows {
+    return this.#walk.leaf.rows;
+  }
+
+  /** Returns the history of existing key `i`. */
+  history(i: number): KeyHistory {
+    const { leaf } = this.#walk;
+    if (leaf.live === leaf.keys.count) return new KeyHistory(leaf, i);
+    if (this.#liveRows === undefined) {
+      this.#liveRows = [];
+      for (let row = 0; row < leaf.keys.count; row++) if (leaf.rows.isLive(row)) this.#liveRows.push(row);
+    }
+    return new KeyHistory(leaf, this.#liveRows[i]!);
+  }
+}
+
+/** Reports whether change `at` of `history` precedes `change`. */
+function isBefore(history: KeyHistory, at: number, { main, sub }: Change): boolean {
+  const own = history.mainAt(at);
+  return own < main || (own === main && history.subAt(at) < sub);
 }

@@ -49,7 +49,7 @@ export class Keyspace {
   append(history: KeyHistory, { main, sub }: Change, record: Uint8Array): void {
     this.#newestMain = main;
     this.#backend.put(main, sub, record);
-    this.#cache.drop(history);
+    this.#cache.dropSuperseded(history);
   }
 
   /** Reports whether a read at revision `main` sees the newest change of every key. */
@@ -109,23 +109,23 @@ export class Keyspace {
     };
     const leaf = this.index.existingLeaves(from, end);
     for (let left = countMax; left > 0 && leaf.next();) {
-      const { values, from: first } = leaf;
-      if (budget.isSpent) return values[first]!.key;
+      const first = leaf.from;
+      if (budget.isSpent) return leaf.history(first).key;
       const to = Math.min(leaf.to, first + left);
       const run = this.#cache.run(leaf, to, read)?.part(first, to);
       if (run !== undefined) {
         budget.spend(recordCost(run));
-        visit(run, to - first, values[to - 1]!.key);
+        visit(run, to - first, leaf.history(to - 1).key);
       } else {
         // The records may be large, so the slice can end inside the leaf.
         const builder = new RunBuilder();
         let next = first;
         do {
-          const history = values[next++]!;
+          const history = leaf.history(next++);
           builder.addRecord(this.read(history, history.length - 1, budget));
         } while (next < to && !budget.isSpent);
-        visit(builder.finish(), next - first, values[next - 1]!.key);
-        if (next < to) return values[next]!.key;
+        visit(builder.finish(), next - first, leaf.history(next - 1).key);
+        if (next < to) return leaf.history(next).key;
       }
       left -= to - first;
     }

@@ -1,8 +1,8 @@
 import { assert, must } from '../base/assert.ts';
 import { Heap } from '../base/heap.ts';
-import { compareStrings } from '../base/order.ts';
 import { err, ok, type Result } from '../base/result.ts';
 import type { Backend } from './backend.ts';
+import { LeaseKeyTree } from './index/lease-key-tree.ts';
 import { decodeLease, encodeLease, type Lease, leaseName, leasePrefix } from './lease-codec.ts';
 import { type Key, type LeaseId, type MvccError, noLease } from './types.ts';
 
@@ -21,11 +21,20 @@ export const expiriesPerSecondMax = 2000;
 const checkpointIntervalMillis = 5 * 60_000;
 const checkpointsMax = 1000;
 
+/**
+ * The estimated memory of a lease, including its copy in the backend and its expiry on the leader, and of an
+ * attached key apart from its bytes.
+ */
+const leaseBytes = 1024;
+const attachedKeyOverheadBytes = 24;
+
 interface LeaseWithKeys {
   readonly id: LeaseId;
   readonly ttlSeconds: number;
   remainingTtlSeconds: number;
-  readonly keys: Set<Key>;
+  /** Identifies the lease in the tree of attached keys. It is local to this process. */
+  readonly serial: number;
+  keyCount: number;
 }
 
 /**
@@ -34,20 +43,30 @@ interface LeaseWithKeys {
 export class Lessor {
   readonly #backend: Backend;
   readonly #leases = new Map<LeaseId, LeaseWithKeys>();
+  readonly #keys = new LeaseKeyTree();
+  #nextSerial = 0;
+  #keyBytes = 0;
 
-  /** Loads the leases from `backend`. The store then attaches their keys. */
+  /** Loads the leases from `backend`. The caller then attaches their keys. */
   constructor(backend: Backend) {
     this.#backend = backend;
-    for (const [name, value] of backend.values(leasePrefix)) {
-      const lease = decodeLease(name, value);
-      this.#leases.set(lease.id, { ...lease, keys: new Set() });
-    }
+    for (const [name, value] of backend.values(leasePrefix)) this.#add(decodeLease(name, value));
+  }
+
+  /** The number of leases. */
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  /** An estimate of the memory of the leases and their keys. */
+  get memoryBytes(): number {
+    return this.#leases.size * leaseBytes + this.#keyBytes;
   }
 
   /** The total number of keys attached to leases. */
   get keyCount(): number {
     let count = 0;
-    for (const { keys } of this.#leases.values()) count += keys.size;
+    for (const { keyCount } of this.#leases.values()) count += keyCount;
     return count;
   }
 
@@ -62,15 +81,15 @@ export class Lessor {
 
   /** Reports whether `key` is attached to the lease. */
   holds(id: LeaseId, key: Key): boolean {
-    return this.#leases.get(id)?.keys.has(key) ?? false;
+    const lease = this.#leases.get(id);
+    return lease !== undefined && this.#keys.has(lease.serial, key);
   }
 
   grant(id: LeaseId, ttlSeconds: number): Result<Lease, MvccError> {
     assert(id !== noLease, 'lease ID must be chosen before the grant is proposed');
     if (ttlSeconds > leaseTtlSecondsMax) return err({ code: 'lease-ttl-too-large' });
     if (this.#leases.has(id)) return err({ code: 'lease-exists' });
-    const lease: LeaseWithKeys = { id, ttlSeconds, remainingTtlSeconds: 0, keys: new Set() };
-    this.#leases.set(id, lease);
+    const lease = this.#add({ id, ttlSeconds, remainingTtlSeconds: 0 });
     this.#save(lease);
     return ok(withoutKeys(lease));
   }
@@ -84,18 +103,23 @@ export class Lessor {
 
   /** Deletes a lease. Its keys must already have been deleted. */
   drop(id: LeaseId): void {
-    assert(must(this.#leases.get(id)).keys.size === 0, 'lease must have no keys when it is dropped');
+    assert(must(this.#leases.get(id)).keyCount === 0, 'lease must have no keys when it is dropped');
     this.#leases.delete(id);
     this.#backend.setValue(leaseName(id), undefined);
   }
 
   attach(id: LeaseId, key: Key): void {
-    must(this.#leases.get(id), 'lease must exist before a key is attached').keys.add(key);
+    const lease = must(this.#leases.get(id), 'lease must exist before a key is attached');
+    assert(this.#keys.add(lease.serial, key), 'key to attach must not be attached');
+    lease.keyCount++;
+    this.#keyBytes += attachedKeyOverheadBytes + key.length;
   }
 
   detach(id: LeaseId, key: Key): void {
-    const held = must(this.#leases.get(id), 'lease must outlive its keys').keys.delete(key);
-    assert(held, 'key to detach must be attached');
+    const lease = must(this.#leases.get(id), 'lease must outlive its keys');
+    assert(this.#keys.delete(lease.serial, key), 'key to detach must be attached');
+    lease.keyCount--;
+    this.#keyBytes -= attachedKeyOverheadBytes + key.length;
   }
 
   /** Returns all leases, ordered by ID. */
@@ -106,13 +130,13 @@ export class Lessor {
   /** Returns at most `limit` of the lease's keys in order, none before `from`. Undefined if there is no such lease. */
   keys(id: LeaseId, from: Key = '', limit = Infinity): Key[] | undefined {
     const lease = this.#leases.get(id);
-    return (
-      lease &&
-      [...lease.keys]
-        .filter((key) => key >= from)
-        .toSorted(compareStrings)
-        .slice(0, limit)
-    );
+    return lease && this.#keys.list(lease.serial, from, Math.min(limit, lease.keyCount));
+  }
+
+  #add({ id, ttlSeconds, remainingTtlSeconds }: Lease): LeaseWithKeys {
+    const lease = { id, ttlSeconds, remainingTtlSeconds, serial: this.#nextSerial++, keyCount: 0 };
+    this.#leases.set(id, lease);
+    return lease;
   }
 
   #save(lease: Lease): void {

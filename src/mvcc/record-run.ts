@@ -6,35 +6,38 @@ import type { RangeRecords, RangeRuns } from './types.ts';
 /** The tag of RangeResponse.kvs: field 2, length-delimited. */
 const kvsTag = 2 * 8 + 2;
 
+const none: readonly number[] = [];
+
 /**
  * The newest records of consecutive keys, encoded as the `kvs` field of a RangeResponse. A range response is
- * assembled from a few runs, with no work per key. The bytes never change, and a newer record makes the run
- * stale.
+ * assembled from a few runs, with no work per key. The bytes never change. Records are identified by their
+ * revisions, so those that are still the newest of their keys can be found after others have changed.
  */
-export class RecordRun<History> {
+export class RecordRun {
   bytes: Uint8Array;
-  histories: readonly History[];
   /** The end offset of each record. */
-  readonly #ends: readonly number[];
-  /** Whether every record is still the newest of its key. */
-  isFresh = true;
-  /** The cache's reference bit: whether the run was read since the last eviction pass. */
-  isUsed = false;
-  /** The number of histories that refer to this run, because their record in it is still their newest. */
-  referrers: number;
+  #ends: readonly number[];
+  /** The main and sub revision of each record, in pairs. */
+  #revisions: readonly number[];
+  /** The number of records that have not been superseded or copied to a newer run. */
+  liveCount: number;
 
-  constructor(bytes: Uint8Array, ends: readonly number[], histories: readonly History[]) {
+  constructor(bytes: Uint8Array, ends: readonly number[], revisions: readonly number[]) {
     this.bytes = bytes;
     this.#ends = ends;
-    this.histories = histories;
-    this.referrers = histories.length;
+    this.#revisions = revisions;
+    this.liveCount = ends.length;
+  }
+
+  /** The number of records, which is 0 after `release`. */
+  get length(): number {
+    return this.#ends.length;
   }
 
   /** Frees the run's contents, because a leaf may still refer to the run itself. */
   release(): void {
-    this.isFresh = false;
     this.bytes = emptyBytes;
-    this.histories = [];
+    this.#ends = this.#revisions = none;
   }
 
   /** Returns the bytes of records [from, to). */
@@ -55,9 +58,15 @@ export class RecordRun<History> {
     return this.bytes.subarray(start, this.#ends[i]!);
   }
 
-  /** Returns the index of a history's record, trying `guess` first. */
-  indexOf(history: History, guess: number): number {
-    return this.histories[guess] === history ? guess : this.histories.indexOf(history);
+  /** Returns the index of the record of a revision, or -1. Tries `guess` first. */
+  indexOf(main: number, sub: number, guess: number): number {
+    const revisions = this.#revisions;
+    if (guess < this.length && revisions[2 * guess] === main && revisions[2 * guess + 1] === sub)
+      return guess;
+    for (let i = 0; i < revisions.length; i += 2) {
+      if (revisions[i] === main && revisions[i + 1] === sub) return i >> 1;
+    }
+    return -1;
   }
 }
 
@@ -79,7 +88,7 @@ export class RunBuilder {
   }
 
   /** Adds record `i` of `run`. */
-  addFrom(run: RecordRun<unknown>, i: number): void {
+  addFrom(run: RecordRun, i: number): void {
     const { bytes } = run;
     const start = run.startOf(i);
     const end = run.startOf(i + 1);
@@ -109,8 +118,9 @@ export class RunBuilder {
     return bytes;
   }
 
-  finishRun<History>(histories: readonly History[]): RecordRun<History> {
-    return new RecordRun(this.finish(), this.#ends, histories);
+  /** `revisions` has the main and sub revision of each record, in pairs. */
+  finishRun(revisions: readonly number[]): RecordRun {
+    return new RecordRun(this.finish(), this.#ends, revisions);
   }
 }
 

@@ -4,13 +4,13 @@ import type { Backend, BackendView } from './backend.ts';
 import { Compaction } from './compaction.ts';
 import { HashKvRun, type KvHash } from './hash-kv.ts';
 import { IncrementalHash } from './incremental-hash.ts';
-import { KeyIndex } from './key-index.ts';
+import { type LoadedIndex, loadIndex } from './index-loader.ts';
+import type { KeyIndex } from './key-index.ts';
 import { unboundedEnd } from './key-range.ts';
-import { decodeHead } from './key-value-codec.ts';
 import { Keyspace } from './keyspace.ts';
 import { decodedKvs, EncodedKvs, type KvFormat, recordKvs } from './kv-format.ts';
 import { visitLeaseKeys } from './lease-keys.ts';
-import { type Lease, Lessor } from './lessor.ts';
+import type { Lease, Lessor } from './lessor.ts';
 import { MemoryBackend } from './memory-backend.ts';
 import { readRange } from './range-read.ts';
 import { RecordCache } from './record-cache.ts';
@@ -45,6 +45,8 @@ import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
 export interface StoreOptions {
   /** The size limit of the cache of newest records. Defaults to 64 MiB. */
   readonly cacheBytesMax?: number;
+  /** The result of `loadIndex` for the backend. Without it, the constructor loads the index in one step. */
+  readonly loaded?: LoadedIndex;
 }
 
 const cacheBytesDefault = 64 * 1024 * 1024;
@@ -84,7 +86,7 @@ const cacheBytesDefault = 64 * 1024 * 1024;
  */
 export class Store {
   readonly #backend: Backend;
-  readonly #index = new KeyIndex();
+  readonly #index: KeyIndex;
   readonly #keyspace: Keyspace;
   readonly #writer: RevisionWriter;
   readonly #hash: IncrementalHash;
@@ -100,10 +102,14 @@ export class Store {
   /** Loads the state from `backend`, which may be empty. */
   constructor(backend: Backend = new MemoryBackend(), options: StoreOptions = {}) {
     this.#backend = backend;
-    this.#lessor = new Lessor(backend);
+    const { index, lessor, lastMain: last } = options.loaded ?? finish(loadIndex(backend, unlimited));
+    this.#index = index;
+    this.#lessor = lessor;
     this.#compaction = new Compaction(backend, this.#index);
-    const loaded = this.#load();
-    const cache = new RecordCache(this.#index, options.cacheBytesMax ?? cacheBytesDefault);
+    // The newest revision may be a delete that compaction removed, so the compacted revision counts too
+    // (etcd#17780).
+    const loaded = Math.max(last, this.compactRevision, 1);
+    const cache = new RecordCache(options.cacheBytesMax ?? cacheBytesDefault);
     this.#keyspace = new Keyspace(backend, this.#index, cache, loaded);
     this.#hash = new IncrementalHash(this.#keyspace);
     this.#writer = new RevisionWriter(this.#keyspace, this.#lessor, this.#hash, this.#totals, loaded);
@@ -113,27 +119,6 @@ export class Store {
       kvAt: (key, main, held) => this.#kvAt(key, main, held),
       scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
     });
-  }
-
-  /** Builds the index from the backend, and returns the current revision. */
-  #load(): number {
-    const index = this.#index;
-    let last = 1;
-    this.#backend.scan(0, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
-      last = main;
-      const { key, createRevision, version, lease } = decodeHead(record);
-      const history = index.open(key);
-      if (version === 0) index.delete(history, { main, sub });
-      else index.put(history, { main, sub }, createRevision, version, lease);
-    });
-    const cursor = index.existing('', unboundedEnd);
-    while (cursor.next()) {
-      const history = cursor.value;
-      if (history.lease !== noLease) this.#lessor.attach(history.lease, history.key);
-    }
-    // The newest revision may be a delete that compaction removed, so the compacted revision counts too
-    // (etcd#17780).
-    return Math.max(last, this.compactRevision, 1);
   }
 
   /** The current revision. An empty store is at 1. */
@@ -167,6 +152,11 @@ export class Store {
 
   get totals(): Readonly<StoreTotals> {
     return this.#totals;
+  }
+
+  /** An estimate of the memory that grows with the data: the key index and the leases. */
+  get memoryBytes(): number {
+    return this.#index.memoryBytes + this.#lessor.memoryBytes;
   }
 
   /** The number of keys that currently exist. */

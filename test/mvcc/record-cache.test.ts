@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import { concatBytes, emptyBytes } from '../../src/base/bytes.ts';
 import { ProtoWriter } from '../../src/base/protobuf.ts';
-import { KeyHistory, KeyIndex } from '../../src/mvcc/key-index.ts';
+import { type KeyHistory, KeyIndex } from '../../src/mvcc/key-index.ts';
 import { unboundedEnd } from '../../src/mvcc/key-range.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { RecordCache } from '../../src/mvcc/record-cache.ts';
@@ -135,7 +135,7 @@ describe('RecordCache', () => {
 
   function fullOf(bytesMax: number, count: number) {
     const index = new KeyIndex();
-    const cache = new RecordCache(index, bytesMax);
+    const cache = new RecordCache(bytesMax);
     for (let i = 0; i < count; i++) {
       index.put(index.open(keyOf(i)), { main: i + 2, sub: 0 }, i + 2, 1, noLease);
     }
@@ -166,7 +166,11 @@ describe('RecordCache', () => {
     const { index, cache, list } = fullOf(1 << 20, 500);
     list();
     expect(cache.bytes).toBeGreaterThan(500 * recordBytes);
-    for (let i = 0; i < 500; i++) cache.drop(must(index.get(keyOf(i))));
+    for (let i = 0; i < 500; i++) {
+      const history = must(index.get(keyOf(i)));
+      index.delete(history, { main: 1000, sub: i });
+      cache.dropSuperseded(history);
+    }
     expect(cache.bytes).toBe(0);
   });
 

@@ -1,0 +1,203 @@
+import { byteStringOf } from '../../base/protobuf.ts';
+import type { Key } from '../types.ts';
+
+/** The maximum number of keys in a node. */
+export const nodeKeysMax = 64;
+/** The number of keys that a new node has room for, which keeps small stores small. */
+export const nodeKeysInitial = 8;
+/** A node with this many bytes of keys is split early, because an insertion moves half of them. */
+const nodeBytesMax = 64 * 1024;
+/** A node with fewer keys is never split. */
+const splitKeysMin = 4;
+
+/**
+ * A reusable buffer for the key of a search or an insertion. It has 16 bits per byte, so that it can also
+ * hold `unboundedEnd`.
+ */
+export class KeyBuffer {
+  units = new Uint16Array(256);
+  length = 0;
+
+  setText(key: Key): this {
+    const units = this.resize(key.length);
+    for (let i = 0; i < key.length; i++) units[i] = key.charCodeAt(i);
+    return this;
+  }
+
+  setBytes(bytes: Uint8Array, start: number, end: number): this {
+    const units = this.resize(end - start);
+    for (let i = start; i < end; i++) units[i - start] = bytes[i]!;
+    return this;
+  }
+
+  /** Sets the length and returns the units, whose contents are then unspecified. */
+  resize(length: number): Uint16Array {
+    if (length > this.units.length) this.units = new Uint16Array(2 * length);
+    this.length = length;
+    return this.units;
+  }
+}
+
+const noBytes = new Uint8Array(0);
+const noEnds = new Uint32Array(1);
+
+/**
+ * The sorted keys of one node of a KeyTree, in one buffer outside the JavaScript heap. A prefix that all keys
+ * share is stored once, and is followed by the rest of each key.
+ */
+export class PackedKeys {
+  count = 0;
+  #bytes = noBytes;
+  /** `#ends[0]` is the length of the prefix. The rest of key `i` is from `#ends[i]` to `#ends[i + 1]`. */
+  #ends = noEnds;
+
+  /** Whether the node should be split. */
+  get isFull(): boolean {
+    return this.count === nodeKeysMax || (this.count >= splitKeysMin && this.#usedBytes > nodeBytesMax);
+  }
+
+  /** Reports whether the keys of both nodes would fit into one, with room to spare. */
+  fitsWith(other: PackedKeys): boolean {
+    const bytes = this.#unpackedBytes + other.#unpackedBytes;
+    return this.count + other.count <= (nodeKeysMax * 3) / 4 && bytes <= nodeBytesMax;
+  }
+
+  /** Returns the position of `key`. If it is absent, returns the complement (~) of its insertion point. */
+  search({ units, length }: KeyBuffer): number {
+    const bytes = this.#bytes;
+    const ends = this.#ends;
+    const prefix = ends[0]!;
+    for (let i = 0; i < prefix; i++) {
+      if (i === length || units[i]! < bytes[i]!) return ~0;
+      if (units[i]! > bytes[i]!) return ~this.count;
+    }
+    let low = 0;
+    let high = this.count;
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      const end = ends[middle + 1]!;
+      let at = ends[middle]!;
+      let i = prefix;
+      for (; at < end && i < length && bytes[at] === units[i]; i++) at++;
+      if (at === end && i === length) return middle;
+      if (at === end || (i < length && bytes[at]! < units[i]!)) low = middle + 1;
+      else high = middle;
+    }
+    return ~low;
+  }
+
+  text(at: number): Key {
+    const ends = this.#ends;
+    return byteStringOf(this.#bytes, 0, ends[0]) + byteStringOf(this.#bytes, ends[at], ends[at + 1]);
+  }
+
+  lengthAt(at: number): number {
+    return this.#ends[0]! + this.#ends[at + 1]! - this.#ends[at]!;
+  }
+
+  /** Copies key `at` into `target`, and returns `target`. */
+  read(at: number, target: KeyBuffer): KeyBuffer {
+    const length = this.lengthAt(at);
+    const units = target.resize(length);
+    for (let i = 0; i < length; i++) units[i] = this.#byteAt(at, i);
+    return target;
+  }
+
+  /** Inserts `key` at its insertion point. The node must have fewer than `nodeKeysMax` keys. */
+  insert(at: number, key: KeyBuffer): void {
+    const { units, length } = key;
+    const { count } = this;
+    if (!this.#hasRoomFor(key)) this.#repack(this, 0, count, key);
+    const bytes = this.#bytes;
+    const ends = this.#ends;
+    const prefix = ends[0]!;
+    const added = length - prefix;
+    const start = ends[at]!;
+    if (at < count) bytes.copyWithin(start + added, start, ends[count]);
+    for (let i = 0; i < added; i++) bytes[start + i] = units[prefix + i]!;
+    for (let i = count; i >= at; i--) ends[i + 1] = ends[i]! + added;
+    this.count++;
+  }
+
+  remove(at: number): void {
+    const ends = this.#ends;
+    const removed = ends[at + 1]! - ends[at]!;
+    this.#bytes.copyWithin(ends[at]!, ends[at + 1]!, this.#usedBytes);
+    for (let i = at + 1; i < this.count; i++) ends[i] = ends[i + 1]! - removed;
+    this.count--;
+    if (this.#bytes.length > 2 * (this.#usedBytes + nodeBytesMax)) this.#repack(this, 0, this.count);
+  }
+
+  /** Moves the keys from position `from` on to a new node. */
+  splitOff(from: number): PackedKeys {
+    const right = new PackedKeys();
+    if (from === this.count) return right;
+    right.#repack(this, from, this.count);
+    this.#repack(this, 0, from);
+    return right;
+  }
+
+  get #usedBytes(): number {
+    return this.#ends[this.count]!;
+  }
+
+  /** An upper bound of the size of the keys without a shared prefix. */
+  get #unpackedBytes(): number {
+    return this.#usedBytes + this.count * this.#ends[0]!;
+  }
+
+  #byteAt(at: number, offset: number): number {
+    const prefix = this.#ends[0]!;
+    return this.#bytes[offset < prefix ? offset : this.#ends[at]! + offset - prefix]!;
+  }
+
+  #hasRoomFor({ units, length }: KeyBuffer): boolean {
+    const prefix = this.#ends[0]!;
+    if (this.count + 1 === this.#ends.length || length < prefix) return false;
+    for (let i = 0; i < prefix; i++) if (units[i] !== this.#bytes[i]) return false;
+    return this.#usedBytes + length - prefix <= this.#bytes.length;
+  }
+
+  /** Returns the length of the longest prefix that keys [from, to) and `extra` share. */
+  #sharedLength(from: number, to: number, extra: KeyBuffer | undefined): number {
+    if (from === to) return 0;
+    const limit = Math.min(this.lengthAt(from), this.lengthAt(to - 1), extra?.length ?? Infinity);
+    let length = 0;
+    for (; length < limit; length++) {
+      const byte = this.#byteAt(from, length);
+      if (byte !== this.#byteAt(to - 1, length) || (extra !== undefined && byte !== extra.units[length]))
+        break;
+    }
+    return length;
+  }
+
+  /** Replaces the contents with keys [from, to) of `source`, in a new buffer that has room for `extra`. */
+  #repack(source: PackedKeys, from: number, to: number, extra?: KeyBuffer): void {
+    const count = to - from;
+    const prefix = source.#sharedLength(from, to, extra);
+    const sourceBytes = source.#bytes;
+    const sourceEnds = source.#ends;
+    const sourcePrefix = sourceEnds[0]!;
+    let suffixBytes = sourceEnds[to]! - sourceEnds[from]! + count * (sourcePrefix - prefix);
+    if (extra !== undefined) suffixBytes += extra.length - prefix;
+    const slots = count < nodeKeysInitial ? nodeKeysInitial : nodeKeysMax;
+    // Assumes that the keys to come are slightly longer than the average.
+    const spareBytes = Math.ceil((suffixBytes / (count + 1) + 2) * (slots - count));
+    const endsBytes = 4 * (slots + 1);
+    const buffer = new ArrayBuffer(endsBytes + prefix + suffixBytes + Math.min(spareBytes, nodeBytesMax));
+    const ends = new Uint32Array(buffer, 0, slots + 1);
+    const bytes = new Uint8Array(buffer, endsBytes);
+    let end = 0;
+    for (; end < prefix; end++) bytes[end] = source.#byteAt(from, end);
+    ends[0] = end;
+    const skipped = Math.max(0, prefix - sourcePrefix);
+    for (let at = from; at < to; at++) {
+      for (let i = prefix; i < sourcePrefix; i++) bytes[end++] = sourceBytes[i]!;
+      for (let i = sourceEnds[at]! + skipped; i < sourceEnds[at + 1]!; i++) bytes[end++] = sourceBytes[i]!;
+      ends[at - from + 1] = end;
+    }
+    this.#bytes = bytes;
+    this.#ends = ends;
+    this.count = count;
+  }
+}
