@@ -56,7 +56,11 @@ function withSharedShapes(code, syntaxTree) {
 }
 
 /** The modules behind `exports` in package.json, by output name. */
-const libraryEntries = { 'sim-api': 'sim/node/api.ts', 'scheduling-api': 'bench/scheduling/api.ts' };
+const libraryEntries = {
+  'sim-api': 'sim/node/api.ts',
+  'scheduling-api': 'bench/scheduling/api.ts',
+  'testing-api': 'sim/live/testing/api.ts',
+};
 
 /** The module with public types that library entries may refer to, and its output name. */
 const sharedTypes = { name: 'queue-policy', path: 'src/scheduler/jobs/queue-policy.ts' };
@@ -93,6 +97,7 @@ const program = {
   input: {
     drydock: 'src/cli/drydock.ts',
     'store-thread': 'src/host/store/store-thread.ts',
+    'testing-process': 'sim/live/testing/testing-process.ts',
     'sim-worker': 'sim/node/sim-worker.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
     ...libraryEntries,

@@ -54,7 +54,8 @@ export function placeholdersFor(added: readonly Manifest[], all: readonly Manife
   return [...placeholders.values()];
 }
 
-function referencesIn(value: unknown): readonly Reference[] {
+/** Returns the Secrets and ConfigMaps without which the pods of a spec cannot start. */
+export function referencesIn(value: unknown): readonly Reference[] {
   if (Array.isArray(value)) return value.flatMap(referencesIn);
   if (!isMap(value)) return [];
   return Object.entries(value).flatMap(([field, item]) => {

@@ -100,6 +100,8 @@ export interface ApiServerOptions
   readonly maxRequestsInflight?: number;
   /** The interval between store compactions, or 0 to disable them. Defaults to five minutes. */
   readonly compactionIntervalMillis?: number | undefined;
+  /** Further conditions of the health endpoints, by name. Each reports whether its hook has finished. */
+  readonly startHooks?: Readonly<Record<string, () => boolean>>;
 }
 
 export const defaultVersion = 'v1.36.0+drydock';
@@ -249,6 +251,7 @@ export class ApiServer {
       startHooks: {
         'start-system-namespaces-controller': () => this.#isBootstrapped,
         'crd-informer-synced': () => this.#definitions.isSynced,
+        ...this.#options.startHooks,
       },
       // Adding a custom resource must not make the server unready.
       isSynced: () =>

@@ -109,6 +109,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     summary: 'run a failure scenario in a deterministic simulation',
     load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
   },
+  envtest: {
+    summary: "provide the executables for controller-runtime's envtest",
+    load: async () => (await import('./commands/envtest.ts')).addEnvtestCommand,
+  },
   policy: {
     summary: 'create, check and list scheduling policies',
     load: async () => (await import('./commands/policy.ts')).addPolicyCommand,

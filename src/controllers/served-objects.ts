@@ -9,8 +9,7 @@ import type { Platform } from '../platform/platform.ts';
 import type { ControllerTiming } from './timing.ts';
 import { isRequestError } from './request-error.ts';
 
-/** Interval between discovery runs. */
-const discoveryMillis = 30_000;
+const discoveryMillisDefault = 30_000;
 /** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
 const syncMillisMax = 30_000;
 /** Resources that are not cached. Events are numerous and short-lived, and never own anything. */
@@ -93,7 +92,7 @@ export class ServedObjects {
   async run(signal: AbortSignal): Promise<void> {
     if (this.#handlers.length === 0) return;
     while (!signal.aborted) {
-      let pauseMillis = discoveryMillis;
+      let pauseMillis = this.#timing.discoveryMillis ?? discoveryMillisDefault;
       try {
         this.#syncMonitors((await discoverResources(this.#client)).served);
       } catch (error) {

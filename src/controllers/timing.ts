@@ -27,6 +27,8 @@ export interface ControllerTiming {
    */
   readonly forceDeleteUnreachableAfterMillis?: number;
   readonly informerBackoff: BackoffOptions;
+  /** Interval at which the garbage collector and the quota controller discover new resources. Defaults to 30 s. */
+  readonly discoveryMillis?: number;
 }
 
 /** The Kubernetes defaults. A dead node's pods are replaced after almost six minutes. */

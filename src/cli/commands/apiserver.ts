@@ -3,12 +3,14 @@ import { join } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
-import { ApiServer, defaultVersion } from '../../apiserver/api-server.ts';
+import { ApiServer, defaultVersion, type ApiServerOptions } from '../../apiserver/api-server.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import type { ServerTls } from '../../platform/http.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
 import { optimizeSooner, tuneForService } from '../../platform/os/engine-limits.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import type { Platform } from '../../platform/platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
 import { flagGroups, type FlagName } from '../flags/apiserver/flag-table.ts';
 import { readAdmission } from '../flags/apiserver/admission.ts';
@@ -44,8 +46,17 @@ import {
 
 const flagSet = new FlagSet<FlagName>(flagGroups);
 
+/** Creates the API server that the flags describe. `drydock envtest` wraps it with further components. */
+export type CreateApiServer = (
+  platform: Platform,
+  options: ApiServerOptions & { readonly tls: ServerTls },
+) => Pick<ApiServer, 'start' | 'retire' | 'stop'>;
+
 /** Adds `drydock apiserver`, which runs one API server with the flags of kube-apiserver. */
-export function addApiServerCommand(program: Command): void {
+export function addApiServerCommand(
+  program: Command,
+  create: CreateApiServer = (...args) => new ApiServer(...args),
+): void {
   const command = program
     .command('apiserver')
     .description('run a standalone API server; accepts the flags of kube-apiserver')
@@ -59,7 +70,7 @@ export function addApiServerCommand(program: Command): void {
       'after',
       `
 Running drydock through a link named kube-apiserver is equivalent to this command. Use such a link for tools
-that look for that binary, such as envtest (KUBEBUILDER_ASSETS).
+that look for that binary. For controller-runtime's envtest, see \`drydock envtest\`.
 
 Examples:
   With an embedded store, for clients on this host:
@@ -74,7 +85,9 @@ Examples:
         process.stdout.write(`Kubernetes ${defaultVersion}\n`);
         return;
       }
-      await runUntilSignal((...shutdown) => runApiServer(command, version ?? defaultVersion, ...shutdown));
+      await runUntilSignal((...shutdown) =>
+        runApiServer(command, create, version ?? defaultVersion, ...shutdown),
+      );
       // A pending connection attempt to the store would keep the process alive until it times out.
       process.exit(0);
     });
@@ -83,6 +96,7 @@ Examples:
 
 async function runApiServer(
   command: Command,
+  create: CreateApiServer,
   version: string | false,
   signal: AbortSignal,
   extendShutdown: (millis: number) => void,
@@ -117,7 +131,7 @@ async function runApiServer(
   const serviceAccounts = await readServiceAccounts(flags);
   const { anonymousAuth, ...authentication } = readAuthentication(flags, serviceAccounts.issuers);
   const store = await openStore(platform, flags);
-  const server = new ApiServer(platform, {
+  const server = create(platform, {
     etcd: store.client,
     listen: { host: bindAddress, port },
     advertise,

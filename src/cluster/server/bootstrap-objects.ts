@@ -215,7 +215,7 @@ const nodeNameCheck: readonly BootstrapObject[] = [
 ];
 
 /** Returns the default StorageClass, which provisions a directory on the node of the claim's pod. */
-function localPathClass(path: string | undefined): BootstrapObject {
+export function localPathClass(path: string | undefined): BootstrapObject {
   return {
     place: { group: 'storage.k8s.io', version: 'v1', resource: 'storageclasses' },
     metadata: {
