@@ -34,14 +34,15 @@ async function* untilAborted(
 ): AsyncGenerator<Uint8Array, void> {
   const chunks = body[Symbol.asyncIterator]();
   const close = (): void => void chunks.return?.();
+  const isAborted = (): boolean => signal?.aborted === true;
   signal?.addEventListener('abort', close);
   try {
-    while (signal?.aborted !== true) {
+    while (!isAborted()) {
       const { done, value } = await chunks.next();
       if (done === true) break;
       yield value;
     }
-    if (signal?.aborted === true) throw abortedError();
+    if (isAborted()) throw abortedError();
   } finally {
     signal?.removeEventListener('abort', close);
     close();
