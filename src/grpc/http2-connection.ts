@@ -9,7 +9,8 @@
  * - G2: invalid input ends its stream or connection with the error code from RFC 9113, and never crashes the
  *   process.
  * - G3: all frames of one event loop iteration are sent in one write, and are not delayed beyond it.
- * - G4: the limits below bound the memory per connection, whatever the peer sends or fails to read.
+ * - G4: the limits below bound the memory per connection, whatever the peer sends. UnreadResponses bounds what
+ *   it fails to read.
  * - G5: DATA never exceeds the peer's windows, and its bytes are copied once on the way out.
  */
 import { emptyBytes } from '../base/bytes.ts';
@@ -35,6 +36,7 @@ import { HpackDecoder } from './hpack-decoder.ts';
 import { Http2Stream, type StreamOwner } from './http2-stream.ts';
 import type { Message } from './message.ts';
 import { Output } from './output.ts';
+import type { UnreadResponses } from './unread-responses.ts';
 import { TokenBucket } from '../base/token-bucket.ts';
 
 /**
@@ -63,6 +65,8 @@ const unfinishedBytesMax = 67_108_864;
 const earlyFlushBytes = 239 * 1024;
 /** Output above this size is flushed when a stream ends, while it is still in the CPU cache. */
 const largeResponseBytes = 65_536;
+/** After writing this much, a connection yields, so that a large response to a fast client stalls nothing. */
+const burstBytesMax = 4_194_304;
 /** Limits the responses to control frames that may queue up for a peer that does not read. */
 const controlBytesMax = 1_048_576;
 /** The burst and rate limit for resets, settings and empty frames (CVE-2023-44487 and similar attacks). */
@@ -103,6 +107,12 @@ export class Http2Connection implements StreamEvents {
   #unfinishedBytes = 0;
   peerStreamsMax = Number.POSITIVE_INFINITY;
   isClosed = false;
+  /** If set, accounts for the messages that stay queued. */
+  unread: UnreadResponses | undefined;
+  /** The number of such messages on this connection. */
+  heldMessages = 0;
+  /** The DATA bytes of all streams that have been sent. */
+  sentBytes = 0;
 
   readonly #role: 'server' | 'client';
   readonly #clock: Clock;
@@ -129,6 +139,9 @@ export class Http2Connection implements StreamEvents {
   #lastPeerStream = 0;
   #nextStream = 1;
   #blocked = false;
+  /** The bytes written since the connection last yielded. */
+  #burstBytes = 0;
+  #isYielding = false;
   #isReceiving = false;
   #flushScheduled = false;
   #lastAcceptedStream = streamIdMax;
@@ -161,6 +174,8 @@ export class Http2Connection implements StreamEvents {
     this.#output = new Output({
       write: (bytes) => {
         if (!transport.write(bytes)) this.#blocked = true;
+        this.#burstBytes += bytes.length;
+        if (this.#burstBytes >= burstBytesMax && !this.#isYielding) this.#yield();
       },
       get isWrittenOut() {
         return transport.isWrittenOut;
@@ -313,6 +328,8 @@ export class Http2Connection implements StreamEvents {
         if (id === 0) throw protocolError('PRIORITY on stream 0');
         this.#countOverheadFrame('PRIORITY');
         if (length !== 5) this.#streamError(id, errorCode.frameSizeError, 'PRIORITY is not 5 bytes long');
+        else if ((readUint32(bytes, start) & 0x7fffffff) === id)
+          throw protocolError('a stream depends on itself');
         break;
       case frameType.rstStream:
         this.#onReset(bytes, start, length, id);
@@ -361,6 +378,9 @@ export class Http2Connection implements StreamEvents {
     }
     if (stream === undefined) {
       if (this.#isIdle(id)) throw protocolError('DATA on an idle stream');
+      // Frames may still be on their way to a stream that we have reset or ignored (§5.1, §6.8).
+      if (this.#role === 'server' && !this.#resetStreams.has(id) && id <= this.#lastAcceptedStream)
+        this.#writeReset(id, errorCode.streamClosed);
       return;
     }
     if (stream.remoteClosed) {
@@ -374,6 +394,7 @@ export class Http2Connection implements StreamEvents {
       this.#streamError(id, errorCode.flowControlError, 'DATA exceeds the stream window');
       return;
     }
+    if (!this.#checkContentLength(stream, to - from, endStream)) return;
     if (endStream) {
       stream.remoteClosed = true;
     } else if (stream.receivedBytes > streamWindowBytes / 2) {
@@ -382,6 +403,15 @@ export class Http2Connection implements StreamEvents {
     }
     stream.owner?.data(from === to ? emptyBytes : bytes.subarray(from, to), endStream);
     if (endStream) this.#forgetIfClosed(stream);
+  }
+
+  /** Counts `length` bytes of a request's body. Resets the stream if they contradict content-length (§8.1.1). */
+  #checkContentLength(stream: Http2Stream, length: number, endStream: boolean): boolean {
+    if (stream.contentBytesLeft === undefined) return true;
+    stream.contentBytesLeft -= length;
+    if (endStream ? stream.contentBytesLeft === 0 : stream.contentBytesLeft >= 0) return true;
+    this.#streamError(stream.id, errorCode.protocolError, 'the body does not match content-length');
+    return false;
   }
 
   #onHeaders(bytes: Uint8Array, start: number, end: number, flags: number, id: number): void {
@@ -451,6 +481,7 @@ export class Http2Connection implements StreamEvents {
         this.#streamError(id, errorCode.protocolError, 'trailers do not end their stream');
         return;
       }
+      if (!this.#checkContentLength(stream, 0, endStream)) return;
       if (endStream) stream.remoteClosed = true;
       stream.owner?.headers(block, endStream);
       if (endStream) this.#forgetIfClosed(stream);
@@ -661,7 +692,7 @@ export class Http2Connection implements StreamEvents {
   /** Whether frames may be written now instead of being queued. */
   get mayWrite(): boolean {
     if (this.#output.length > earlyFlushBytes) this.#flushNow();
-    return !this.#blocked && !this.#ended;
+    return !this.#blocked && !this.#isYielding && !this.#ended;
   }
 
   /** Reports whether `length` bytes of DATA can be sent immediately in one frame. */
@@ -716,6 +747,8 @@ export class Http2Connection implements StreamEvents {
     this.#output.frameHeader(length, frameType.data, endStream ? flag.endStream : 0, stream.id);
     stream.sendWindow -= length;
     this.#sendWindow -= length;
+    stream.sentBytes += length;
+    this.sentBytes += length;
     this.sentSincePing = true;
     if (!this.#isReceiving) this.scheduleFlush();
   }
@@ -757,6 +790,19 @@ export class Http2Connection implements StreamEvents {
     stream.dropQueue();
     this.#writeReset(stream.id, code);
     this.#forget(stream);
+    this.scheduleFlush();
+  }
+
+  /** Resets a stream whose client does not read, and notifies its owner. */
+  evict(stream: Http2Stream): void {
+    if (!this.streams.has(stream.id)) return;
+    try {
+      this.#writeReset(stream.id, errorCode.enhanceYourCalm);
+    } catch (error) {
+      if (!(error instanceof ConnectionError)) throw error;
+      this.fail(error.code, error.message);
+    }
+    this.#breakStream(stream, errorCode.enhanceYourCalm, 'the client is not reading its responses');
     this.scheduleFlush();
   }
 
@@ -826,6 +872,16 @@ export class Http2Connection implements StreamEvents {
     // zero-delay timer batches them into one write, which costs more than its payload.
     if (this.#role === 'client') this.#clock.setTimer(0, flush);
     else queueMicrotask(flush);
+  }
+
+  #yield(): void {
+    this.#isYielding = true;
+    this.#clock.setTimer(0, () => {
+      this.#isYielding = false;
+      this.#burstBytes = 0;
+      this.#drainSendQueue();
+      this.flush();
+    });
   }
 
   #flushNow(): void {

@@ -3,6 +3,7 @@ import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import type { Http2Connection } from './http2-connection.ts';
 import type { Message } from './message.ts';
+import type { ResponseQueue } from './unread-responses.ts';
 
 /** Receives the events of a stream. */
 export interface StreamOwner {
@@ -16,15 +17,17 @@ export interface StreamOwner {
 
 /** An item in a stream's send queue: pieces of DATA, or a header block. */
 interface Queued {
-  readonly pieces: readonly Uint8Array[];
+  pieces: readonly Uint8Array[];
   readonly isHeaders: boolean;
   readonly endStream: boolean;
   /** Bytes not yet sent. */
   left: number;
+  /** Whether the connection's UnreadResponses accounts for the pieces. */
+  isHeld: boolean;
 }
 
 /** One HTTP/2 stream (RFC 9113 §5), with its flow-control windows and send queue. */
-export class Http2Stream {
+export class Http2Stream implements ResponseQueue {
   readonly id: number;
   readonly connection: Http2Connection;
   owner: StreamOwner | undefined;
@@ -32,6 +35,9 @@ export class Http2Stream {
   sendWindow: number;
   /** Bytes received and not yet returned to the peer with WINDOW_UPDATE. */
   receivedBytes = 0;
+  /** The DATA bytes that the request's content-length still announces, if it has one. */
+  contentBytesLeft: number | undefined;
+  sentBytes = 0;
   remoteClosed = false;
   localClosed = false;
   /** Whether the stream is in the connection's send queue. */
@@ -52,6 +58,14 @@ export class Http2Stream {
     return this.#queue.length > 0;
   }
 
+  get progress(): number {
+    return this.sendWindow > 0 ? this.connection.sentBytes : this.sentBytes;
+  }
+
+  evict(): void {
+    this.connection.evict(this);
+  }
+
   get closed(): boolean {
     return this.localClosed && this.remoteClosed;
   }
@@ -63,7 +77,7 @@ export class Http2Stream {
       this.connection.writeHeaders(this.id, block, endStream);
       if (endStream) this.connection.streamSent(this);
     } else {
-      this.#enqueue({ pieces: [block], isHeaders: true, endStream, left: 0 });
+      this.#enqueue({ pieces: [block], isHeaders: true, endStream, left: 0, isHeld: false });
     }
   }
 
@@ -80,8 +94,16 @@ export class Http2Stream {
     const body = 'pieces' in message ? message.pieces : [message];
     const pieces = prefix.length > 0 ? [prefix.slice(), ...body] : body;
     this.queuedBytes += length;
-    this.#enqueue({ pieces, isHeaders: false, endStream, left: length });
-    return this.connection.sendQueued(this);
+    const item: Queued = { pieces, isHeaders: false, endStream, left: length, isHeld: false };
+    this.#enqueue(item);
+    if (this.connection.sendQueued(this)) return true;
+    const { unread } = this.connection;
+    if (unread !== undefined && item.left > 0) {
+      item.pieces = unread.hold(this, pieces, length);
+      item.isHeld = true;
+      this.connection.heldMessages++;
+    }
+    return false;
   }
 
   /** Resets the stream. Its owner receives no further events. */
@@ -115,6 +137,7 @@ export class Http2Stream {
   }
 
   dropQueue(): void {
+    for (const item of this.#queue) this.#release(item);
     this.#queue.length = 0;
     this.queuedBytes = 0;
     this.#piece = 0;
@@ -146,12 +169,19 @@ export class Http2Stream {
       }
     }
     if (last) {
+      this.#release(head);
       this.#queue.shift();
       this.#piece = 0;
       this.#offset = 0;
       assert(this.queuedBytes >= 0, 'sent more than was queued');
     }
     return true;
+  }
+
+  #release({ isHeld, pieces }: Queued): void {
+    if (!isHeld) return;
+    this.connection.heldMessages--;
+    this.connection.unread?.release(this, pieces);
   }
 
   #enqueue(item: Queued): void {

@@ -10,6 +10,7 @@ export interface RequestHead {
   readonly malformed: string | undefined;
   readonly method: string;
   readonly path: string;
+  readonly contentLength: number | undefined;
   readonly isGrpc: boolean;
   /** The client's message encoding. `identity` means no compression. */
   readonly encoding: string;
@@ -26,10 +27,12 @@ export function requestHead(block: HeaderBlock): RequestHead {
 function parse(block: HeaderBlock): RequestHead {
   const path = block.get(':path') ?? '';
   const contentType = block.get('content-type') ?? '';
+  const contentLength = block.get('content-length');
   return {
     malformed: validateFields(block.fields),
     method: block.get(':method') ?? '',
     path,
+    contentLength: contentLength === undefined ? undefined : Number(contentLength),
     isGrpc: /^application\/grpc(?:$|[+;])/.test(contentType),
     encoding: block.get('grpc-encoding') ?? 'identity',
     timeoutMillis: parseTimeout(block.get('grpc-timeout')),
@@ -56,12 +59,14 @@ function validateFields(fields: readonly string[]): string | undefined {
       if (regular) return 'a pseudo-header follows a regular one';
       if (!requestPseudoHeaders.has(name)) return `unknown pseudo-header ${name}`;
       if (seen.has(name)) return `duplicate pseudo-header ${name}`;
+      if (name === ':path' && fields[i + 1] === '') return ':path is empty';
       seen.add(name);
       continue;
     }
     regular = true;
     if (name === '' || /[A-Z\s]/.test(name)) return 'a header name is malformed';
     if (connectionHeaders.has(name)) return `${name} is not allowed in HTTP/2`;
+    if (name === 'content-length' && !/^\d+$/.test(fields[i + 1]!)) return 'content-length is not a number';
     if (name === 'te' && fields[i + 1] !== 'trailers') return 'te is not trailers';
   }
   if (!seen.has(':method') || !seen.has(':scheme') || !seen.has(':path')) return 'a pseudo-header is missing';

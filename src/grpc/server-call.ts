@@ -103,7 +103,17 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
 
   send(message: Message): boolean {
     if (this.#finished) return true;
-    return this.#writeMessage(message) || this.#stream.queuedBytes < sendQueueBytesMax;
+    if (this.#writeMessage(message)) return true;
+    return this.#stream.queuedBytes < sendQueueBytesMax && this.#stream.connection.unread?.isCrowded !== true;
+  }
+
+  whenSendable(respond: () => void): void {
+    const { connection } = this.#stream;
+    if (connection.unread === undefined || connection.heldMessages === 0) return respond();
+    connection.unread.whenRoom(
+      () => !this.#finished && connection.heldMessages > 0,
+      () => this.#guard(respond),
+    );
   }
 
   end(status: GrpcStatus = okStatus): void {

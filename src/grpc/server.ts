@@ -13,6 +13,7 @@ import { requestHead, type RequestHead } from './request-head.ts';
 import { StreamCall, type CallContext } from './server-call.ts';
 import type { GrpcMethod, GrpcMethods } from './service.ts';
 import { encodeStatusMessage, grpcCode, type GrpcStatus } from './status.ts';
+import type { UnreadResponses } from './unread-responses.ts';
 
 /** etcd's limit: 1.5 MiB for the request plus 512 KiB of overhead. */
 const messageBytesMaxDefault = 2_097_152;
@@ -28,6 +29,8 @@ export interface GrpcServerOptions {
   readonly keepalive?: KeepaliveOptions;
   /** Maximum number of concurrent streams per connection. Defaults to 4096. */
   readonly streamsMax?: number;
+  /** Bounds the responses that clients have not read. If unset, only the methods' backpressure does. */
+  readonly unread?: UnreadResponses;
 }
 
 /** A gRPC server over byte streams. Pass `accept` to `Http.serve` or `Streams.listen`. */
@@ -80,6 +83,7 @@ export class GrpcServer {
       },
     };
     const connection = new Http2Connection('server', transport, clock, events, this.#options.streamsMax);
+    connection.unread = this.#options.unread;
     const enforcement = new PingEnforcement(connection, clock, minTimeMillis);
     const keepalive = new Keepalive(connection, clock, intervalMillis, timeoutMillis);
     this.#connections.add(connection);
@@ -111,7 +115,8 @@ export class GrpcServer {
 
   #open(stream: Http2Stream, block: HeaderBlock, endStream: boolean): StreamOwner | undefined {
     const head = requestHead(block);
-    if (head.malformed !== undefined) {
+    stream.contentBytesLeft = head.contentLength;
+    if (head.malformed !== undefined || (endStream && (head.contentLength ?? 0) > 0)) {
       stream.reset(errorCode.protocolError);
       return undefined;
     }

@@ -55,10 +55,16 @@ export interface ServerCall {
   /** Ends the call with an error. `code` must not be OK. */
   fail(status: GrpcStatus): void;
   /**
-   * Sends or queues one message of a stream. Returns false once 1 MiB is queued for a slow client. The caller
-   * should then wait for `drained`, which fires when the queue is empty. The queue itself is unbounded.
+   * Sends or queues one message of a stream. Returns false once 1 MiB is queued for a slow client, or
+   * less if many are slow. The caller should then wait for `drained`, which fires when the queue is empty.
+   * Otherwise only UnreadResponses bounds the queue.
    */
   send(message: Message): boolean;
+  /**
+   * Calls `respond`, which builds a response that may be large, at once or when the client has read enough of
+   * its earlier ones. It is also called if the call is cancelled meanwhile.
+   */
+  whenSendable?(respond: () => void): void;
   /** The bytes that are queued and not yet written to the connection. */
   readonly queuedBytes: number;
   /** Ends a stream after its queued messages. The status defaults to OK. */

@@ -401,3 +401,34 @@ describe('calls', () => {
     expect(rejectedCount()).toBe(before);
   });
 });
+
+describe('a request that RFC 9113 forbids', () => {
+  const malformed = [`1 reset ${errorCode.protocolError}`];
+  const closed = `1 reset ${errorCode.streamClosed}`;
+  const cancel = frame(frameType.rstStream, 0, 1, uint32(errorCode.cancel));
+  const withLength = (length: string, flags?: number) =>
+    headers(1, '/t.T/Echo', ['content-length', length], flags);
+
+  it.each([
+    ['an empty :path', [headers(1, '')], malformed],
+    ['a body longer than content-length', [withLength('5'), data(1, message('a'))], malformed],
+    ['a body shorter than content-length', [withLength('7'), data(1, message('a'))], malformed],
+    ['no body despite content-length', [withLength('7', flag.endHeaders | flag.endStream)], malformed],
+    ['a content-length that is not a number', [withLength('6.0'), data(1, message('a'))], malformed],
+    ['DATA after RST_STREAM', [headers(1, '/t.T/Hold'), cancel, data(1, message('a'))], [closed]],
+    [
+      'DATA on a closed stream',
+      [withLength('6'), data(1, message('a')), data(1, message('b'))],
+      [...ok(1, 'a'), closed],
+    ],
+    [
+      'a PRIORITY frame that makes a stream depend on itself',
+      [frame(frameType.priority, 0, 1, [...uint32(1), 0])],
+      [`goaway ${errorCode.protocolError} a stream depends on itself`],
+    ],
+  ])('is rejected: %s', (_, frames, responses) => {
+    const peer = connect();
+    peer.send(hello, ...frames);
+    expect(peer.responses()).toEqual(responses);
+  });
+});

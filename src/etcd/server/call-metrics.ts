@@ -239,6 +239,11 @@ class CountedCall implements ServerCall {
     return this.#call.send(message);
   }
 
+  whenSendable(respond: () => void): void {
+    if (this.#call.whenSendable === undefined) respond();
+    else this.#call.whenSendable(respond);
+  }
+
   end(status: GrpcStatus = okStatus): void {
     this.count(status.code);
     this.#call.end(status);

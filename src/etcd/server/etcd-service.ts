@@ -7,6 +7,7 @@ import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { GrpcServer } from '../../grpc/server.ts';
 import type { GrpcMethods } from '../../grpc/service.ts';
+import { UnreadResponses } from '../../grpc/unread-responses.ts';
 import type { KeepaliveOptions } from '../../grpc/keepalive.ts';
 import { type AccessOptions, controlAccess, openAccess } from './access-control.ts';
 import { Authenticator } from '../auth/authenticator.ts';
@@ -155,12 +156,14 @@ export class EtcdService {
         metrics,
         options.extensiveMetrics === true ? platform.clock : undefined,
       );
+      const unread = new UnreadResponses(platform);
       const endpoints = new HttpEndpoints(member, methods, metrics, byCertificate, options.gateway);
       const tls = options.clientTls ?? 'none';
       const handle = controlAccess(endpoints.handle, options.access ?? openAccess, tls !== 'none');
       const httpAddresses = options.listenClientHttp ?? [];
       const server = new GrpcServer(platform, {
         methods,
+        unread,
         ...(httpAddresses.length === 0 && { http: handle }),
         ...(options.streamsMax !== undefined && { streamsMax: options.streamsMax }),
         keepalive: options.keepalive,

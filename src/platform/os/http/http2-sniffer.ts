@@ -8,6 +8,8 @@ import { SocketStream, forwardEvents } from '../net/socket-stream.ts';
 const prefaceStart = 'PRI * HTTP/2';
 /** Every HTTP/1.1 request starts with a method. */
 const methodStart = /^[A-Z]/;
+/** Matches a complete first line that is not an HTTP/1.x request line, such as a damaged preface. */
+const otherFirstLine = /^(?![^\n]* HTTP\/)[^\n]*\n/;
 /** Timeout for receiving the bytes that identify the protocol. */
 const firstBytesMillisMax = 60_000;
 
@@ -45,6 +47,7 @@ function sniff(socket: Socket, serveHttp2: (socket: Socket) => void, serveHttp1:
     if (start.length < prefaceStart.length && prefaceStart.startsWith(start)) return;
     // This is usually a TLS client, which cannot use an HTTP error. etcd's multiplexer also disconnects.
     if (!methodStart.test(start)) return drop();
+    if (otherFirstLine.test(first.toString('latin1', 0, 1024))) return drop();
     socket.setTimeout(0);
     socket.unshift(first);
     socket.off('readable', onReadable);
