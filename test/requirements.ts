@@ -137,6 +137,11 @@ export const requirements = {
     description: 'etcdctl',
     remedy: 'run .ci/fetch-etcd, or set $ETCDCTL',
   },
+  etcdutl: {
+    probe: () => findTool('etcdutl') !== undefined,
+    description: 'etcdutl',
+    remedy: 'run .ci/fetch-etcd, or set $ETCDUTL',
+  },
   kubectl: {
     probe: () => findTool('kubectl') !== undefined,
     description: 'kubectl',

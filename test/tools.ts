@@ -30,7 +30,7 @@ export function findOnPath(name: string): string | undefined {
 }
 
 /** Returns the path of a program from its variable (such as $ETCD), the PATH or the tool cache, in that order. */
-export function findTool(name: 'etcd' | 'etcdctl' | 'kubectl' | 'helm'): string | undefined {
+export function findTool(name: 'etcd' | 'etcdctl' | 'etcdutl' | 'kubectl' | 'helm'): string | undefined {
   return process.env[name.toUpperCase()] ?? findOnPath(name) ?? findCachedTool(name);
 }
 

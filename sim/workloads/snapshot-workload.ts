@@ -1,8 +1,9 @@
 import { must } from '../../src/base/assert.ts';
 import { concatBytes, decodeUtf8 } from '../../src/base/bytes.ts';
+import { EtcdDatabase } from '../../src/etcd/migration/database-reader.ts';
 import { SnapshotRequest, SnapshotResponse } from '../../src/etcd/proto/rpc.ts';
 import { hashBytes } from '../../src/etcd/storage/snapshot-file.ts';
-import { loadEntries, SnapshotParser } from '../../src/etcd/storage/snapshot-parser.ts';
+import { loadEntries } from '../../src/etcd/storage/snapshot-parser.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { Platform } from '../../src/platform/platform.ts';
@@ -54,7 +55,8 @@ function contentsOf(file: Uint8Array): {
   readonly pairs: Map<string, { readonly value: string; readonly modRevision: number }>;
 } {
   const backend = new MemoryBackend();
-  loadEntries(new SnapshotParser().push(file), backend);
+  const read = (offset: number, length: number): Uint8Array => file.subarray(offset, offset + length);
+  loadEntries([...new EtcdDatabase({ size: file.length, read }).entries()], backend);
   const store = new Store(backend);
   const all = store.range({ key: '\0', rangeEnd: '\0' });
   const { kvs } = must(all.ok ? all.value : undefined, 'failed to read the newest revision of a snapshot');

@@ -156,17 +156,18 @@ export class ApiServerProcess {
 
   /** Replaces the API server with another one that uses the same store and address. */
   async replace(options: ApiServerOptions): Promise<void> {
-    await this.#stop();
+    await this.stop();
     await this.#start(options);
   }
 
   async close(): Promise<void> {
-    await this.#stop();
+    await this.stop();
     await this.#etcd?.close();
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  async #stop(): Promise<void> {
+  /** Stops the API server, but not the store. */
+  async stop(): Promise<void> {
     this.#agent?.destroy();
     const child = this.#child;
     if (child !== undefined && child.exitCode === null && child.signalCode === null) {

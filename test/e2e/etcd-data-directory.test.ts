@@ -42,36 +42,28 @@ describe('the data directory of drydock etcd', requires('etcd', 'etcdctl'), () =
     expect(await etcdctlOk(second, 'get', 'a', '--print-value-only')).toBe('kept\n');
   });
 
-  it(
-    'is rejected and left unchanged if etcd wrote it, and so are snapshots of etcd',
-    { timeout: 120_000 },
-    async () => {
-      const etcd = await start({ flavour: 'etcd' });
-      const { dataDirectory } = etcd;
-      const snapshot = join(root, 'etcd.db');
-      await etcdctlOk(etcd, 'snapshot', 'save', snapshot);
-      await etcd.stop();
-      const files = () => readdirSync(dataDirectory, { recursive: true }).toSorted();
-      const before = files();
-      const restore = (file: string, to: string) => ['snapshot', 'restore', file, '--data-dir', to];
-      const directory = /it is a data directory of etcd .*etcdctl make-mirror/;
-      const database = /it is a snapshot or database file of etcd.*etcdctl make-mirror/;
-      for (const [args, message] of [
-        [
-          ['--data-dir', dataDirectory, '--listen-peer-urls', 'https://127.0.0.1:1', '--peer-auto-tls'],
-          directory,
-        ],
-        [['check', dataDirectory], directory],
-        [['check', join(dataDirectory, 'member')], directory],
-        [restore(snapshot, dataDirectory), directory],
-        [restore(snapshot, join(root, 'new')), database],
-        [restore(join(dataDirectory, 'member/snap/db'), join(root, 'new')), database],
-      ] as const) {
-        const { code, output } = await runDrydock(['etcd', ...args]);
-        expect([code, output]).toEqual([1, expect.stringMatching(message)]);
-      }
-      expect(files()).toEqual(before);
-      expect(readdirSync(root)).not.toContain('new');
-    },
-  );
+  it('is rejected and left unchanged if etcd wrote it', { timeout: 120_000 }, async () => {
+    const etcd = await start({ flavour: 'etcd' });
+    const { dataDirectory } = etcd;
+    const snapshot = join(root, 'etcd.db');
+    await etcdctlOk(etcd, 'snapshot', 'save', snapshot);
+    await etcd.stop();
+    const files = () => readdirSync(dataDirectory, { recursive: true }).toSorted();
+    const before = files();
+    const restore = (file: string, to: string) => ['snapshot', 'restore', file, '--data-dir', to];
+    const directory = /it is a data directory of etcd .*drydock etcd snapshot restore .* --data-dir NEW/;
+    for (const [args, message] of [
+      [
+        ['--data-dir', dataDirectory, '--listen-peer-urls', 'https://127.0.0.1:1', '--peer-auto-tls'],
+        directory,
+      ],
+      [['check', dataDirectory], directory],
+      [['check', join(dataDirectory, 'member')], directory],
+      [restore(snapshot, dataDirectory), /is a data directory of etcd: specify a new or empty --data-dir/],
+    ] as const) {
+      const { code, output } = await runDrydock(['etcd', ...args]);
+      expect([code, output]).toEqual([1, expect.stringMatching(message)]);
+    }
+    expect(files()).toEqual(before);
+  });
 });

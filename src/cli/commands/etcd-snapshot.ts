@@ -1,28 +1,50 @@
-import { existsSync, readdirSync, rmSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
-import { rejectEtcdDirectory } from '../../etcd/storage/foreign-data.ts';
-import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
-import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
-import { createOsPlatform } from '../../platform/os/os-platform.ts';
-import { UserError } from '../../base/user-error.ts';
+import type { ClusterConfig } from '../../etcd/membership/cluster.ts';
+import { integerOption, usageError } from '../../host/options.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
-import { usageError } from '../../host/options.ts';
-import { readEntries, verifySnapshot } from '../../host/backup/snapshot-reader.ts';
+import { statusFormats } from '../output/snapshot-status-text.ts';
 
-/** Adds `drydock etcd snapshot`, which restores files written by `etcdctl snapshot save`. */
+/** Adds `drydock etcd snapshot`, whose commands and flags are those of `etcdutl snapshot`. */
 export function addEtcdSnapshotCommand(etcd: Command): void {
   const snapshot = etcd
     .command('snapshot')
-    .description('manage snapshot files written by `etcdctl snapshot save`');
-  snapshot
+    .description('inspect and restore snapshot files of drydock and etcd, and import the data of etcd');
+  addRestoreCommand(snapshot);
+  addStatusCommand(snapshot);
+}
+
+interface RestoreOptions {
+  readonly name: string;
+  readonly dataDir?: string;
+  readonly walDir?: string;
+  readonly etcdWalDir?: string;
+  readonly initialCluster?: string;
+  readonly initialClusterToken: string;
+  readonly initialAdvertisePeerUrls: string;
+  readonly skipHashCheck?: boolean;
+  readonly bumpRevision: string;
+  readonly markCompacted?: boolean;
+}
+
+function addRestoreCommand(snapshot: Command): void {
+  const command = snapshot
     .command('restore')
-    .description('restore a snapshot into a data directory for one member of a new cluster')
-    .argument('<file>', 'snapshot file written by `etcdctl snapshot save` or `drydock snapshot save`')
+    .description(
+      'create the data directory of one member of a new cluster from a snapshot or from the data of etcd',
+    )
+    .argument(
+      '<file>',
+      'snapshot file written by `etcdctl snapshot save` or `drydock snapshot save`, or data directory of a stopped etcd',
+    )
     .option('--name <text>', 'name of the restored member', 'default')
     .option('--data-dir <dir>', 'data directory to create (default: NAME.etcd)')
+    .option(
+      '--wal-dir <dir>',
+      'directory to create for the write-ahead log (default: wal in the data directory)',
+    )
     .option(
       '--initial-cluster <text>',
       'members of the new cluster, as NAME=URL,... (default: only this member)',
@@ -37,63 +59,108 @@ export function addEtcdSnapshotCommand(etcd: Command): void {
       'peer URLs of this member, advertised to the rest of the cluster',
       'http://localhost:2380',
     )
-    .option('--skip-hash-check', 'do not verify the SHA-256 hash at the end of the snapshot file')
+    .option(
+      '--skip-hash-check',
+      "do not verify the SHA-256 at the end of the file; required for a copy of etcd's member/snap/db",
+    )
+    .option(
+      '--bump-revision <number>',
+      'amount to add to the latest revision, so that clients never see it decrease',
+      '0',
+    )
+    .option(
+      '--mark-compacted',
+      'compact at the bumped revision, so that watchers list again; required with --bump-revision',
+    )
+    .option(
+      '--etcd-wal-dir <dir>',
+      'log directory of the etcd whose data directory is imported, if it ran with --wal-dir',
+    )
+    .option('--initial-memory-map-size <bytes>', 'ignored; accepted for compatibility with etcdutl')
     .addHelpText(
       'after',
       `
 Examples:
   drydock etcd snapshot restore backup.db --data-dir restored && drydock etcd --data-dir restored
   For a three-member cluster, restore the same file on each member with its own --name:
-    drydock etcd snapshot restore backup.db --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380`,
+    drydock etcd snapshot restore backup.db --name a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380,c=http://10.0.0.3:2380
+  Import the data directory of a stopped etcd:
+    drydock etcd snapshot restore /var/lib/etcd --data-dir imported`,
     )
-    .action(async (file: string, options: RestoreOptions) => {
-      const directory = resolve(options.dataDir ?? `${options.name}.etcd`);
-      const platform = createOsPlatform({ hostname: options.name });
-      await rejectEtcdDirectory(platform.disk, directory);
-      const isNewDirectory = !existsSync(directory);
-      if (!isNewDirectory && readdirSync(directory).length > 0) {
-        throw new UserError(`${directory} is not empty: specify a new or empty --data-dir`);
-      }
-      const cluster = options.initialCluster ?? `${options.name}=${options.initialAdvertisePeerUrls}`;
-      const members = [...readInitialCluster(cluster)].map(([name, urls]) => ({
+    .action(async (source: string, options: RestoreOptions) => {
+      const { name, walDir, etcdWalDir } = options;
+      const directory = resolve(options.dataDir ?? `${name}.etcd`);
+      const settings = { cluster: readCluster(options), bumpBy: readBump(options) };
+      const { restoreMember } = await import('../../host/backup/restore-member.ts');
+      const { records, notes } = await restoreMember(source, {
+        ...settings,
         name,
-        peerAddress: urls[0]!.address,
-        peerUrls: urls.map(({ text }) => text),
-      }));
-      if (!members.some(({ name }) => name === options.name)) {
-        throw usageError(
-          `--initial-cluster ${cluster} does not include this member (--name ${options.name})`,
-        );
-      }
-      const verified = await verifySnapshot(file, { skipHash: options.skipHashCheck === true });
-      const source = { batches: readEntries(verified) };
-      try {
-        const { records } = await restoreDataDirectory(platform, new LmdbBackends(), source, {
-          directory,
-          name: options.name,
-          cluster: { token: options.initialClusterToken, members },
-        });
-        process.stdout.write(
-          `${directory}: ${records} records restored; start it with \`drydock etcd --data-dir ${options.dataDir ?? directory}\`\n`,
-        );
-        if (verified.trailer !== undefined)
-          process.stdout.write(
-            "The cluster's keys and join tokens were left out; `drydock snapshot restore` restores them.\n",
-          );
-      } catch (error) {
-        // Remove the partial restore, so that it cannot be mistaken for a member's data.
-        if (isNewDirectory) rmSync(directory, { recursive: true, force: true });
-        else for (const entry of readdirSync(directory)) rmSync(join(directory, entry), { recursive: true });
-        throw error;
-      }
+        directory,
+        walDirectory: walDir ? resolve(walDir) : undefined,
+        etcdWalDirectory: etcdWalDir,
+        skipHash: options.skipHashCheck === true,
+      });
+      const start = `drydock etcd${name === 'default' ? '' : ` --name ${name}`} --data-dir ${options.dataDir ?? directory}${walDir ? ` --wal-dir ${walDir}` : ''}`;
+      const lines = [`${directory}: ${records} records restored; start it with \`${start}\``, ...notes];
+      process.stdout.write(`${lines.join('\n')}\n`);
     });
+  const parseOptions = command.parseOptions.bind(command);
+  command.parseOptions = (args) => parseOptions(args.flatMap(withoutBooleanValue));
 }
 
-interface RestoreOptions {
-  readonly name: string;
-  readonly dataDir?: string;
-  readonly initialCluster?: string;
-  readonly initialClusterToken: string;
-  readonly initialAdvertisePeerUrls: string;
-  readonly skipHashCheck?: boolean;
+/** etcdutl also accepts its boolean flags with a value. */
+function withoutBooleanValue(argument: string): readonly string[] {
+  const match = /^(--skip-hash-check|--mark-compacted)=(?:(1|t|true)|0|f|false)$/i.exec(argument);
+  if (match === null) return [argument];
+  return match[2] === undefined ? [] : [match[1]!];
+}
+
+function readCluster(options: RestoreOptions): ClusterConfig {
+  const { name: own, initialAdvertisePeerUrls, initialClusterToken: token } = options;
+  const text =
+    options.initialCluster ??
+    initialAdvertisePeerUrls
+      .split(',')
+      .map((url) => `${own}=${url}`)
+      .join(',');
+  const members = [...readInitialCluster(text)].map(([name, urls]) => ({
+    name,
+    peerAddress: urls[0]!.address,
+    peerUrls: urls.map((url) => url.text),
+  }));
+  if (!members.some(({ name }) => name === own))
+    throw usageError(`--initial-cluster ${text} does not include this member (--name ${own})`);
+  return { token, members };
+}
+
+function readBump({ bumpRevision, markCompacted = false }: RestoreOptions): number {
+  const amount = integerOption('--bump-revision', bumpRevision, 0, Number.MAX_SAFE_INTEGER);
+  if (amount > 0 && !markCompacted) throw usageError('--bump-revision requires --mark-compacted');
+  if (amount === 0 && markCompacted) throw usageError('--mark-compacted requires a --bump-revision above 0');
+  return amount;
+}
+
+function addStatusCommand(snapshot: Command): void {
+  const formats = Object.keys(statusFormats).join(', ');
+  snapshot
+    .command('status')
+    .description(
+      'verify a snapshot file, and print its hash, revision, number of keys, size and storage version',
+    )
+    .argument('<file>', 'snapshot file, or database file of etcd')
+    .option('-w, --write-out <format>', `output format: ${formats}`, 'simple')
+    .addHelpText(
+      'after',
+      `
+Examples:
+  drydock etcd snapshot status backup.db --write-out table`,
+    )
+    .action(async (file: string, { writeOut }: { readonly writeOut: string }) => {
+      // etcdutl also accepts `-w=table`.
+      const format = Object.entries(statusFormats).find(([name]) => name === writeOut.replace(/^=/, ''))?.[1];
+      if (format === undefined)
+        throw usageError(`invalid --write-out "${writeOut}": expected one of ${formats}`);
+      const { readSnapshotStatus } = await import('../../host/backup/snapshot-status.ts');
+      process.stdout.write(`${format(await readSnapshotStatus(file)).join('\n')}\n`);
+    });
 }

@@ -13,6 +13,8 @@ import { peerProtocol, type Hello, type Peer, type Rejection, type TransferMessa
 type TransferResponse = { readonly type: 'received' } | Rejection;
 
 const chunkBytes = 1024 * 1024;
+/** Limits a chunk of small records or values, whose cost does not depend on their size. */
+const chunkItemsMax = 4096;
 /** The sender waits while more than this many bytes are buffered. */
 const bufferedBytesMax = 8 * 1024 * 1024;
 const drainPollMillis = 5;
@@ -77,7 +79,11 @@ export async function sendSnapshot(
       platform.faults.reach('snapshot.send.between-chunks');
       next = chunk.next;
     }
-    await send({ type: 'values', values: view.values('') });
+    const values = view.values('');
+    for (let start = 0; start < values.length && connection.open; start += chunkItemsMax) {
+      if (start > 0) await platform.clock.sleep(0);
+      await send({ type: 'values', values: values.slice(start, start + chunkItemsMax) });
+    }
     await send({ type: 'end', count, crc });
     return await received;
   } catch (error) {
@@ -99,7 +105,7 @@ interface Chunk {
   readonly next: Position | undefined;
 }
 
-/** Reads about `bytesMax` bytes of the records that follow `after`, and at least one record if any remain. */
+/** Reads up to about `bytesMax` bytes of the records that follow `after`, and at least one record if any remain. */
 function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk {
   const records: (number | Uint8Array)[] = [];
   let bytes = 0;
@@ -107,7 +113,7 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
   const visit: VisitRecord = (main, sub, record) => {
     records.push(main, sub, record.slice());
     bytes += record.length;
-    if (bytes < bytesMax) return true;
+    if (bytes < bytesMax && records.length < 3 * chunkItemsMax) return true;
     next = { main, sub };
     return false;
   };

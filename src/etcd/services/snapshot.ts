@@ -1,26 +1,30 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
-import type { BackendView } from '../../mvcc/backend.ts';
+import { must } from '../../base/assert.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
-import { fromAuthError, stoppedError } from '../errors.ts';
+import type { BackendView } from '../../mvcc/backend.ts';
+import type { Timer } from '../../platform/clock.ts';
+import { fromAuthError } from '../errors.ts';
+import { writeDatabase, type DatabaseSlice } from '../migration/database-writer.ts';
 import { SnapshotResponse } from '../proto/rpc.ts';
-import { readSnapshotFile } from '../storage/snapshot-file.ts';
-import { statusOf, streamStatusOf, type ServiceContext } from './service.ts';
+import { streamStatusOf, type ServiceContext } from './service.ts';
 
 const blobBytes = 32 * 1024;
+/** How much of the store is read, hashed and sent before other work can run. */
+const sliceBytes = 256 * 1024;
 
 /**
- * Implements Maintenance.Snapshot. Streams the member's whole state as a file (storage/snapshot-file.ts) in
- * blobs, followed by their SHA-256. The data is read from a view as the client consumes it, so nothing is
- * buffered and writes are not blocked.
+ * Implements Maintenance.Snapshot. Streams the member's state as a database of etcd, in blobs, followed by their
+ * SHA-256. The data is read from a view as the client consumes it, so nothing is buffered and writes are not
+ * blocked.
  */
 export class SnapshotStream implements CallEvents {
   readonly #context: ServiceContext;
   readonly #call: ServerCall;
   readonly #hash = sha256.create();
   #view: BackendView | undefined;
-  #blobs: Iterator<Uint8Array> | undefined;
-  #remaining = 0;
+  #slices: Iterator<DatabaseSlice, void> | undefined;
+  #timer: Timer | undefined;
   #ended = false;
 
   constructor(context: ServiceContext, call: ServerCall) {
@@ -29,11 +33,11 @@ export class SnapshotStream implements CallEvents {
   }
 
   message(): void {
-    if (this.#view === undefined) this.#begin();
+    if (this.#slices === undefined) this.#step();
   }
 
   halfClosed(): void {
-    if (this.#view === undefined) this.#begin();
+    if (this.#slices === undefined) this.#step();
   }
 
   cancelled(): void {
@@ -41,57 +45,62 @@ export class SnapshotStream implements CallEvents {
   }
 
   drained(): void {
-    this.#send();
+    this.#schedule();
   }
 
-  #begin(): void {
-    const { member } = this.#context;
+  #schedule(): void {
+    this.#timer ??= this.#context.member.platform.clock.setTimer(0, () => {
+      this.#timer = undefined;
+      this.#step();
+    });
+  }
+
+  #step(): void {
+    if (this.#ended) return;
     try {
-      const view = member.view();
-      this.#view = view;
-      const denied = member.auth.checkAdmin(this.#context.authenticate(this.#call));
-      if (denied !== undefined) throw fromAuthError(denied);
-      const { length, blobs } = readSnapshotFile(view, blobBytes);
-      this.#remaining = length;
-      this.#blobs = blobs;
-      this.#send();
+      this.#slices ??= this.#begin();
+      this.#send(must(this.#slices.next().value ?? undefined, 'the last slice must end the stream'));
     } catch (error) {
-      if (this.#ended) return;
       this.#finish();
       this.#call.end(streamStatusOf(error));
     }
   }
 
-  /** Sends blobs until the stream applies backpressure. As in etcd, the responses have no header. */
-  #send(): void {
-    while (!this.#ended && this.#blobs !== undefined) {
-      const next = this.#blobs.next();
-      if (next.done === true) {
-        const blob = this.#hash.digest();
-        this.#call.send(
-          SnapshotResponse.encode({ remainingBytes: 0, blob, version: this.#context.member.release }),
-        );
-        this.#finish();
-        if (this.#remaining === 0) this.#call.end();
-        else this.#call.end(statusOf(stoppedError()));
-        return;
-      }
-      const blob = next.value;
-      this.#hash.update(blob);
-      this.#remaining -= blob.length;
-      const remainingBytes = this.#remaining;
-      if (
-        !this.#call.send(
-          SnapshotResponse.encode({ remainingBytes, blob, version: this.#context.member.release }),
-        )
-      )
-        return;
+  #begin(): Iterator<DatabaseSlice, void> {
+    const { member } = this.#context;
+    this.#view = member.view();
+    const denied = member.auth.checkAdmin(this.#context.authenticate(this.#call));
+    if (denied !== undefined) throw fromAuthError(denied);
+    return writeDatabase(this.#view, member.platform.faults.rare('snapshot.tiny-chunks') ? 1 : sliceBytes);
+  }
+
+  #send({ bytes, remainingBytes }: DatabaseSlice): void {
+    this.#hash.update(bytes);
+    let hasRoom = true;
+    for (let start = 0; start < bytes.length; start += blobBytes) {
+      const blob = bytes.subarray(start, start + blobBytes);
+      hasRoom = this.#sendBlob(blob, remainingBytes + bytes.length - start - blob.length);
     }
+    if (remainingBytes > 0) {
+      if (hasRoom) this.#schedule();
+      return;
+    }
+    this.#sendBlob(this.#hash.digest(), 0);
+    this.#finish();
+    this.#call.end();
+  }
+
+  /** As in etcd, the responses have no header. */
+  #sendBlob(blob: Uint8Array, remainingBytes: number): boolean {
+    return this.#call.send(
+      SnapshotResponse.encode({ remainingBytes, blob, version: this.#context.member.release }),
+    );
   }
 
   #finish(): void {
     if (this.#ended) return;
     this.#ended = true;
+    this.#timer?.cancel();
     this.#view?.close();
   }
 }

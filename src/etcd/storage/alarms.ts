@@ -40,17 +40,26 @@ export class Alarms {
     this.#raised = [...this.#raised, { alarm, memberId: member }].toSorted(
       (a, b) => compareStrings(a.alarm, b.alarm) || compareMembers(a.memberId, b.memberId),
     );
-    this.#backend.setValue(`${prefix}${alarm}/${member}`, encodeUtf8(alarm));
+    const { name, content } = alarmValue({ alarm, memberId: member });
+    this.#backend.setValue(name, content);
   }
 
   deactivate(alarm: AlarmType, member: MemberId): void {
     this.#raised = this.#raised.filter((raised) => raised.alarm !== alarm || raised.memberId !== member);
-    this.#backend.setValue(`${prefix}${alarm}/${member}`, undefined);
+    this.#backend.setValue(alarmValue({ alarm, memberId: member }).name, undefined);
   }
 
   #find(alarm: AlarmType, member: MemberId): Alarm | undefined {
     return this.#raised.find((raised) => raised.alarm === alarm && raised.memberId === member);
   }
+}
+
+/** Returns the backend's named value for an alarm. */
+export function alarmValue({ alarm, memberId: member }: Alarm): {
+  readonly name: string;
+  readonly content: Uint8Array;
+} {
+  return { name: `${prefix}${alarm}/${member}`, content: encodeUtf8(alarm) };
 }
 
 function memberOf(text: string): MemberId {

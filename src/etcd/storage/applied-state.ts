@@ -10,6 +10,11 @@ export function readApplied(backend: BackendReader): SnapshotMetadata | undefine
   return value && decode<SnapshotMetadata>(value);
 }
 
+/** Removes the applied index, so that no member starts on the backend until it is written again. */
+export function removeApplied(backend: Backend): void {
+  backend.setValue(name, undefined);
+}
+
 /**
  * Writes the applied index. The caller commits, so that it becomes durable together with the applied changes.
  */

@@ -5,24 +5,6 @@ import { DiskError } from '../../platform/errors.ts';
 import { Wal } from '../../wal/wal.ts';
 import { DataDirectoryError } from './data-directory.ts';
 
-export const etcdMigrationRemedy =
-  'drydock cannot read the storage format of etcd. To migrate, run etcd on this data and copy the keys to a ' +
-  'new drydock cluster with `etcdctl make-mirror`';
-
-/** A bbolt file starts with a 16-byte page header, followed by this number in the host's byte order. */
-const bboltMagic = 0xed0cdaed;
-const bboltMagicOffset = 16;
-
-/**
- * Reports whether `file` is a bbolt database: a snapshot of etcd, or the `member/snap/db` of its data
- * directory.
- */
-export function isEtcdDatabase(file: Uint8Array): boolean {
-  if (file.length < bboltMagicOffset + 4) return false;
-  const view = new DataView(file.buffer, file.byteOffset + bboltMagicOffset, 4);
-  return view.getUint32(0, true) === bboltMagic || view.getUint32(0, false) === bboltMagic;
-}
-
 /**
  * Paths that identify etcd's data directory, or its `member` subdirectory, which is easily given by mistake.
  */
@@ -52,6 +34,6 @@ export async function rejectEtcdDirectory(disk: Disk, directory: string): Promis
   const path = await findEtcdData(disk, directory);
   if (path === undefined || (await Wal.exists(disk, `${directory}/wal`))) return;
   throw new DataDirectoryError(
-    `cannot use ${directory}: it is a data directory of etcd (it contains ${path}). ${etcdMigrationRemedy}`,
+    `cannot use ${directory}: it is a data directory of etcd (it contains ${path}). To migrate, stop etcd and import it into a new directory: \`drydock etcd snapshot restore ${directory} --data-dir NEW\``,
   );
 }

@@ -1,5 +1,6 @@
 import type { Backends } from '../../mvcc/backend.ts';
 import { skipTo } from '../../mvcc/compaction.ts';
+import { encodeMark, revisionMarks } from '../../mvcc/revision-marks.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Entry } from '../../raft/types.ts';
@@ -13,6 +14,8 @@ import {
   type ClusterConfig,
 } from '../membership/cluster.ts';
 import { markReplaced } from '../membership/replaced-clusters.ts';
+import type { LoggedRequest } from '../migration/raft-requests.ts';
+import { removeApplied, writeApplied } from './applied-state.ts';
 import { DurableLog } from './durable-log.ts';
 import { loadEntries, type SnapshotEntry } from './snapshot-parser.ts';
 import { StateMachine } from './state-machine.ts';
@@ -27,8 +30,8 @@ const alarmPrefix = 'alarm/';
 export interface RestoreSource {
   /** The entries of a snapshot, in batches. */
   readonly batches: AsyncIterable<readonly SnapshotEntry[]> | Iterable<readonly SnapshotEntry[]>;
-  /** Log entries to apply after the snapshot. Membership changes among them are ignored. */
-  readonly log?: readonly Entry[];
+  /** The requests to apply after the snapshot. Changes of the cluster among them are ignored. */
+  readonly requests?: readonly LoggedRequest[];
   /** The IDs of the clusters that the new one replaces. Their members are stopped if they connect. */
   readonly replacedClusters?: readonly string[];
   /** Changes the restored keys. */
@@ -47,6 +50,8 @@ export async function restoreDataDirectory(
   source: RestoreSource,
   options: {
     readonly directory: string;
+    /** Defaults to `wal` in `directory`. */
+    readonly walDirectory?: string | undefined;
     readonly name: string;
     readonly cluster: ClusterConfig;
     /**
@@ -54,17 +59,24 @@ export async function restoreDataDirectory(
      * no change.
      */
     readonly bump?: (revision: number) => number;
+    /** Records the bump as etcdutl does, so that the hashes equal etcd's. Earlier releases ignore the mark. */
+    readonly marksBump?: boolean;
   },
 ): Promise<{ readonly records: number }> {
-  const { cluster, directory, name } = options;
+  const { cluster, directory, walDirectory, name } = options;
   checkCluster(cluster, name);
-  const { log, backend } = await DurableLog.open(platform, backends, {
+  const { log, backend, applied } = await DurableLog.open(platform, backends, {
     directory,
+    ...(walDirectory !== undefined && { walDirectory }),
     segmentBytes: segmentBytesDefault,
     identity: initialMemberIdentity(cluster, name),
     initialMembers: initialMembersOf(cluster),
   });
   try {
+    // Otherwise a restore that is killed would leave a valid directory with a part of the data.
+    removeApplied(backend);
+    backend.commit();
+    await backend.flush();
     for await (const batch of source.batches) {
       loadEntries(
         batch.filter((entry) => !('name' in entry && oldClusterValues.test(entry.name))),
@@ -72,13 +84,19 @@ export async function restoreDataDirectory(
       );
       await backend.drained();
     }
+    writeApplied(backend, applied);
     const state = new StateMachine(backend);
-    for (const entry of source.log ?? []) applyData(state, entry);
+    for (const { request, auth } of source.requests ?? [])
+      if (!oldClusterRequests.has(request.type)) apply(state, request, auth, applied);
     // Alarms are dropped only now, because they decide whether the log's writes take effect.
     for (const [alarm] of backend.values(alarmPrefix)) backend.setValue(alarm, undefined);
     source.edit?.(state.store);
     for (const clusterId of source.replacedClusters ?? []) markReplaced(backend, clusterId);
-    if (options.bump !== undefined) skipTo(backend, options.bump(state.store.revision));
+    if (options.bump !== undefined) {
+      const revision = options.bump(state.store.revision);
+      if (options.marksBump === true) backend.setValue(revisionMarks.bumped, encodeMark(revision));
+      skipTo(backend, revision);
+    }
     backend.commit();
     await backend.flush();
     return { records: backend.recordCount };
@@ -88,8 +106,9 @@ export async function restoreDataDirectory(
   }
 }
 
-function applyData(state: StateMachine, entry: Entry): void {
-  if (entry.type !== 'normal' || entry.data.length === 0) return;
-  const { request, auth } = decodeProposal(entry.data);
-  if (!oldClusterRequests.has(request.type)) apply(state, request, auth, entry);
+/** Returns the requests in entries of drydock's own log. */
+export function requestsOf(entries: readonly Entry[]): readonly LoggedRequest[] {
+  return entries
+    .filter(({ type, data }) => type === 'normal' && data.length > 0)
+    .map(({ data }) => decodeProposal(data));
 }

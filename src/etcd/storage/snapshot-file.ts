@@ -1,47 +1,45 @@
-import { encodeUtf8 } from '../../base/bytes.ts';
-import { ProtoWriter, varintBytes } from '../../base/protobuf.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { Format, unchanged } from '../../base/format.ts';
+import { ProtoWriter } from '../../base/protobuf.ts';
 import type { BackendReader } from '../../mvcc/backend.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
+import type { SnapshotEntry } from './snapshot-parser.ts';
+
+/** drydock's own snapshot format. Earlier releases also sent it to `etcdctl snapshot save`. */
+export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot format', 1, [
+  // Version 2 adds `started` to member records.
+  unchanged,
+  // Version 3 adds the trailer.
+  unchanged,
+]);
 
 /**
- * The first line of the file that `etcdctl snapshot save` writes. The format is drydock's own, not etcd's
- * bbolt, and `drydock etcd snapshot restore` reads it:
- * - this magic line
+ * The first line of the file that `drydock snapshot save` writes. The file consists of:
+ * - this magic line, with the oldest version that can read the entries
  * - the backend's named values and records as protobuf fields: 1 = { name, value }, 2 = { main, sub, record }
  * - optionally a zero byte and a trailer without zero bytes. Servers store their encrypted keys there
  *   (host/backup/sealed-keys.ts). Readers of formats 1 and 2 take it for padding.
  * - zero padding up to a multiple of 512 bytes
- * - the SHA-256 of the above, which the client appends and checks
+ * - the SHA-256 of the above
  *
- * The padding is needed because etcdctl accepts only a file that is 32 bytes longer than a multiple of 512,
- * like a bbolt file with its hash.
+ * As with a bbolt file, the size therefore shows whether the file has its hash.
  */
-export const magic = encodeUtf8('drydock snapshot 1\n');
+const magic = encodeUtf8('drydock snapshot 1\n');
 const alignment = 512;
 export const valueField = 1;
 export const recordField = 2;
 export const hashBytes = 32;
 
-/**
- * Returns the file's length without its hash, and its content in blobs of about `blobBytes`. The view must
- * stay open until the blobs have been read.
- */
-export function readSnapshotFile(
-  view: BackendReader,
-  blobBytes: number,
-): { readonly length: number; readonly blobs: Iterator<Uint8Array> } {
-  let length = magic.length;
-  for (const [name, value] of view.values('')) length += fieldLength(valueLength(name, value));
-  view.scan(0, Number.MAX_SAFE_INTEGER, (main, sub, record) => {
-    length += fieldLength(recordLength(main, sub, record));
-  });
-  const padding = paddingAfter(length);
-  function* blobs(): Generator<Uint8Array> {
-    yield* readSnapshotBody(view, blobBytes);
-    if (padding.length > 0) yield padding;
-  }
-  return { length: length + padding.length, blobs: blobs() };
+/** Enough of a file's start to recognize its format. */
+export const headBytes = 32;
+
+/** Returns the version in a file's magic line and the length of that line, or undefined if it has none. */
+export function readMagic(
+  file: Uint8Array,
+): { readonly version: number; readonly length: number } | undefined {
+  const match = /^drydock snapshot (\d{1,9})\n/.exec(decodeUtf8(file.subarray(0, headBytes)));
+  return match === null ? undefined : { version: Number(match[1]), length: match[0].length };
 }
 
 /** Returns the padding that follows `length` bytes of content. */
@@ -72,25 +70,4 @@ export function* readSnapshotBody(view: BackendReader, blobBytes: number): Gener
     });
     if (writer.length > 0) yield writer.finish();
   }
-}
-
-function valueLength(name: string, value: Uint8Array): number {
-  const text = encodeUtf8(name).length;
-  return bytesLength(text) + bytesLength(value.length);
-}
-
-function recordLength(main: number, sub: number, record: Uint8Array): number {
-  return intLength(main) + intLength(sub) + bytesLength(record.length);
-}
-
-function fieldLength(length: number): number {
-  return 1 + varintBytes(length) + length;
-}
-
-function bytesLength(length: number): number {
-  return length === 0 ? 0 : fieldLength(length);
-}
-
-function intLength(value: number): number {
-  return value === 0 ? 0 : 1 + varintBytes(value);
 }

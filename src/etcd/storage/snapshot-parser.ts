@@ -4,7 +4,7 @@ import { concatBytes, emptyBytes } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import type { Backend } from '../../mvcc/backend.ts';
 import { decodeKey } from '../../mvcc/key-value-codec.ts';
-import { magic, recordField, valueField } from './snapshot-file.ts';
+import { headBytes, readMagic, recordField, snapshotFormat, valueField } from './snapshot-file.ts';
 
 /** Reports a file that is not a valid snapshot. */
 export class SnapshotFileError extends Error {
@@ -29,12 +29,19 @@ export function compareRecords(a: SnapshotRecord, b: SnapshotRecord): number {
   return a.main - b.main || a.sub - b.sub;
 }
 
+/** @throws SnapshotFileError if this release cannot read snapshots of `version` */
+export function checkSnapshotVersion(version: number): void {
+  const problem = snapshotFormat.problemWith(version, 'the file');
+  if (problem !== undefined) throw new SnapshotFileError(problem);
+}
+
 /** Parses a snapshot file without its hash. */
 export class SnapshotParser {
   /** The start of an entry that continues in the next chunk. */
   #pending = emptyBytes;
   #last: SnapshotRecord | undefined;
   #bodyBytes = 0;
+  #version = snapshotFormat.version;
   /** The chunks after the body. Undefined until the body has ended. */
   #rest: Uint8Array[] | undefined;
 
@@ -53,8 +60,11 @@ export class SnapshotParser {
     let at = 0;
     if (this.#bodyBytes === 0) {
       this.#pending = bytes;
-      if (bytes.length < magic.length) return [];
-      if (!magic.every((byte, i) => bytes[i] === byte)) throw notSnapshotError();
+      const magic = readMagic(bytes);
+      if (magic === undefined && bytes.length < headBytes) return [];
+      if (magic === undefined) throw notSnapshotError();
+      checkSnapshotVersion(magic.version);
+      this.#version = magic.version;
       at = magic.length;
     }
     const entries: SnapshotEntry[] = [];
@@ -65,7 +75,7 @@ export class SnapshotParser {
     this.#bodyBytes += at;
     this.#pending = bytes.subarray(at);
     if (bytes[at] === 0) this.#rest = [this.#pending];
-    return entries;
+    return snapshotFormat.migrate(this.#version, 'the file', entries);
   }
 
   /** Returns the trailer, which is empty in formats 1 and 2. @throws SnapshotFileError if the file is incomplete */

@@ -9,6 +9,7 @@ import { peerOf } from '../../etcd/membership/cluster.ts';
 import { Membership, type ClusterMember } from '../../etcd/membership/membership.ts';
 import type { DataIdentity } from '../../etcd/storage/data-directory.ts';
 import { DurableLog } from '../../etcd/storage/durable-log.ts';
+import { requestsOf } from '../../etcd/storage/restore.ts';
 import { readSnapshotBody } from '../../etcd/storage/snapshot-file.ts';
 import { SnapshotParser, type SnapshotEntry } from '../../etcd/storage/snapshot-parser.ts';
 import type { BackendReader } from '../../mvcc/backend.ts';
@@ -64,7 +65,7 @@ export async function recoverServer(directory: string, force: boolean): Promise<
       await requireLostQuorum(platform, identity, members, force);
       await writeNewStore(staging, config, {
         batches: entriesOf(backend),
-        log: log.entries(applied.index + 1),
+        requests: requestsOf(log.entries(applied.index + 1)),
         replacedClusters: [identity.clusterId],
       });
       return {

@@ -20,9 +20,13 @@ import { listOf, mapOf } from '../../api/formats/json.ts';
 import { must } from '../../base/assert.ts';
 import { bearerOf, type JoinToken } from '../../cluster/join/join-token.ts';
 import type { ServerSettings } from '../../cluster/settings.ts';
-import { SnapshotFileError, type SnapshotRecord } from '../../etcd/storage/snapshot-parser.ts';
+import { snapshotFormat } from '../../etcd/storage/snapshot-file.ts';
+import {
+  checkSnapshotVersion,
+  SnapshotFileError,
+  type SnapshotRecord,
+} from '../../etcd/storage/snapshot-parser.ts';
 
-const formatVersion = 3;
 const cipher = 'aes-256-gcm';
 const keyBytes = 32;
 const nonceBytes = 12;
@@ -85,7 +89,7 @@ export async function createSeal(
     tokenSlots.push({ id: token.id, salt, key: encrypt(await keyOfToken(token, salt), snapshotKey, pin) });
   }
   const serverSlot = encrypt(keyOfServers(keys.authorityKey), snapshotKey, pin);
-  return { header: { format: formatVersion, pin, serverSlot, tokenSlots }, snapshotKey, keys };
+  return { header: { format: snapshotFormat.version, pin, serverSlot, tokenSlots }, snapshotKey, keys };
 }
 
 /** Returns the trailer of a snapshot whose body has the SHA-256 `bodyDigest`. */
@@ -113,10 +117,7 @@ export function decodeTrailer(bytes: Uint8Array): Trailer | undefined {
     value = undefined;
   }
   const { format, pin, serverSlot, sealed, tokenSlots } = mapOf(value);
-  if (typeof format === 'number' && format > formatVersion)
-    throw new SnapshotFileError(
-      `the snapshot has format ${format}: restore it with a later release of drydock`,
-    );
+  if (typeof format === 'number') checkSnapshotVersion(format);
   const slotFields = listOf(tokenSlots).flatMap((slot) =>
     ['id', 'salt', 'key'].map((name) => mapOf(slot)[name]),
   );

@@ -17,8 +17,7 @@ const blobBytes = 256 * 1024;
 const tokenKeysPrefix = `/registry/secrets/${bootstrapTokenNamespace}/${bootstrapTokenPrefix}`;
 
 /**
- * Writes the state of `view` to `path`, durably. Without `seal`, the file has no keys and is the same as that of
- * `etcdctl snapshot save`.
+ * Writes the state of `view` to `path`, durably. Without `seal`, the file has no keys.
  *
  * @throws DiskError
  */
