@@ -66,7 +66,10 @@ export function runInContainer(
 }
 
 /** Removes from a container's command line what the guest's program replaces: the executable, and Node's script. */
-function argumentsOf(line: readonly string[], { command = [], args = [] }: Container): readonly string[] {
+export function argumentsOf(
+  line: readonly string[],
+  { command = [], args = [] }: Container,
+): readonly string[] {
   if (command.length === 0) return args.length === 0 ? [] : line;
   const [executable = '', ...rest] = line;
   if (!/(^|\/)(node|tsx)$/.test(executable)) return rest;

@@ -1,0 +1,89 @@
+import { deferred } from '../../../src/base/deferred.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import { NetworkError } from '../../../src/platform/errors.ts';
+import type { HttpResponse, HttpServerRequest } from '../../../src/platform/http.ts';
+import type { Listener } from '../../../src/platform/network.ts';
+import { must } from '../../../src/base/assert.ts';
+import type { ControllerTest } from '../../controller-test/controller-test.ts';
+import type { RunObserver, TestCluster } from '../../controller-test/executor.ts';
+import type { TestControlPlane } from '../control-plane/control-plane.ts';
+import { issueAccountCredentials, kubeconfigText } from '../control-plane/kubeconfigs.ts';
+import { prepareLaunch, readContainerSettings } from './launch.ts';
+import { ObjectFeed } from './object-feed.ts';
+import { SupervisedProcess, type Launch } from './supervised-process.ts';
+import type { Workspace } from './workspace.ts';
+
+/**
+ * The cluster of one native run. The controller has its own port of the API server, on which every request passes
+ * through the run's observer.
+ */
+export class NativeCluster implements TestCluster {
+  readonly clock: Clock;
+  readonly api: ApiClient;
+  readonly #controlPlane: TestControlPlane;
+  readonly #workspace: Workspace;
+  readonly #failed = deferred<never>();
+  #listener: Listener | undefined;
+  #launch: Launch | undefined;
+  #attached: { observer: RunObserver; feed: ObjectFeed; controller: SupervisedProcess } | undefined;
+
+  constructor(controlPlane: TestControlPlane, workspace: Workspace) {
+    this.clock = controlPlane.platform.clock;
+    this.api = controlPlane.client;
+    this.#controlPlane = controlPlane;
+    this.#workspace = workspace;
+  }
+
+  /** Rejects if the controller cannot be started. */
+  get failed(): Promise<never> {
+    return this.#failed.promise;
+  }
+
+  /** Opens the controller's port and writes its kubeconfig. The test's objects must have been installed. */
+  async prepare(test: ControllerTest, command: Launch['command']): Promise<void> {
+    const controlPlane = this.#controlPlane;
+    const [namespace = '', name = ''] = test.controller.serviceAccount.split('/');
+    const credentials = await issueAccountCredentials(controlPlane, { namespace, name });
+    this.#listener = await controlPlane.serve((request) => this.#handle(request));
+    this.#launch = prepareLaunch(command, [await readContainerSettings(test, this.api), test.controller], {
+      directory: this.#workspace.directory,
+      kubeconfig: kubeconfigText(controlPlane, this.#listener.address, credentials),
+    });
+  }
+
+  attach(observer: RunObserver): void {
+    const feed = new ObjectFeed(this.#controlPlane.store, observer);
+    const controller = new SupervisedProcess(must(this.#launch), this.#workspace, observer);
+    controller.ended.catch((error: unknown) => this.#failed.reject(error));
+    this.#attached = { observer, feed, controller };
+  }
+
+  sync(): Promise<void> {
+    return must(this.#attached).feed.sync();
+  }
+
+  killController(): void {
+    must(this.#attached).controller.kill();
+  }
+
+  async stop(): Promise<void> {
+    // `failed` has reported the error.
+    await this.#attached?.controller.stop().catch(() => {});
+    await this.#attached?.feed.stop();
+    await this.#listener?.close();
+  }
+
+  async #handle(request: HttpServerRequest): Promise<HttpResponse> {
+    try {
+      const { observer } = this.#attached ?? {};
+      if (observer === undefined) throw new NetworkError('ECONNRESET', 'the run has not started');
+      return await observer.intercept(request, (each) => this.#controlPlane.handle({ ...request, ...each }));
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      // The server closes the connection of a response whose body fails.
+      const body = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(error) }) };
+      return { status: 502, headers: {}, body };
+    }
+  }
+}
