@@ -13,6 +13,20 @@ export function httpsTarget(url: string): { readonly address: Address; readonly 
   return { address: { host, port: Number(match[2] ?? 443) }, path: match[3] || '/' };
 }
 
+/**
+ * Returns the path that kube-apiserver requests from a webhook: without empty, `.` and `..` segments, as after Go's
+ * `path.Join`. envtest relies on this, because it registers URLs such as `https://127.0.0.1:9443//validate`.
+ */
+export function webhookPath(pathAndQuery: string): string {
+  const [path = ''] = pathAndQuery.split('?', 1);
+  const segments: string[] = [];
+  for (const segment of path.split('/')) {
+    if (segment === '..') segments.pop();
+    else if (segment !== '' && segment !== '.') segments.push(segment);
+  }
+  return `/${segments.join('/')}${pathAndQuery.slice(path.length)}`;
+}
+
 /** Reads at most `bytesMax` of a response body as text. */
 export async function readResponseText(
   body: HttpResponse['body'],

@@ -4,7 +4,7 @@ import { encodeUtf8 } from '../base/bytes.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpRequestOptions } from '../platform/http.ts';
 import type { Platform } from '../platform/platform.ts';
-import { readResponseText, httpsTarget } from './outbound-http.ts';
+import { readResponseText, httpsTarget, webhookPath } from './outbound-http.ts';
 
 /** The connection settings of an authentication, authorization or audit webhook, from a kubeconfig. */
 export interface Webhook {
@@ -49,7 +49,7 @@ export async function postToWebhook(
   const headers = { 'content-type': 'application/json', accept: 'application/json', ...credentials };
   const response = await network.http.request(
     target.address,
-    { method: 'POST', path: target.path, headers, repeated, body: encodeUtf8(json) },
+    { method: 'POST', path: webhookPath(target.path), headers, repeated, body: encodeUtf8(json) },
     { ...options, timeoutMillis },
   );
   const text = await readResponseText(response.body);

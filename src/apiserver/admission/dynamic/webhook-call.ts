@@ -13,7 +13,7 @@ import { err, ok } from '../../../base/result.ts';
 import type { Result } from '../../../base/result.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
-import { readResponseText, httpsTarget } from '../../outbound-http.ts';
+import { readResponseText, httpsTarget, webhookPath } from '../../outbound-http.ts';
 import { uuid } from '../../registry/uuid.ts';
 import type { AdmissionContext } from '../plugin.ts';
 import type { AdmissionRequest } from '../attributes.ts';
@@ -157,7 +157,7 @@ export async function targetOf(
   if (typeof url === 'string') {
     const target = httpsTarget(url);
     if (target === undefined) return err(`parse ${JSON.stringify(url)}: not an https URL`);
-    return ok({ ...target, serverName: target.address.host });
+    return ok({ ...target, path: webhookPath(target.path), serverName: target.address.host });
   }
   const reference = mapOf(service);
   const [namespace, name] = [textOf(reference['namespace']), textOf(reference['name'])];
@@ -166,10 +166,9 @@ export async function targetOf(
   const { clusterIP, type, externalName } = mapOf((found as unknown as JsonMap)['spec']);
   const host = type === 'ExternalName' ? textOf(externalName) : textOf(clusterIP);
   if (host === '' || host === 'None') return err(`service "${name}" has no cluster IP`);
-  const path = textOf(reference['path']) || '/';
   return ok({
     address: { host, port: Number(reference['port'] ?? 443) },
-    path: path.startsWith('/') ? path : `/${path}`,
+    path: webhookPath(textOf(reference['path'])),
     serverName: `${name}.${namespace}.svc`,
   });
 }
