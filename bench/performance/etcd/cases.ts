@@ -46,6 +46,8 @@ export interface CaseContext {
   readonly seconds: number;
   /** Whether to reduce the fixed-size workloads, as a smoke test. */
   readonly quick: boolean;
+  /** The number of keys in a large store. It replaces KEYS in the titles of rows. */
+  readonly keys: number;
 }
 
 /** The store that a case uses: one or three preloaded members that persist across rounds, or none. */
@@ -57,6 +59,10 @@ export interface BenchCase {
   readonly fixture: Fixture;
   /** Whether to measure only one round, for slow cases. */
   readonly once?: boolean;
+  /** Whether the case runs only if `--only` names it. */
+  readonly onRequest?: boolean;
+  /** Whether the case compares drydock with itself, so that etcd is not run. */
+  readonly withoutEtcd?: boolean;
   readonly measure: (context: CaseContext, store: Store | undefined) => Promise<Figures>;
 }
 
@@ -66,7 +72,7 @@ const inFlight = 256;
 const connections = 8;
 
 const atLeast = (ratio: number): Target => ({ of: 'ratio', bound: 'at least', value: ratio });
-const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', value: ratio });
+export const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', value: ratio });
 
 /** Starts a store and preloads it with 10,000 keys of 256 bytes. */
 export async function preloadedStore(
@@ -269,6 +275,28 @@ const putMany: BenchCase = {
   },
 };
 
+const longSecondsMin = 10;
+
+/** Repeats the put case in long rounds, which include the truncations of the log and full collections. */
+const putLong: BenchCase = {
+  name: 'put-long',
+  fixture: 'one',
+  rows: [
+    {
+      id: 'put-long',
+      title: 'put of 256 B, 256 in flight, in rounds of at least 10 s',
+      unit: 'req/s',
+      target: atLeast(2.5),
+    },
+    { id: 'put-long-cpu', title: '  server CPU per put', unit: 'µs' },
+  ],
+  async measure(context, fixture) {
+    const seconds = context.quick ? context.seconds : Math.max(longSecondsMin, context.seconds);
+    const figures = await putMany.measure({ ...context, seconds }, fixture);
+    return { 'put-long': figures['put']!, 'put-long-cpu': figures['put-cpu']! };
+  },
+};
+
 /** Repeats the put case with h2load, so that the result can be reproduced with a standard tool. */
 const putOneKey: BenchCase = {
   name: 'put-h2load',
@@ -391,8 +419,8 @@ const three: BenchCase = {
   },
 };
 
-const settleMillis = 3_000;
-const mebibyte = 1024 ** 2;
+export const settleMillis = 3_000;
+export const mebibyte = 1024 ** 2;
 
 const memory: BenchCase = {
   name: 'memory',
@@ -444,6 +472,7 @@ export const cases: readonly BenchCase[] = [
   putOneKey,
   putOne,
   watches,
+  putLong,
   three,
   memory,
 ];

@@ -4,15 +4,17 @@ import { delimiter, join, resolve } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { machine } from '../machine.ts';
-import { cases, preloadedStore, type Figures, type Fixture } from './cases.ts';
+import { cases as smallCases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';
 import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
+import { scaleCases } from './scale-cases.ts';
 import { Store, type Contestant } from './store.ts';
 
 /**
  * Compares drydock's store with etcd, using the same requests and the same disk, with fsync enabled in both.
  *
- * This file selects cases, runs their rounds and saves the results. cases.ts defines the measurements,
+ * This file selects cases, runs their rounds and saves the results. cases.ts and scale-cases.ts define the
+ * measurements,
  * store.ts runs the servers, and connection.ts and h2load.ts are the clients. Benchmarks are not tests, so a
  * missed target does not fail the run. The method guarantees that:
  *
@@ -29,11 +31,13 @@ interface Options {
   readonly only: readonly string[];
   readonly rounds: number;
   readonly seconds: number;
+  readonly keys: number;
   readonly quick?: boolean;
   readonly json?: boolean;
   readonly dataDir: string;
 }
 
+const cases = [...smallCases, ...scaleCases];
 const names = cases.map(({ name }) => name);
 const results = join(process.cwd(), 'bench/results');
 
@@ -48,9 +52,15 @@ const program = new Command('bench:etcd')
     'drydock.js to measure, or any program that accepts the flags of etcd',
     join(import.meta.dirname, '../../../program/cli/drydock.js'),
   )
-  .option('--only <case>', `case to run, repeatable: ${names.join(', ')}`, collectCase, [])
+  .option(
+    '--only <case>',
+    `case to run, repeatable: ${names.join(', ')} (default: all but growth)`,
+    collectCase,
+    [],
+  )
   .option('--rounds <n>', 'rounds per case', positive, 3)
   .option('--seconds <n>', 'duration of each load in seconds', positive, 4)
+  .option('--keys <n>', 'number of keys in the cases million, stall and growth', positive, 1_000_000)
   .option('--quick', 'run one round of one second and a tenth of the fixed workloads, as a smoke test')
   .option(
     '--data-dir <path>',
@@ -135,7 +145,10 @@ async function main(): Promise<void> {
   const fixtures = new Fixtures(workspace);
   const quick = options.quick === true;
   const seconds = quick ? 1 : options.seconds;
-  const chosen = cases.filter(({ name }) => options.only.length === 0 || options.only.includes(name));
+  const keys = quick ? Math.ceil(options.keys / 10) : options.keys;
+  const chosen = cases.filter(({ name, onRequest }) =>
+    options.only.length === 0 ? onRequest !== true : options.only.includes(name),
+  );
   const rows: MeasuredRow[] = [];
   for (const benchCase of chosen) {
     const stores = await fixtures.use(benchCase.fixture, [etcd, drydock]);
@@ -144,16 +157,16 @@ async function main(): Promise<void> {
     // Round 0 is the warm-up. Cases that start a new store in every round skip it, because they are always
     // cold.
     for (let round = stores.size > 0 ? 0 : 1; round <= count; round++) {
-      for (const contestant of [etcd, drydock]) {
+      for (const contestant of benchCase.withoutEtcd === true ? [drydock] : [etcd, drydock]) {
         progress(
           `${benchCase.name}: ${contestant.name}, ${round === 0 ? 'warm-up' : `round ${round} of ${count}`}`,
         );
-        const context = { contestant, workspace, h2loadProgram, seconds, quick };
+        const context = { contestant, workspace, h2loadProgram, seconds, quick, keys };
         const figures = await benchCase.measure(context, stores.get(contestant));
         if (round > 0) rounds[contestant.name].push(figures);
       }
     }
-    rows.push(...measuredRows(benchCase, rounds));
+    rows.push(...measuredRows(benchCase, rounds, keys));
   }
   progress('');
   await fixtures.use('none', []);

@@ -10,7 +10,7 @@ export interface MeasuredRow {
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  /** `etcd` and `drydock` are the medians of the rounds. */
+  /** `etcd` and `drydock` are the medians of the rounds. `etcd` is NaN (null in JSON) if it was not run. */
   readonly etcd: number;
   readonly drydock: number;
   readonly ratio: number;
@@ -24,16 +24,16 @@ export interface Rounds {
   readonly drydock: readonly Figures[];
 }
 
-export function measuredRows({ name, rows }: BenchCase, rounds: Rounds): MeasuredRow[] {
+export function measuredRows({ name, rows }: BenchCase, rounds: Rounds, keys: number): MeasuredRow[] {
   return rows.map((row) => {
     const etcd = rounds.etcd.map((figures) => figures[row.id]!);
     const drydock = rounds.drydock.map((figures) => figures[row.id]!);
-    const medians = { etcd: median(etcd), drydock: median(drydock) };
+    const medians = { etcd: etcd.length === 0 ? NaN : median(etcd), drydock: median(drydock) };
     const ratio = medians.drydock / medians.etcd;
     return {
       case: name,
       id: row.id,
-      title: row.title,
+      title: row.title.replace('KEYS', keys.toLocaleString('en')),
       unit: row.unit,
       ...medians,
       ratio,
@@ -61,7 +61,7 @@ export function renderTable(rows: readonly MeasuredRow[]): string {
       unit,
       figure(etcd),
       figure(drydock),
-      ratio.toFixed(2),
+      Number.isNaN(ratio) ? '' : ratio.toFixed(2),
       formatTarget(target, unit),
       mark,
     ]);
@@ -76,6 +76,7 @@ function formatTarget(target: Row['target'], unit: string): string {
 }
 
 function figure(value: number): string {
+  if (Number.isNaN(value)) return '';
   if (value >= 1000) return Math.round(value).toLocaleString('en');
   return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2);
 }

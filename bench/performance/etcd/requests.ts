@@ -8,6 +8,10 @@ import { method } from './connection.ts';
 
 export const put = method('/etcdserverpb.KV/Put');
 export const range = method('/etcdserverpb.KV/Range');
+export const txn = method('/etcdserverpb.KV/Txn');
+export const deleteRange = method('/etcdserverpb.KV/DeleteRange');
+export const hashKv = method('/etcdserverpb.Maintenance/HashKV');
+export const snapshot = method('/etcdserverpb.Maintenance/Snapshot');
 export const compact = method('/etcdserverpb.KV/Compact');
 export const watch = method('/etcdserverpb.Watch/Watch');
 export const status = method('/etcdserverpb.Maintenance/Status');
@@ -33,11 +37,36 @@ export function putRequest(key: string, value: Uint8Array): Buffer {
   });
 }
 
+/** Encodes a transaction that puts `value` to each key. */
+export function putsRequest(keys: readonly string[], value: Uint8Array): Buffer {
+  return message((writer) => {
+    for (const key of keys) {
+      writer.message(2, () =>
+        writer.message(2, () => {
+          writer.string(1, key);
+          writer.bytes(2, value);
+        }),
+      );
+    }
+  });
+}
+
+export function deletePrefixRequest(prefix: string): Buffer {
+  return message((writer) => {
+    writer.string(1, prefix);
+    writer.string(2, prefixEnd(prefix));
+  });
+}
+
 export interface RangeOptions {
   /** Whether to select all keys that start with `key`. */
   readonly prefix?: boolean;
   readonly limit?: number;
   readonly serializable?: boolean;
+  /** Whether to sort by modification revision, in descending order. */
+  readonly newestFirst?: boolean;
+  readonly keysOnly?: boolean;
+  readonly countOnly?: boolean;
 }
 
 export function rangeRequest(key: string, options: RangeOptions = {}): Buffer {
@@ -45,7 +74,13 @@ export function rangeRequest(key: string, options: RangeOptions = {}): Buffer {
     writer.string(1, key);
     if (options.prefix === true) writer.string(2, prefixEnd(key));
     writer.int(3, options.limit ?? 0);
+    if (options.newestFirst === true) {
+      writer.int(5, 2);
+      writer.int(6, 3);
+    }
     writer.bool(7, options.serializable === true);
+    writer.bool(8, options.keysOnly === true);
+    writer.bool(9, options.countOnly === true);
   });
 }
 
@@ -57,11 +92,12 @@ export function compactRequest(revision: number): Buffer {
   });
 }
 
-export function watchPrefixRequest(prefix: string): Buffer {
+export function watchPrefixRequest(prefix: string, startRevision = 0): Buffer {
   return message((writer) => {
     writer.message(1, () => {
       writer.string(1, prefix);
       writer.string(2, prefixEnd(prefix));
+      writer.int(3, startRevision);
     });
   });
 }

@@ -12,7 +12,7 @@ export interface Contestant {
 
 /** Both stores log this line when they are ready for clients. */
 const readyLine = 'ready to serve client requests';
-const startMillisMax = 30_000;
+const startMillisMax = 120_000;
 const pollMillis = 2;
 /** Higher than etcd's default of 2 GiB, so that no case hits the quota. */
 const quotaBytes = 8 * 1024 ** 3;
