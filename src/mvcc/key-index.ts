@@ -226,17 +226,16 @@ export class KeyIndex {
 
   #open(key: KeyBuffer, text: Key | undefined): KeyHistory {
     const tree = this.#tree;
-    const leaf = tree.leafOf(key);
-    const row = leaf.keys.search(key);
-    if (row >= 0) return new KeyHistory(leaf, row, text);
-    this.#memoryBytes += keyOverheadBytes + key.length;
-    const target = tree.insert(leaf, ~row, key);
-    return new KeyHistory(target, tree.insertedAt, text);
+    const leaf = tree.open(key);
+    if (tree.isNew) this.#memoryBytes += keyOverheadBytes + key.length;
+    return new KeyHistory(leaf, tree.openedAt, text);
   }
 
   /** Adds a change, which is a tombstone if `version` is 0. */
   #add(history: KeyHistory, change: Change, createRevision: number, version: number, lease: LeaseId): void {
-    const { leaf, row, length, exists } = history;
+    const { leaf, row } = history;
+    const length = leaf.rows.length(row);
+    const exists = leaf.rows.isLive(row);
     assert(
       length === 0 ? change.main > 0 : isBefore(history, length - 1, change),
       'changes to a key must be added in revision order',

@@ -11,12 +11,12 @@ import { type Key, type KeyValue, type LeaseId, noLease, revision } from './type
 
 const slab = new Slab();
 
-const keyTag = 1 * 8 + 2;
-const createTag = 2 * 8;
-const modTag = 3 * 8;
-const versionTag = 4 * 8;
-const valueTag = 5 * 8 + 2;
-const leaseTag = 6 * 8;
+export const keyTag = 1 * 8 + 2;
+export const createTag = 2 * 8;
+export const modTag = 3 * 8;
+export const versionTag = 4 * 8;
+export const valueTag = 5 * 8 + 2;
+export const leaseTag = 6 * 8;
 
 /** Encodes the record of a put. */
 export function encodeRecord(

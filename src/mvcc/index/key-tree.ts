@@ -81,8 +81,17 @@ const bound = new KeyBuffer();
  */
 export class KeyTree<R extends Rows<R>> {
   #root: Node<R>;
-  /** The position, in the returned leaf, of the key that `insert` last added. */
-  insertedAt = 0;
+  /** The position of the key that `open` last found or added, in the leaf that it returned. */
+  openedAt = 0;
+  /** Whether `open` added that key. */
+  isNew = false;
+  /**
+   * The leaf of the last `open`, and the separator that bounds it from above, if any. They save the search
+   * for ascending keys. The leaf is reset whenever separators change.
+   */
+  #recent: Leaf<R> | undefined;
+  #fence: PackedKeys | undefined;
+  #fenceAt = 0;
 
   constructor(emptyRows: R) {
     this.#root = new Leaf(new PackedKeys(), emptyRows);
@@ -99,8 +108,38 @@ export class KeyTree<R extends Rows<R>> {
     return node;
   }
 
-  /** Adds `key` with an empty row at its insertion point. Returns the leaf that then has it. */
-  insert(leaf: Leaf<R>, at: number, key: KeyBuffer): Leaf<R> {
+  /** Returns the leaf that has `key`, after adding the key with an empty row if necessary. */
+  open(key: KeyBuffer): Leaf<R> {
+    const recent = this.#recent;
+    if (recent !== undefined && this.#continues(recent, key))
+      return this.#insert(recent, recent.nextInsertion, key);
+    let node = this.#root;
+    this.#fence = undefined;
+    while (node instanceof Branch) {
+      const child = node.childIndexOf(key);
+      if (child < node.separators.count) {
+        this.#fence = node.separators;
+        this.#fenceAt = child;
+      }
+      node = node.children[child]!;
+    }
+    this.#recent = node;
+    const at = node.keys.search(key);
+    if (at < 0) return this.#insert(node, ~at, key);
+    this.openedAt = at;
+    this.isNew = false;
+    return node;
+  }
+
+  /** Reports whether `key` belongs directly after the last key that was inserted into the recent leaf. */
+  #continues({ keys, nextInsertion: at }: Leaf<R>, key: KeyBuffer): boolean {
+    if (at < 0 || keys.compare(at - 1, key) >= 0) return false;
+    if (at < keys.count) return keys.compare(at, key) > 0;
+    return this.#fence === undefined || this.#fence.compare(this.#fenceAt, key) > 0;
+  }
+
+  /** Adds `key` at its insertion point. Returns the leaf that then has it. */
+  #insert(leaf: Leaf<R>, at: number, key: KeyBuffer): Leaf<R> {
     let target = leaf;
     let position = at;
     if (leaf.keys.isFull) {
@@ -117,7 +156,8 @@ export class KeyTree<R extends Rows<R>> {
     target.rows.insert(position);
     target.layout++;
     target.nextInsertion = position + 1;
-    this.insertedAt = position;
+    this.openedAt = position;
+    this.isNew = true;
     return target;
   }
 
@@ -171,6 +211,7 @@ export class KeyTree<R extends Rows<R>> {
     leaf.live -= right.live;
     leaf.layout++;
     leaf.nextInsertion = -1;
+    this.#recent = undefined;
     this.#addSibling(leaf, separator, right);
     return right;
   }
@@ -211,6 +252,7 @@ export class KeyTree<R extends Rows<R>> {
 
   /** Removes a node from its parent. Its left sibling, or else its right one, takes over its key range. */
   #detach(node: Node<R>): void {
+    this.#recent = undefined;
     const parent = node.parent!;
     const { separators, children } = parent;
     if (children.length === 1) {

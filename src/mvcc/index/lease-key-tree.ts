@@ -37,10 +37,8 @@ export class LeaseKeyTree {
 
   /** Adds a key. Returns false if the lease already has it. */
   add(serial: number, key: Key): boolean {
-    const leaf = this.#tree.leafOf(seek(serial, key));
-    const at = leaf.keys.search(sought);
-    if (at < 0) this.#tree.insert(leaf, ~at, sought);
-    return at < 0;
+    this.#tree.open(seek(serial, key));
+    return this.#tree.isNew;
   }
 
   /** Removes a key. Returns false if the lease does not have it. */

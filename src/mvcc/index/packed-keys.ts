@@ -86,6 +86,20 @@ export class PackedKeys {
     return ~low;
   }
 
+  /** Compares key `at` with `key`. Returns a negative number, zero or a positive number. */
+  compare(at: number, { units, length }: KeyBuffer): number {
+    const bytes = this.#bytes;
+    const prefix = this.#ends[0]!;
+    const skipped = this.#ends[at]! - prefix;
+    const ownLength = this.#ends[at + 1]! - skipped;
+    const common = Math.min(ownLength, length);
+    for (let i = 0; i < common; i++) {
+      const order = bytes[i < prefix ? i : i + skipped]! - units[i]!;
+      if (order !== 0) return order;
+    }
+    return ownLength - length;
+  }
+
   text(at: number): Key {
     const ends = this.#ends;
     return byteStringOf(this.#bytes, 0, ends[0]) + byteStringOf(this.#bytes, ends[at], ends[at + 1]);
