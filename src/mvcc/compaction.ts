@@ -88,7 +88,12 @@ export class Compaction {
     assert(revision > this.#revision, 'compaction revision must increase');
     this.#hash =
       this.#backend.liveBytes <= hashedBytesMax
-        ? new CompactionHash(this.#index, revision, this.#revision)
+        ? new CompactionHash(
+            this.#index,
+            revision,
+            this.#revision,
+            readMark(this.#backend, revisionMarks.bumped),
+          )
         : undefined;
     this.#nextRetained = this.#revision < 0 ? undefined : startOf(0);
     this.#previous = this.#revision;

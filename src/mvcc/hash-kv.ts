@@ -1,10 +1,11 @@
 import { assert } from '../base/assert.ts';
-import { encodeUtf8 } from '../base/bytes.ts';
+import { emptyBytes, encodeUtf8 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import type { BackendView } from './backend.ts';
 import type { Change, KeyIndex } from './key-index.ts';
 import { decodeKey, isTombstone } from './key-value-codec.ts';
 import { allKeys, type Keyspace } from './keyspace.ts';
+import { readMark, revisionMarks } from './revision-marks.ts';
 import { scanSlice, startOf } from './sliced-scan.ts';
 import { Budget } from './slices.ts';
 import type { Key } from './types.ts';
@@ -38,18 +39,35 @@ export interface CompactionPin {
 class RevisionSum {
   readonly #revisionKey = new Uint8Array(18);
   readonly #putKey = this.#revisionKey.subarray(0, 17);
-  crc = crc32c(bucketName);
+  #crc = crc32c(bucketName);
+  /** The revision of the empty record of a revision bump, until it has been added. Otherwise -1. */
+  #bumped: number;
 
-  constructor() {
+  constructor(bumped: number) {
+    this.#bumped = bumped;
     this.#revisionKey[8] = underscore;
     this.#revisionKey[17] = tombstoneMark;
   }
 
   add(main: number, sub: number, tombstone: boolean, record: Uint8Array): void {
+    this.#addBumpBefore(main);
     const key = this.#revisionKey;
     putUint64(key, 0, main);
     putUint64(key, 9, sub);
-    this.crc = crc32c(record, crc32c(tombstone ? key : this.#putKey, this.crc));
+    this.#crc = crc32c(record, crc32c(tombstone ? key : this.#putKey, this.#crc));
+  }
+
+  /** Returns the checksum, once all records have been added. */
+  finish(): number {
+    this.#addBumpBefore(Infinity);
+    return this.#crc;
+  }
+
+  #addBumpBefore(main: number): void {
+    const bumped = this.#bumped;
+    if (bumped < 0 || main < bumped) return;
+    this.#bumped = -1;
+    this.add(bumped, 0, false, emptyBytes);
   }
 }
 
@@ -77,7 +95,7 @@ export class HashKvRun {
   #currentAt: number;
   /** Where the search for a key that exists at `revision` continues. Undefined when it has ended. */
   #nextKey: Key | undefined = '';
-  readonly #sum = new RevisionSum();
+  readonly #sum: RevisionSum;
   /** The next record to hash. Undefined when all are hashed. */
   #next: Change | undefined = startOf(0);
 
@@ -87,7 +105,10 @@ export class HashKvRun {
     this.#pin = pin;
     this.revision = revision;
     this.compactRevision = pin.compactRevision;
-    this.#currentAt = pin.compactRevision;
+    const bumped = revision < 0 ? -1 : readMark(view, revisionMarks.bumped);
+    this.#sum = new RevisionSum(bumped);
+    // To etcd, the record of a bump is a key that always exists.
+    this.#currentAt = bumped < 0 ? pin.compactRevision : revision;
   }
 
   /** Hashes about `recordsMax` more records, and reports whether any remain. */
@@ -124,7 +145,7 @@ export class HashKvRun {
 
   get hash(): number {
     assert(this.#next === undefined, 'hash must not be read before all records are hashed');
-    return this.#sum.crc;
+    return this.#sum.finish();
   }
 
   close(): void {
@@ -141,9 +162,10 @@ export class CompactionHash {
   readonly #index: KeyIndex;
   readonly #revision: number;
   readonly #previous: number;
-  readonly #sum = new RevisionSum();
+  readonly #sum: RevisionSum;
 
-  constructor(index: KeyIndex, revision: number, previous: number) {
+  constructor(index: KeyIndex, revision: number, previous: number, bumped: number) {
+    this.#sum = new RevisionSum(bumped);
     this.#index = index;
     this.#revision = revision;
     this.#previous = previous;
@@ -159,7 +181,7 @@ export class CompactionHash {
 
   /** The result, once all records have been added. */
   get value(): KvHash {
-    return { hash: this.#sum.crc, revision: this.#revision, compactRevision: this.#previous };
+    return { hash: this.#sum.finish(), revision: this.#revision, compactRevision: this.#previous };
   }
 }
 
