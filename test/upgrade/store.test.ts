@@ -1,7 +1,12 @@
-import { writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { open } from 'lmdb';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 
+import { decode, encode } from '../../src/etcd/storage/codec.ts';
+import { OsDisk } from '../../src/platform/os/disk/os-disk.ts';
+import { Wal } from '../../src/wal/wal.ts';
 import { EtcdProcess, type EtcdOptions } from '../e2e/etcd-process.ts';
 import { base64, call, gateway } from '../e2e/etcd-tools.ts';
 import { requires } from '../requirements.ts';
@@ -68,6 +73,38 @@ async function startCurrent(options: Partial<EtcdOptions>): Promise<EtcdProcess>
   return member;
 }
 
+/** Changes a data directory as the first start of a newer release would. */
+const raiseVersion = {
+  async log(directory: string): Promise<void> {
+    const { wal } = await Wal.open(new OsDisk(), join(directory, 'wal'), {
+      migrate: ({ metadata, records }) => ({
+        metadata: encode({ ...decode(metadata), format: 99 }),
+        records,
+      }),
+    });
+    wal.append([{ type: 99, index: 0, payload: new Uint8Array() }]);
+    await wal.sync();
+    await wal.close();
+  },
+  async backend(directory: string): Promise<void> {
+    const root = open({ path: join(directory, 'db-0'), encoding: 'json', maxDbs: 4, overlappingSync: false });
+    await root.put('counts', { ...root.get('counts'), format: 99 });
+    await root.close();
+  },
+};
+
+function digestsOf(directory: string): string[][] {
+  return readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .filter((name) => /(\.wal|data\.mdb)$/.test(name))
+    .toSorted()
+    .map((name) => [
+      name,
+      createHash('sha256')
+        .update(readFileSync(join(directory, name)))
+        .digest('hex'),
+    ]);
+}
+
 describe('store data written by the release', { ...requires('release'), timeout: 120_000 }, () => {
   let workspace: Workspace;
   let released: EtcdProcess;
@@ -92,6 +129,8 @@ describe('store data written by the release', { ...requires('release'), timeout:
     await saveSnapshot(released, join(workspace.directory, 'snapshot.db'));
     // After a crash the current build also has to replay the release's write-ahead log.
     await released.stop('SIGKILL');
+    for (const name of ['log', 'backend'])
+      cpSync(released.dataDirectory, join(workspace.directory, name), { recursive: true });
   }, 120_000);
 
   afterAll(async () => {
@@ -106,6 +145,40 @@ describe('store data written by the release', { ...requires('release'), timeout:
     expect(await gateway(member, '/v3/kv/put', { key: base64('new') })).toMatchObject({
       header: { revision: String(Number(written.latest.revision) + 1) },
     });
+    await saveSnapshot(member, join(workspace.directory, 'bbolt.db'));
+    const upgraded = await readState(member);
+    await member.stop('SIGKILL');
+    const wal = join(released.dataDirectory, 'wal');
+    expect(decode(await Wal.readMetadata(new OsDisk(), wal))).toMatchObject({ format: 2 });
+
+    // Version 2 of the log only adds a field, so the upgrade can be rolled back.
+    await released.start();
+    expect(await readState(released)).toEqual(upgraded);
+
+    await workspace.run('current', 'etcd', 'snapshot', 'restore', 'bbolt.db', '--data-dir', 'from-bbolt');
+    const restored = await startCurrent({ dataDirectory: join(workspace.directory, 'from-bbolt') });
+    expect(await readState(restored)).toEqual(upgraded);
+  });
+
+  it.each(['log', 'backend'] as const)(
+    'is rejected and left unchanged once a newer release has migrated its %s',
+    async (format) => {
+      const dataDirectory = join(workspace.directory, format);
+      await raiseVersion[format](dataDirectory);
+      const before = digestsOf(dataDirectory);
+      const message = `has ${format} format version 99, from a newer release of drydock`;
+      await expect(startCurrent({ dataDirectory })).rejects.toThrow(message);
+      await expect(workspace.run('current', 'etcd', 'check', format)).rejects.toThrow(message);
+      expect(digestsOf(dataDirectory)).toEqual(before);
+    },
+  );
+
+  it('is not restored from a snapshot file of a newer version', async () => {
+    const file = readFileSync(join(workspace.directory, 'snapshot.db')).fill('drydock snapshot 9', 0, 18);
+    writeFileSync(join(workspace.directory, 'newer.db'), file);
+    await expect(workspace.run('current', 'etcd', 'snapshot', 'restore', 'newer.db')).rejects.toThrow(
+      'has snapshot format version 9, from a newer release of drydock',
+    );
   });
 
   it('is restored from a snapshot file', async () => {

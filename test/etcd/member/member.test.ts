@@ -357,6 +357,23 @@ describe('a store of three members', () => {
     },
   );
 
+  it.each([
+    [1, 'This release reads version 2 and later'],
+    [99, 'has peer protocol version 99, from a newer release of drydock'],
+  ])('rejects a hello with peer protocol %i, and gives the reason', async (version, reason) => {
+    const cluster = new StoreCluster(12);
+    const leader = await cluster.elect();
+    const { clusterId, id: memberId } = cluster.member(leader)!;
+    let response: unknown;
+    cluster.world.addHost('other', { identity: { user: 'other', groups: [] } }).boot(async (platform) => {
+      const events = { message: (message: unknown) => (response = message), closed: () => {} };
+      const link = await platform.network.links.connect({ host: leader.name, port: 2380 }, events);
+      link.send({ type: 'hello', protocol: `drydock-peer/${version}`, clusterId, memberId });
+    });
+    await cluster.until('a response', () => response !== undefined);
+    expect(response).toMatchObject({ type: 'refused', reason: expect.stringContaining(reason) });
+  });
+
   it('produces the same history for the same seed', async () => {
     const hashes: string[] = [];
     for (const seed of [10, 10, 11]) {
