@@ -3,7 +3,6 @@
  * `drydock/testing` and the native runs of `drydock sim test`. `drydock envtest` uses its components.
  */
 
-import { generateKeyPairSync } from 'node:crypto';
 import { join } from 'node:path';
 
 import { ApiServer } from '../../../src/apiserver/api-server.ts';
@@ -20,20 +19,20 @@ import type { Logger } from '../../../src/platform/logger.ts';
 import type { Address, Listener } from '../../../src/platform/network.ts';
 import { checkCertificateRequest } from '../../../src/platform/os/crypto/certificate-request.ts';
 import { openKeyRing } from '../../../src/platform/os/crypto/key-ring.ts';
-import { createAuthority, issueCertificate, type Authority } from '../../../src/platform/os/crypto/pki.ts';
 import { withoutSync } from '../../../src/platform/os/disk/os-disk.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { componentServerOptions, startComponents, type FakeNodes } from './components.ts';
+import type { FakeNodes } from './components.ts';
 import { createDirectClient } from './direct-client.ts';
 import { rejectingFakeAddresses } from './fake-nodes.ts';
+import { generatePrivateKey, TestAuthority } from './test-authority.ts';
 
 const loopback = '127.0.0.1';
 /** The log's files are allocated in advance, so small ones start sooner. */
 const segmentBytes = 1024 * 1024;
 
 export interface TestControlPlaneOptions {
-  /** An empty directory for the log and the keys. The caller removes it. */
+  /** An empty directory for the store's log. The caller removes it. */
   readonly directory: string;
   readonly logger: Logger;
   /** If undefined, there are no controllers and no scheduler either. */
@@ -45,7 +44,7 @@ export interface TestControlPlane {
   readonly platform: Platform;
   readonly address: Address;
   /** Signs the certificates of the server and of its clients. */
-  readonly authority: Authority;
+  readonly authority: TestAuthority;
   /** An administrator's client. */
   readonly client: ApiClient;
   readonly store: EtcdClient;
@@ -61,17 +60,24 @@ export async function startTestControlPlane(options: TestControlPlaneOptions): P
   const { directory, logger, nodes } = options;
   const os = createOsPlatform({ hostname: 'control-plane', logger, plainLinks: true });
   const platform = withHttp2(rejectingFakeAddresses(os));
-  const [member, { authority, tls }, tokenKeys] = await Promise.all([
+  const [member, tokenKeys, extras] = await Promise.all([
     startMember(platform, join(directory, 'store')),
-    createCertificates(join(directory, 'pki')),
-    openKeyRing([], createTokenKey()),
+    openKeyRing([], generatePrivateKey()),
+    // Loaded only if needed, because the time until the first test counts.
+    nodes && import('./components.ts'),
   ]);
+  const authority = new TestAuthority();
+  const tls: ServerTls = {
+    ...authority.issueServer(),
+    ca: authority.certificatePem,
+    clientCertificates: 'asked',
+  };
   const store = new LocalEtcdClient(member);
   const bootstrapped = deferred<void>();
   // The server reads the port only after it has started to listen.
   const address = { host: loopback, port: 0 };
   const server = new ApiServer(platform, {
-    ...(nodes !== undefined && componentServerOptions),
+    ...extras?.componentServerOptions,
     etcd: store,
     listen: { host: loopback, port: 0 },
     advertise: address,
@@ -87,7 +93,8 @@ export async function startTestControlPlane(options: TestControlPlaneOptions): P
   await bootstrapped.promise;
   const handle: HttpHandler = (request) => server.handle(request);
   const components =
-    nodes && startComponents(platform, { handle, nodes, rootCa: authority.certificatePem, tokenKeys });
+    nodes &&
+    extras?.startComponents(platform, { handle, nodes, rootCa: authority.certificatePem, tokenKeys });
   await components?.ready;
   return {
     platform,
@@ -124,17 +131,4 @@ function startMember(platform: Platform, dataDirectory: string): Promise<Member>
       backends: { open: () => Promise.resolve(new MemoryBackend()) },
     },
   );
-}
-
-async function createCertificates(directory: string): Promise<{ authority: Authority; tls: ServerTls }> {
-  const authority = await createAuthority(directory, 'drydock-test-ca');
-  const request = { commonName: 'kube-apiserver', organizations: [], hosts: [loopback, 'localhost'] };
-  const serving = await issueCertificate(authority, { ...request, isServerOnly: true });
-  return { authority, tls: { ...serving, clientCertificates: 'asked' } };
-}
-
-/** Returns an ECDSA key, because generating an RSA key can take half a second. */
-function createTokenKey(): string {
-  const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
-  return privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
 }

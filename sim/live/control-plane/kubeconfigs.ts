@@ -1,7 +1,6 @@
 import { serviceAccounts } from '../../../src/client/resources.ts';
 import { httpsUrl } from '../../../src/cluster/address.ts';
 import type { Address, Identity } from '../../../src/platform/network.ts';
-import { issueCertificate } from '../../../src/platform/os/crypto/pki.ts';
 import type { TestControlPlane } from './control-plane.ts';
 
 /** Longer than any test. */
@@ -13,12 +12,8 @@ export interface Credentials {
   readonly namespace: string;
 }
 
-export async function issueUserCredentials(
-  { authority }: TestControlPlane,
-  { user, groups }: Identity,
-): Promise<Credentials> {
-  const request = { commonName: user, organizations: groups, hosts: [] };
-  const { cert, key } = await issueCertificate(authority, request);
+export function issueUserCredentials({ authority }: TestControlPlane, subject: Identity): Credentials {
+  const { cert, key } = authority.issueClient(subject);
   return {
     user: { 'client-certificate-data': base64(cert), 'client-key-data': base64(key) },
     namespace: 'default',

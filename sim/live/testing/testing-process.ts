@@ -45,9 +45,10 @@ const methods: { [Method in keyof Results]: (argument: unknown) => Promise<Resul
   async kubeconfigFor(argument) {
     const plane = must(controlPlane);
     const subject = parseSubject(argument);
-    const credentials = await ('user' in subject
-      ? issueUserCredentials(plane, subject)
-      : issueAccountCredentials(plane, subject));
+    const credentials =
+      'user' in subject
+        ? issueUserCredentials(plane, subject)
+        : await issueAccountCredentials(plane, subject);
     const path = join(directory, `kubeconfig-${++kubeconfigs}`);
     writeFileSync(path, kubeconfigText(plane, plane.address, credentials), { mode: 0o600 });
     return path;
