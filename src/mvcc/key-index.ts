@@ -171,12 +171,10 @@ export class KeyIndex {
     const dropped: Change[] = [];
     for (let i = 0; i < count; i++) dropped.push(history.change(i));
     const { leaf, row } = history;
+    this.#memoryBytes -= memoryBytesOf(leaf, row);
     leaf.rows.dropOldest(row, count);
-    this.#memoryBytes -= count * changeBytes;
-    if (history.length === 0) {
-      this.#memoryBytes -= keyOverheadBytes + key.length;
-      this.#tree.remove(leaf, row);
-    }
+    this.#memoryBytes += memoryBytesOf(leaf, row);
+    if (history.length === 0) this.#tree.remove(leaf, row);
     return dropped;
   }
 
@@ -212,7 +210,7 @@ export class KeyIndex {
         history.exists === !history.isTombstone(length - 1),
         'key must exist unless its newest change is a tombstone',
       );
-      memoryBytes += keyOverheadBytes + history.leaf.keys.lengthAt(history.row) + length * changeBytes;
+      memoryBytes += memoryBytesOf(history.leaf, history.row);
       for (let i = 1; i < length; i++) {
         assert(isBefore(history, i - 1, history.change(i)), 'changes must be in revision order');
         assert(
@@ -225,10 +223,8 @@ export class KeyIndex {
   }
 
   #open(key: KeyBuffer, text: Key | undefined): KeyHistory {
-    const tree = this.#tree;
-    const leaf = tree.open(key);
-    if (tree.isNew) this.#memoryBytes += keyOverheadBytes + key.length;
-    return new KeyHistory(leaf, tree.openedAt, text);
+    const leaf = this.#tree.open(key);
+    return new KeyHistory(leaf, this.#tree.openedAt, text);
   }
 
   /** Adds a change, which is a tombstone if `version` is 0. */
@@ -240,9 +236,10 @@ export class KeyIndex {
       length === 0 ? change.main > 0 : isBefore(history, length - 1, change),
       'changes to a key must be added in revision order',
     );
+    this.#memoryBytes -= memoryBytesOf(leaf, row);
     leaf.rows.add(row, change.main * 2 + (version === 0 ? 1 : 0), change.sub, createRevision, version, lease);
     if (exists !== version > 0) leaf.addLive(exists ? -1 : 1);
-    this.#memoryBytes += changeBytes;
+    this.#memoryBytes += memoryBytesOf(leaf, row);
   }
 }
 
@@ -332,6 +329,17 @@ export class LeafCursor {
     }
     return new KeyHistory(leaf, this.#liveRows[i]!);
   }
+}
+
+/**
+ * Estimates the memory of a key. A key with only a tombstone counts as freed, although it stays until the next
+ * compaction. Otherwise a delete and a compaction at its revision could not resolve the NOSPACE alarm, which
+ * prevents the puts that would create a later revision.
+ */
+function memoryBytesOf({ keys, rows }: Leaf<HistoryRows>, row: number): number {
+  const length = rows.length(row);
+  if (length === 0 || (length === 1 && !rows.isLive(row))) return 0;
+  return keyOverheadBytes + keys.lengthAt(row) + length * changeBytes;
 }
 
 /** Reports whether change `at` of `history` precedes `change`. */
