@@ -444,11 +444,11 @@ const features = [
     'reclaimable megabytes that trigger defragmentation at startup',
     {
       alias: 'experimental-bootstrap-defrag-threshold-megabytes',
-      ignored: 'freed pages are reused, so there is nothing to defragment',
+      ignored: 'freed pages are reused; `etcdctl defrag` returns them to the file system',
     },
   ),
   toggle('experimental-stop-grpc-service-on-defrag', false, 'stop serving clients during defragmentation', {
-    ignored: 'defragmentation never blocks clients',
+    ignored: 'a member keeps serving during defragmentation',
     acceptedValue: 'false',
   }),
 ] as const;
