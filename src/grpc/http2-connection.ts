@@ -67,6 +67,8 @@ const earlyFlushBytes = 239 * 1024;
 const largeResponseBytes = 65_536;
 /** After writing this much, a connection yields, so that a large response to a fast client stalls nothing. */
 const burstBytesMax = 4_194_304;
+/** After receiving this much, a server's connection yields, because Node would read 2 MiB in one iteration. */
+const receiveBurstBytesMax = 131_072;
 /** Limits the responses to control frames that may queue up for a peer that does not read. */
 const controlBytesMax = 1_048_576;
 /** The burst and rate limit for resets, settings and empty frames (CVE-2023-44487 and similar attacks). */
@@ -142,6 +144,7 @@ export class Http2Connection implements StreamEvents {
   /** The bytes written since the connection last yielded. */
   #burstBytes = 0;
   #isYielding = false;
+  #receiveBurstBytes = 0;
   #isReceiving = false;
   #flushScheduled = false;
   #lastAcceptedStream = streamIdMax;
@@ -216,6 +219,11 @@ export class Http2Connection implements StreamEvents {
     }
     this.#isReceiving = false;
     this.flush();
+    this.#receiveBurstBytes += bytes.length;
+    if (this.#receiveBurstBytes < receiveBurstBytesMax || this.#role !== 'server' || this.#ended) return;
+    this.#receiveBurstBytes = 0;
+    this.transport.pause();
+    this.#clock.setTimer(0, () => this.transport.resume());
   }
 
   drained(): void {

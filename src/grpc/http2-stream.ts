@@ -96,7 +96,8 @@ export class Http2Stream implements ResponseQueue {
     this.queuedBytes += length;
     const item: Queued = { pieces, isHeaders: false, endStream, left: length, isHeld: false };
     this.#enqueue(item);
-    if (this.connection.sendQueued(this)) return true;
+    // Behind earlier DATA, nothing can be sent that could not be sent before.
+    if (this.queuedBytes === length && this.connection.sendQueued(this)) return true;
     const { unread } = this.connection;
     if (unread !== undefined && item.left > 0) {
       item.pieces = unread.hold(this, pieces, length);

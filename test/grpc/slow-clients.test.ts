@@ -54,6 +54,7 @@ function serve(respond: () => Uint8Array) {
       return {
         wire,
         allow,
+        send,
         close: () => receiver.closed(),
         read: (id = 1) => send(headers(id, '/t.T/Read'), data(id, message(''))),
         resets: () => {
@@ -128,4 +129,17 @@ it('a large response to a fast client is written in several iterations of the ev
     written.push(client.wire.bytes);
   }
   expect(written.map((bytes) => Math.floor(bytes / mebibyte))).toEqual([4, 8, 10]);
+});
+
+it('a burst of requests is read in several iterations of the event loop', () => {
+  const server = serve(() => new Uint8Array(0));
+  const client = server.connect(windowBytesMax);
+  const paused = [];
+  for (let id = 1; id < 18; id += 2) {
+    client.send(headers(id, '/t.T/Read'), data(id, message(new Uint8Array(16_000))));
+    paused.push(client.wire.paused);
+  }
+  expect(paused.indexOf(true)).toBe(8);
+  server.tick(0);
+  expect(client.wire.paused).toBe(false);
 });

@@ -12,6 +12,7 @@ export class Recorder implements ByteStream {
   readonly isWrittenOut = true;
   /** The value that `write` returns. */
   hasRoom = true;
+  paused = false;
   ended = false;
   destroyed = false;
 
@@ -24,9 +25,13 @@ export class Recorder implements ByteStream {
     this.ended = true;
   }
 
-  pause(): void {}
+  pause(): void {
+    this.paused = true;
+  }
 
-  resume(): void {}
+  resume(): void {
+    this.paused = false;
+  }
 
   destroy(): void {
     this.destroyed = true;
