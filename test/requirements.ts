@@ -103,6 +103,21 @@ export const requirements = {
     description: 'python3',
     remedy: 'install Python 3.8 or later',
   },
+  go: {
+    // This fails if Go is too old for the example, and it downloads nothing.
+    probe: () =>
+      succeeds(
+        'env',
+        'GOPROXY=off',
+        'go',
+        '-C',
+        `${import.meta.dirname}/../examples/go-operator`,
+        'mod',
+        'download',
+      ),
+    description: 'Go on the PATH, with the modules of examples/go-operator',
+    remedy: 'run .ci/fetch-go',
+  },
   'network-tools': {
     probe: () => areOnPath('ip', 'nft', 'conntrack', 'nsenter'),
     description: 'ip, nft, conntrack and nsenter',
