@@ -11,6 +11,7 @@ import { Trace } from '../../../sim/core/trace.ts';
 import type { BenchCase } from './bench-case.ts';
 import { clusterSeeds } from './cluster-seeds.ts';
 import { CpuTime } from './cpu-time.ts';
+import { goController } from './go-controller.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
 
@@ -140,6 +141,7 @@ export const cases: readonly BenchCase[] = [
       };
     },
   },
+  goController,
 ];
 
 interface RunTotals {
