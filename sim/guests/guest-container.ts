@@ -13,7 +13,13 @@ const terminatedExitCode = 143;
 /** Limits the walk through a mounted directory. */
 const depthMax = 8;
 
-export interface GuestContainer {
+/**
+ * kubebuilder's manifests enable a metrics server with TLS. Nothing can connect to it, and generating its RSA keys
+ * takes several seconds at each start.
+ */
+const replacedArguments = new Map([['--metrics-bind-address=:8443', '--metrics-bind-address=0']]);
+
+interface GuestContainer {
   readonly host: Host;
   readonly pid: number;
   readonly plan: ContainerPlan;
@@ -49,7 +55,7 @@ export function runInContainer(
       },
       hostname: plan.pod.name,
       namespace: plan.pod.namespace,
-      args: argumentsOf(plan.command, container),
+      args: argumentsOf(plan.command, container).map((word) => replacedArguments.get(word) ?? word),
       env: plan.environment,
       files: new Map(
         mounts.flatMap(({ hostPath, containerPath }) => filesAt(fileSystem, hostPath, containerPath)),

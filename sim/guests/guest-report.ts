@@ -7,7 +7,7 @@ export interface GuestReport {
   /** The number of processes that were started. */
   readonly starts: number;
   readonly requests: number;
-  /** The codes with which its processes exited by themselves, each with the last line of the output. */
+  /** The codes with which its processes exited by themselves, each with the last message of the output. */
   readonly exits: readonly { readonly code: number; readonly lastLine: string }[];
   /** The distinct reasons for which the API server denied its requests. */
   readonly denied: readonly string[];
@@ -53,6 +53,8 @@ export function guestNotices({ name, starts, requests, exits, denied }: GuestRep
   return [
     ...(requests === 0 ? [idle] : []),
     ...denied.map((reason) => `was denied a request: ${reason}`),
-    ...exits.map(({ code, lastLine }) => `exited with code ${code}${lastLine === '' ? '' : `: ${lastLine}`}`),
+    ...exits
+      .filter(({ code }) => code !== 0)
+      .map(({ code, lastLine }) => `exited with code ${code}${lastLine === '' ? '' : `: ${lastLine}`}`),
   ].map((text) => `controller ${name} ${text}`);
 }

@@ -97,7 +97,8 @@ export class Guest {
     let lastLine = '';
     const output = new GuestOutput((line) => {
       if (line.includes(missingCaMessage)) return;
-      lastLine = line;
+      // The frames of a stack trace are indented, or are a single word.
+      if (/^\S+\s/.test(line)) lastLine = line;
       this.#log(hostname, 'info', line);
       this.#observer?.logged(line);
     });

@@ -15,6 +15,7 @@ import { UserError } from '../../src/base/user-error.ts';
 const supportSource = `package main
 
 import (
+	drydockContext "context"
 	drydockHTTP "net/http"
 	drydockOS "os"
 	_ "os/signal"
@@ -32,7 +33,14 @@ func init() {
 		drydockDeliver(drydockSyscall.SIGTERM)
 		return nil
 	})
-	drydockJS.Global().Call("drydockRegister", terminate,
+	followContext := drydockJS.FuncOf(func(_ drydockJS.Value, args []drydockJS.Value) interface{} {
+		request := (*drydockHTTP.Request)(drydockUnsafe.Pointer(uintptr(args[0].Int())))
+		if request.URL.String() == args[1].String() {
+			drydockContext.AfterFunc(request.Context(), func() { args[2].Invoke() })
+		}
+		return nil
+	})
+	drydockJS.Global().Call("drydockRegister", terminate, followContext,
 		drydockUnsafe.Offsetof(t.Dial), drydockUnsafe.Offsetof(t.DialContext),
 		drydockUnsafe.Offsetof(t.DialTLS), drydockUnsafe.Offsetof(t.DialTLSContext))
 }

@@ -7,17 +7,26 @@ import type { GuestEnvironment, GuestResponse } from '../guest.ts';
 interface FetchOptions {
   readonly method: string;
   readonly headers: { readonly values: Readonly<Record<string, string>> };
-  readonly signal: AbortSignal;
+  /** Go only passes it on, so it can be the whole controller. */
+  readonly signal: AbortController;
   readonly body?: Uint8Array;
 }
 
 /** Calls one of the Go program's functions. */
 type Settle = (result: unknown) => void;
 
-export function goFetch({ request }: Pick<GuestEnvironment, 'request'>): object {
+/** `fetched` is called for each request, with a function that aborts it. */
+export function goFetch(
+  { request }: Pick<GuestEnvironment, 'request'>,
+  fetched: (url: string, abort: () => void) => void,
+): object {
   return {
-    fetch: (url: string, { method, headers, signal, body = emptyBytes }: FetchOptions) =>
-      forGo(request({ url, method, headers: headers.values, signal, body }).then(responseOf)),
+    fetch: (url: string, { method, headers, signal, body = emptyBytes }: FetchOptions) => {
+      fetched(url, () => signal.abort());
+      return forGo(
+        request({ url, method, headers: headers.values, signal: signal.signal, body }).then(responseOf),
+      );
+    },
     Headers: () => {
       const values: Record<string, string> = {};
       const append = (name: string, value: string): void => {
@@ -28,7 +37,7 @@ export function goFetch({ request }: Pick<GuestEnvironment, 'request'>): object 
     },
     AbortController: () => {
       const controller = new AbortController();
-      return { signal: controller.signal, abort: () => controller.abort() };
+      return { signal: controller, abort: () => controller.abort() };
     },
   };
 }

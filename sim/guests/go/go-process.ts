@@ -29,6 +29,8 @@ type GoEvent = { readonly id: number; readonly args: readonly unknown[] } | null
 interface Support {
   /** Delivers SIGTERM to package os/signal. */
   readonly terminate: () => void;
+  /** Calls `abort` when the context of the http.Request at `address` ends, provided that it has this URL. */
+  readonly followContext: (address: number, url: string, abort: () => void) => void;
   /** The offsets of the dialers in an http.Transport. */
   readonly dialerOffsets: readonly number[];
 }
@@ -66,6 +68,8 @@ export class GoProcess implements GuestProcess {
   /** Advances with each reading of the wall clock, so that two readings differ. */
   #wallNanos = 0;
   #support: Support | undefined;
+  /** The address of the http.Request that last entered a transport, until `fetch` is called. */
+  #requestAddress: number | undefined;
   /** The start of what Go's runtime has printed, which is where it reports a panic. */
   #runtimeOutput = '';
 
@@ -110,6 +114,7 @@ export class GoProcess implements GuestProcess {
       this.#end(panicExitCode);
     } finally {
       this.#isRunning = false;
+      this.#requestAddress = undefined;
     }
   }
 
@@ -162,7 +167,7 @@ export class GoProcess implements GuestProcess {
     // With an unknown user ID, package os/user does not read /etc/passwd.
     const ids = ['getuid', 'getgid', 'geteuid', 'getegid'].map((name) => [name, () => -1]);
     return {
-      ...goFetch(environment),
+      ...goFetch(environment, (url, abort) => this.#fetched(url, abort)),
       Object: () => ({}),
       Array: (length: number) => Array.from({ length }),
       Uint8Array: (length: number) => new Uint8Array(length),
@@ -179,8 +184,12 @@ export class GoProcess implements GuestProcess {
         umask: () => 0o022,
         getgroups: () => [],
       },
-      drydockRegister: (terminate: () => void, ...dialerOffsets: number[]) => {
-        this.#support = { terminate, dialerOffsets };
+      drydockRegister: (
+        terminate: () => void,
+        followContext: Support['followContext'],
+        ...dialerOffsets: number[]
+      ) => {
+        this.#support = { terminate, followContext, dialerOffsets };
       },
     };
   }
@@ -241,6 +250,17 @@ export class GoProcess implements GuestProcess {
     };
   }
 
+  /**
+   * Go's port ignores a request's context once the response has begun, so a cancelled watch would not end. The
+   * address is still valid when the call is delivered, because the request waits for a later event.
+   */
+  #fetched(url: string, abort: () => void): void {
+    const address = this.#requestAddress;
+    this.#requestAddress = undefined;
+    if (address !== undefined && /[?&](watch|follow)=/.test(url))
+      this.#support?.followContext(address, url, abort);
+  }
+
   #memoryGrew(): void {
     this.#memory!.refresh();
     if (this.memoryBytes() <= this.#environment.memoryLimitBytes) return;
@@ -271,6 +291,7 @@ export class GoProcess implements GuestProcess {
       case 'os_exec.__Cmd_.Start':
         return this.#escape(`start the program ${m.string(m.integer(at))}`);
       case 'net_http.__Transport_.RoundTrip':
+        this.#requestAddress = m.integer(at + 8);
         // A transport uses `fetch` only if it has no dialer.
         for (const offset of support?.dialerOffsets ?? []) m.setInteger(m.integer(at) + offset, 0);
         return;

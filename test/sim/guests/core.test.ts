@@ -52,7 +52,7 @@ describe('a controller on its own host', () => {
       scenarioWith({}, { timeline, duration: '9s' }),
       async ({ clock, write }) => {
         starts.push((clock.wallMillis() / 1000) % 60);
-        write('stderr', 'no luck');
+        write('stderr', 'no luck\nmain.run\n\tmain.go:7');
         return starts.length === 1 ? 3 : undefined;
       },
     );
@@ -102,7 +102,7 @@ describe('a controller in pods', () => {
   it("has the container's arguments, environment, mounts and token, passes probes and receives SIGTERM", async () => {
     const container = {
       command: ['/manager'],
-      args: ['--level=$(LEVEL)'],
+      args: ['--level=$(LEVEL)', '--metrics-bind-address=:8443'],
       env: [{ name: 'LEVEL', value: '2' }],
       volumeMounts: [{ name: 'config', mountPath: '/etc/app' }],
       livenessProbe: { httpGet: { path: '/healthz', port: 8081 }, periodSeconds: 1, failureThreshold: 1 },
@@ -122,7 +122,13 @@ describe('a controller in pods', () => {
       await guest.clock.sleep(100);
       return 7;
     });
-    expect(seen).toEqual([['--level=2', '-x'], '2', expect.stringMatching(/^app-/), 'text', ['config']]);
+    expect(seen).toEqual([
+      ['--level=2', '--metrics-bind-address=0', '-x'],
+      '2',
+      expect.stringMatching(/^app-/),
+      'text',
+      ['config'],
+    ]);
     expect(report.violations).toEqual([]);
     expect(report.controllers).toMatchObject([{ starts: 1, exits: [{ code: 7 }] }]);
   });

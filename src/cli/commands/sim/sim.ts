@@ -2,6 +2,7 @@ import { availableParallelism } from 'node:os';
 
 import type { Command } from 'commander';
 
+import { loadGuests } from '../../../../sim/guests/guests.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
@@ -193,7 +194,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   // Report an invalid scenario before any thread starts.
-  loadScenario(source, seeds.from);
+  await loadGuests(loadScenario(source, seeds.from).guests);
   const report = await sweep({
     source,
     seeds,

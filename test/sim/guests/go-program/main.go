@@ -1,0 +1,83 @@
+// A guest that uses only the standard library. Its first argument selects what it does.
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"math/rand"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const account = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+var configMaps = "https://" + os.Getenv("KUBERNETES_SERVICE_HOST") + ":443/api/v1/namespaces/default/configmaps"
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+func work(client *http.Client) {
+	must(net.Listen("tcp", "localhost:8081"))
+	_, err := os.ReadFile(account + "/missing")
+	fmt.Println("files:", string(must(os.ReadFile(account+"/namespace"))), len(must(os.ReadDir(account))), os.IsNotExist(err))
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	started := time.Now()
+	watch := must(client.Do(must(http.NewRequestWithContext(ctx, "GET", configMaps+"?watch=true", nil))))
+	body := fmt.Sprintf(`{"metadata": {"name": "random-%d"}}`, rand.Int31())
+	fmt.Println("created:", must(client.Post(configMaps, "application/json", strings.NewReader(body))).Status)
+	lines := bufio.NewScanner(watch.Body)
+	for lines.Scan() {
+		if strings.Contains(lines.Text(), "random-") {
+			fmt.Println("watched:", body)
+		}
+	}
+	fmt.Println("timed out:", started.Year(), time.Since(started).Round(time.Second), lines.Err() != nil)
+}
+
+func main() {
+	switch os.Args[1] {
+	case "work":
+		work(http.DefaultClient)
+	case "dialer":
+		work(&http.Client{Transport: &http.Transport{DialContext: (&net.Dialer{}).DialContext}})
+	case "signal":
+		ctx, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+		<-ctx.Done()
+		os.Exit(7)
+	case "get":
+		http.Get("http://example.invalid/a")
+	case "dial":
+		net.Dial("tcp", "example.invalid:5432")
+	case "lookup":
+		net.LookupHost("example.invalid")
+	case "read":
+		os.ReadFile("/opt/example/settings")
+	case "write":
+		os.WriteFile("/opt/example/state", nil, 0o600)
+	case "exec":
+		exec.Command("example-tool").Run()
+	case "panic":
+		var counts map[string]int
+		counts["a"]++
+	case "grow":
+		for kept := [][]byte{}; ; {
+			kept = append(kept, make([]byte, 1<<20))
+		}
+	case "spin":
+		for {
+		}
+	}
+	time.Sleep(time.Hour)
+}

@@ -1,0 +1,113 @@
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+
+import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
+import { readScenario } from '../../../sim/node/source.ts';
+import { requires } from '../../requirements.ts';
+import { scenarioWith } from './scripted-guest.ts';
+
+const goPackage = join(import.meta.dirname, 'go-program');
+const scratch = mkdtempSync(join(tmpdir(), 'drydock-go-'));
+const module = join(scratch, 'plain.wasm');
+
+afterAll(() => {
+  vi.unstubAllEnvs();
+  rmSync(scratch, { recursive: true });
+});
+
+async function run(controller: object, others: object = {}, options = {}) {
+  const scenario = readScenario(scenarioWith(controller, others), 'guest.yaml', scratch);
+  const log: string[] = [];
+  const report = await runTimedSimulation(scenario, { seed: 1, onLog: (line) => log.push(line), ...options });
+  return { ...report, output: log.flatMap((line) => / app +info {2}(.*: .*)/.exec(line)?.[1] ?? []) };
+}
+
+function writeFiles(files: Record<string, string | Uint8Array>): void {
+  for (const [name, contents] of Object.entries(files)) {
+    mkdirSync(dirname(join(scratch, name)), { recursive: true });
+    writeFileSync(join(scratch, name), contents);
+  }
+}
+
+const workOutput = [
+  'files: default 3 true',
+  'created: 201 Created',
+  expect.stringMatching(/^watched: .*random-\d+/),
+];
+
+describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
+  beforeAll(() => {
+    // Go's own build cache must stay where it is.
+    vi.stubEnv('GOCACHE', execFileSync('go', ['env', 'GOCACHE'], { encoding: 'utf8' }).trim());
+    vi.stubEnv('XDG_CACHE_HOME', scratch);
+    const env = { ...process.env, GOOS: 'js', GOARCH: 'wasm', CGO_ENABLED: '0' };
+    execFileSync('go', ['build', '-trimpath', '-buildvcs=false', '-o', module], { cwd: goPackage, env });
+  }, 300_000);
+
+  it('has simulated files, requests, timers and randomness', async () => {
+    const first = await run({ program: module, args: ['work'] }, {}, { twice: true });
+    expect([first.violations, first.output]).toEqual([[], workOutput]);
+    const second = await run({ program: module, args: ['work'] }, {}, { seed: 2 });
+    expect(second.output).toEqual(workOutput);
+    expect(second.output[2]).not.toBe(first.output[2]);
+  });
+
+  it.each([
+    ['get', 'escape', 'tried to send a request to http://example.invalid/a,'],
+    ['dial', 'escape', 'tried to connect to example.invalid:5432,'],
+    ['lookup', 'escape', 'tried to look up a name in DNS,'],
+    ['dialer', 'escape', "name the program's package instead of a .wasm file"],
+    ['read', 'escape', 'tried to read the file /opt/example/settings,'],
+    ['write', 'escape', 'tried to write the file /opt/example/state,'],
+    ['exec', 'escape', 'tried to start the program example-tool,'],
+    ['panic', 'panic', 'panicked: assignment to entry in nil map'],
+    ['grow', 'memory', 'exceeded its memory limit of 64 MiB'],
+    ['spin', 'spin', 'computed for 1 s of real time'],
+  ])('fails the run in the mode %s', async (mode, kind, message) => {
+    const limits = { memoryLimit: '64Mi', ...(mode === 'spin' && { spinLimit: '1s' }) };
+    const { violations } = await run({ program: module, args: [mode], ...limits });
+    expect(violations).toMatchObject([
+      { checker: `controller-${kind}`, message: expect.stringContaining(message) },
+    ]);
+  });
+
+  it('can use a custom dialer, and cancel a watch, if it is built from its package', async () => {
+    const { violations, output } = await run({ program: goPackage, args: ['dialer'] });
+    expect([violations, output]).toEqual([[], [...workOutput, 'timed out: 2026 2s true']]);
+  });
+
+  it('receives SIGTERM if it is built from its package', async () => {
+    const timeline = [{ at: '5s', delete: { deployment: 'app' } }];
+    const { controllers } = await run({ program: goPackage, image: 'app', args: ['signal'] }, { timeline });
+    expect(controllers).toMatchObject([{ exits: [{ code: 7 }] }]);
+  });
+
+  it.each([
+    ['calls.go', 'package dependency\nimport "syscall"\nvar _ = syscall.Flock\n'],
+    ['calls_linux.go', 'package dependency\n'],
+  ])('names a dependency that does not compile for js/wasm because of %s', async (file, source) => {
+    writeFiles({
+      [`${file}.d/go.mod`]: 'module example.com/app\ngo 1.21\n',
+      [`${file}.d/main.go`]: 'package main\nimport _ "example.com/app/dependency"\nfunc main() {}\n',
+      [`${file}.d/dependency/${file}`]: source,
+    });
+    await expect(run({ program: `${file}.d` })).rejects.toThrow(
+      /: example\.com\/app\/dependency does not compile for js\/wasm.*--native/,
+    );
+  });
+});
+
+it.each([
+  ['missing.wasm', undefined, 'cannot read missing.wasm: it does not exist'],
+  ['manager', 'ELF', 'cannot run manager: expected the directory of a Go package'],
+  ['text.wasm', 'text', 'it is not a WebAssembly module'],
+  ['empty.wasm', '\0asm\x01\0\0\0', 'Go did not build it'],
+  ['short.wasm', '\0asm\x01\0\0\0\x0a\x10\0', 'it is truncated'],
+  ['wasi.wasm', '\0asm\x01\0\0\0\x02\x0a\x01\x04wasi\x01f\0\0', 'it was built for WASI'],
+])('rejects the program %s', async (program, contents, message) => {
+  if (contents !== undefined) writeFiles({ [program]: contents });
+  await expect(run({ program })).rejects.toThrow(message);
+});
