@@ -54,6 +54,8 @@ Examples:
   Save a snapshot and restore it into a new data directory:
     etcdctl snapshot save backup.db
     drydock etcd snapshot restore backup.db --data-dir restored
+  Import the data directory of a stopped etcd:
+    drydock etcd snapshot restore /var/lib/etcd --data-dir imported
   Verify the data directory of a stopped member:
     drydock etcd check /tmp/lab`,
     )
