@@ -14,6 +14,11 @@ const hashesMax = 10;
  * new ones.
  */
 const hashedBytesMax = 256 * 1024 * 1024;
+/**
+ * A store with this many records is scrubbed in batches of a quarter of the size. Each of its deletes may
+ * make the backend repack another block, whereas those of a small store share blocks.
+ */
+const largeStoreRecords = 50_000;
 
 /**
  * Marks `backend` as compacted at `revision`, which must be above all of its records. A store opened on it
@@ -117,7 +122,9 @@ export class Compaction {
     if (this.#next.main >= end) return true;
     const hash = this.#hash;
     const changes: (readonly [key: Key, change: Change])[] = [];
-    const next = scanSlice(this.#backend, this.#next, end, recordsMax, (main, sub, record) => {
+    const isLarge = this.#backend.recordCount >= largeStoreRecords;
+    const costMax = isLarge ? Math.ceil(recordsMax / 4) : recordsMax;
+    const next = scanSlice(this.#backend, this.#next, end, costMax, (main, sub, record) => {
       changes.push([decodeKey(record), { main, sub }]);
       if (main > this.#previous) hash?.add(main, sub, record);
       return hashCost(record);
