@@ -99,6 +99,7 @@ const program = {
     'store-thread': 'src/host/store/store-thread.ts',
     'testing-process': 'sim/live/testing/testing-process.ts',
     'sim-worker': 'sim/node/sim-worker.ts',
+    'controller-worker': 'sim/node/controller-worker.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
     ...libraryEntries,
   },

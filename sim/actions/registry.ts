@@ -36,6 +36,7 @@ import { restart } from './restart.ts';
 import { rollout } from './rollout.ts';
 import { scale } from './scale.ts';
 import { swizzle } from './swizzle.ts';
+import { testController } from './test-controller.ts';
 import { rollBack, upgrade } from './upgrade.ts';
 
 export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
@@ -85,4 +86,5 @@ export const actions: readonly Action[] = [
   cordon,
   uncordon,
   recreate,
+  testController,
 ];

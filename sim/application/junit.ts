@@ -1,7 +1,7 @@
 import type { ServiceResult, TestReport } from './test-report.ts';
 import { drydockViolationLines, figuresText, findingLines, problemLines } from './test-text.ts';
 
-interface TestCase {
+export interface TestCase {
   readonly name: string;
   readonly outcome?: { readonly element: 'failure' | 'error' | 'skipped'; readonly message: string };
   readonly lines: readonly string[];
@@ -25,6 +25,10 @@ export function junitText(report: TestReport): string {
       lines: violationLines,
     },
   ];
+  return junitOf(cases);
+}
+
+export function junitOf(cases: readonly TestCase[]): string {
   const count = (element: string): number =>
     cases.filter(({ outcome }) => outcome?.element === element).length;
   const counts = `tests="${cases.length}" failures="${count('failure')}" errors="${count('error')}"`;

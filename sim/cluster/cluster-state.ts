@@ -33,6 +33,8 @@ type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 't
  */
 export class ClusterState {
   readonly history = new ObjectHistory();
+  /** Called with each change of an object, for a step that reacts to them. */
+  onObjectChanged: ((object: ApiObject, isDeleted: boolean, revision: number) => void) | undefined;
   /** Objects by group and kind, and then by namespace and name. */
   readonly #byKind = new Map<string, Map<string, ApiObject>>();
   readonly #byUid = new Map<string, ApiObject>();
@@ -93,6 +95,7 @@ export class ClusterState {
       this.#byUid.set(uid, object);
       if (previous === undefined) this.#createRevisions.set(uid, revision);
     }
+    this.onObjectChanged?.(object, isDeleted, revision);
     return previous;
   }
 

@@ -58,6 +58,8 @@ export interface RunObserver {
   ): Promise<HttpResponse>;
   /** Called for each line of the controller's standard output and standard error. */
   logged(line: string): void;
+  /** Reports a panic that the output may not show. */
+  panicked(message: string): void;
   /** The controller has exited by itself. */
   exited(code: number): void;
 }

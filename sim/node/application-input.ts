@@ -55,13 +55,16 @@ export class ApplicationInput {
   }
 
   /** Parses and validates the manifests. @throws UserError (exit code 2) with the file and line */
-  load(namespace: string | undefined): {
+  load(
+    namespace: string | undefined,
+    options?: { readonly hasControllers: boolean },
+  ): {
     readonly references: readonly FileReference[];
     readonly catalog: ObjectCatalog;
     readonly notices: readonly string[];
   } {
     const references = this.paths.map((file) => ({ file, ...(namespace !== undefined && { namespace }) }));
-    const catalog = new ObjectCatalog({ readFile: fileReader(process.cwd()), directory: '' });
+    const catalog = new ObjectCatalog({ readFile: fileReader(process.cwd()), directory: '' }, options);
     const added = catalog.add(references.map((item) => ({ item, locate: () => '' })));
     const named = (text: string): string =>
       [...this.#copies].reduce((result, [copy, name]) => result.replaceAll(copy, name), text);

@@ -46,3 +46,12 @@ function parseRange(range: string): { readonly from: number; readonly to: number
   }
   return { from, to };
 }
+
+export function parseMinutes(text: string): number {
+  const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
+  if (minutes > 0) return minutes;
+  throw new UserError(
+    `invalid --minutes ${JSON.stringify(text)}: expected a positive number such as 10 or 0.5`,
+    { exitCode: 2 },
+  );
+}

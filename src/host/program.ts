@@ -33,7 +33,7 @@ export function packageCommit(): string {
 
 /** Returns the path of a bundled script that runs as a process or a worker thread. */
 export function scriptPath(
-  name: 'drydock' | 'testing-process' | 'sim-worker' | 'bench-worker' | 'store-thread',
+  name: 'drydock' | 'testing-process' | 'sim-worker' | 'controller-worker' | 'bench-worker' | 'store-thread',
 ): string {
   return join(packageDirectory, 'dist/program/cli', `${name}.js`);
 }

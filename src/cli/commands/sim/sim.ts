@@ -18,7 +18,7 @@ import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
-import { parseSeeds } from '../../../../sim/node/seeds.ts';
+import { parseMinutes, parseSeeds } from '../../../../sim/node/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
 import {
   baseDirectoryOf,
@@ -207,13 +207,4 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     options.json === true ? `${JSON.stringify(report, null, 2)}\n` : renderSweep(source, report),
   );
   if (report.failed.length > 0 || missedProbes(report).length > 0) process.exitCode = 1;
-}
-
-function parseMinutes(text: string): number {
-  const minutes = /^\d+(\.\d+)?$/.test(text) ? Number(text) : Number.NaN;
-  if (minutes > 0) return minutes;
-  throw new UserError(
-    `invalid --minutes ${JSON.stringify(text)}: expected a positive number such as 10 or 0.5`,
-    { exitCode: 2 },
-  );
 }

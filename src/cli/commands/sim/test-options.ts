@@ -1,5 +1,8 @@
 /** Parses the flags of `drydock sim test`. Each function throws a UserError with exit code 2. */
 
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+
 import { durationMillis, durationSchema } from '../../../../sim/actions/action.ts';
 import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
 import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
@@ -8,6 +11,7 @@ import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { quote } from '../../../kubelet/runtime/shell.ts';
+import { flagOf, type ControllerFlags } from './controller-options.ts';
 
 /** The flags on which the scenario of a seed depends. */
 export interface ScenarioFlags {
@@ -22,6 +26,18 @@ export interface ScenarioFlags {
   readonly zones?: string;
   readonly nodes?: string;
   readonly nodeCapacity?: string;
+}
+
+export interface TestOptions extends ScenarioFlags, ControllerFlags {
+  readonly policy?: string;
+  readonly seed?: string;
+  readonly seeds?: string;
+  readonly jobs?: string;
+  readonly failFast?: boolean;
+  readonly json?: boolean;
+  readonly junit?: string;
+  readonly print?: boolean;
+  readonly save?: string;
 }
 
 const scenarioFlags = [
@@ -42,6 +58,7 @@ export const outageMaxDefault = '1s';
 export const waitDefault = '5m';
 const waitMillisMax = 60 * 60_000;
 const nodesMax = 200;
+const duration = [durationSchema['pattern'] as string, 'a duration such as 500ms, 10s or 2m'] as const;
 
 export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behaviours'> {
   const {
@@ -51,13 +68,8 @@ export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behavio
     minAvailability,
     wait = waitDefault,
   } = flags;
-  const duration = [durationSchema['pattern'] as string, 'a duration such as 500ms, 10s or 2m'] as const;
   requireMatch('--max-outage', maxOutage, ...duration);
-  requireMatch('--wait', wait, ...duration);
-  if (durationMillis(wait) === 0 || durationMillis(wait) > waitMillisMax)
-    throw usageError(
-      `invalid --wait "${wait}": expected a positive duration of at most ${waitMillisMax / 60_000}m`,
-    );
+  requireDuration('--wait', wait);
   const availabilityMin = minAvailability?.replace(/(?<=\d)$/, '%');
   // Without a percent sign, 0.99 could mean 99% or 0.99%.
   if (minAvailability !== undefined)
@@ -96,9 +108,7 @@ export function parseCluster(flags: ScenarioFlags): ClusterOverrides {
 /** Returns the shell words that select the same scenarios again. */
 export function argumentsText(paths: readonly string[], flags: ScenarioFlags): string {
   const given = scenarioFlags.flatMap((name) =>
-    [flags[name] ?? []]
-      .flat()
-      .flatMap((value) => [`--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`, value]),
+    [flags[name] ?? []].flat().flatMap((value) => [flagOf(name), value]),
   );
   return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given].map(quote).join(' ');
 }
@@ -125,4 +135,21 @@ function parseCapacity(pair: string): readonly [string, string] {
 function requireMatch(flag: string, text: string, pattern: string, expected: string): void {
   if (!new RegExp(pattern).test(text))
     throw usageError(`invalid ${flag} ${JSON.stringify(text)}: expected ${expected}`);
+}
+
+export function requireDuration(flag: string, text: string): void {
+  requireMatch(flag, text, ...duration);
+  if (durationMillis(text) === 0 || durationMillis(text) > waitMillisMax)
+    throw usageError(
+      `invalid ${flag} "${text}": expected a positive duration of at most ${waitMillisMax / 60_000}m`,
+    );
+}
+
+export function writeOutput(flag: string, file: string, text: string): void {
+  try {
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, text);
+  } catch (error) {
+    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
+  }
 }

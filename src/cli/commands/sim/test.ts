@@ -1,4 +1,3 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname } from 'node:path';
 
@@ -8,6 +7,7 @@ import { faultKinds } from '../../../../sim/application/application.ts';
 import { junitText } from '../../../../sim/application/junit.ts';
 import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
 import { TestSummary, type TestReport } from '../../../../sim/application/test-report.ts';
+import { strategies } from '../../../../sim/controller-test/generate-plans.ts';
 import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
 import { renderTest } from '../../../../sim/node/application-text.ts';
 import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
@@ -23,6 +23,7 @@ import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { invocation } from '../../../host/program.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
+import { addControllerOptions, controllerFlags, flagOf } from './controller-options.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import {
   argumentsText,
@@ -30,27 +31,16 @@ import {
   parseCluster,
   parseSettings,
   waitDefault,
-  type ScenarioFlags,
+  writeOutput,
+  type TestOptions,
 } from './test-options.ts';
-
-interface TestOptions extends ScenarioFlags {
-  readonly policy?: string;
-  readonly seed?: string;
-  readonly seeds?: string;
-  readonly jobs?: string;
-  readonly failFast?: boolean;
-  readonly json?: boolean;
-  readonly junit?: string;
-  readonly print?: boolean;
-  readonly save?: string;
-}
 
 /** Adds `drydock sim test`. */
 export function addTestCommand(sim: Command): void {
-  sim
+  const command = sim
     .command('test')
     .description(
-      "test whether an application's Services stay available through rollouts, drains and failures",
+      "test whether an application's Services stay available through rollouts, drains and failures, or search for bugs in a controller",
     )
     .argument('<path...>', 'files or directories of manifests, or - for standard input')
     .option('-n, --namespace <name>', 'namespace of the objects that have none (default: default)')
@@ -63,7 +53,10 @@ export function addTestCommand(sim: Command): void {
       'test only this Service, as NAME or NAMESPACE/NAME; can be repeated',
       (name, names: readonly string[] = []) => [...names, name],
     )
-    .option('--faults <list>', `kinds of fault to inject (default: ${faultKinds.join(',')})`)
+    .option(
+      '--faults <list>',
+      `kinds of fault to inject (default: ${faultKinds.join(',')}; with --controller: ${strategies.join(',')})`,
+    )
     .addOption(
       new Option(
         '--failover <profile>',
@@ -94,9 +87,14 @@ export function addTestCommand(sim: Command): void {
     )
     .option(
       '--seeds <from..to>',
-      'seeds to run; consecutive seeds cycle through the faults (default: two for each kind)',
+      'seeds to run; consecutive seeds cycle through the faults (default: two for each kind). With --controller, the seeds of the random plans (default: 1..20)',
     )
-    .addOption(new Option('--seed <n>', 'run only this seed').conflicts('seeds'))
+    .addOption(
+      new Option(
+        '--seed <n>',
+        'run only this seed; with --controller, the seed of the systematic plans or of --plan',
+      ).conflicts('seeds'),
+    )
     .option('--fail-fast', 'start no more seeds after the first failure')
     .option('--jobs <n>', 'number of threads (default: one per core)')
     .option('--json', 'print the report as JSON')
@@ -114,7 +112,8 @@ export function addTestCommand(sim: Command): void {
         '--save <file>',
         'write the scenario of --seed to a file, for `sim`, `sim view` and `sim shrink`',
       ).conflicts(['seeds', 'json', 'junit']),
-    )
+    );
+  addControllerOptions(command)
     .addHelpText(
       'after',
       `
@@ -123,21 +122,53 @@ Examples:
   helm template shop ./chart | drydock sim test - --junit report.xml
   drydock sim test ./manifests --faults drain,rollout --max-outage 0s
   drydock sim test ./manifests --seed 2 --save outage.yaml
+  drydock sim test ./manifests --controller ./cmd/manager --changes changes.yaml
 
 Exit codes:
-  0  every Service stayed within the limits
-  1  a Service exceeded a limit, the application did not start or recover, or drydock violated one of its own checks
-  2  a manifest or a flag is invalid`,
+  0  every Service stayed within the limits; with --controller, nothing was found
+  1  a Service exceeded a limit, the application did not start or recover, or drydock violated one of its own checks;
+     with --controller, there is a finding
+  2  a manifest or a flag is invalid; with --controller, also if it does nothing or RBAC denies it without faults`,
     )
     .action(async (paths: readonly string[], options: TestOptions) => {
       const input = new ApplicationInput();
       let keepsCopies = false;
       try {
-        keepsCopies = await test(paths, input, options);
+        rejectForeignFlags(options);
+        const { controller } = options;
+        keepsCopies = await (controller === undefined
+          ? test(paths, input, options)
+          : (await import('./test-controller.ts')).testController(controller, paths, input, options));
+        if (keepsCopies && input.hasCopies)
+          process.stderr.write(
+            'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
+          );
       } finally {
         if (!keepsCopies) input.removeCopies();
       }
     });
+}
+
+/** The flags that only apply without `--controller`. */
+const applicationFlags = [
+  'service',
+  'failover',
+  'maxOutage',
+  'minAvailability',
+  'policy',
+  'zones',
+  'nodeCapacity',
+] as const;
+
+function rejectForeignFlags(options: TestOptions): void {
+  const hasController = options.controller !== undefined;
+  const flag = (hasController ? applicationFlags : controllerFlags).find(
+    (name) => options[name] !== undefined,
+  );
+  if (flag !== undefined)
+    throw usageError(
+      `${flagOf(flag)} ${hasController ? 'cannot be combined with' : 'requires'} --controller`,
+    );
 }
 
 /** Returns whether it printed a command that reads the input again. */
@@ -186,12 +217,7 @@ async function test(
   const json = JSON.stringify(report, null, 2);
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report));
   if (report.verdict === 'failed') process.exitCode = 1;
-  const hasReplay = json.includes('"replay":');
-  if (hasReplay && input.hasCopies)
-    process.stderr.write(
-      'The replay commands read a temporary copy of the piped input. On another machine, pipe it in again and use - as the path.\n',
-    );
-  return hasReplay;
+  return json.includes('"replay":');
 }
 
 async function run(
@@ -221,13 +247,4 @@ function exportScenario(source: ScenarioSource, seed: number, file: string | und
   const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
   if (file === undefined) process.stdout.write(text);
   else writeOutput('--save', file, text);
-}
-
-function writeOutput(flag: string, file: string, text: string): void {
-  try {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(file, text);
-  } catch (error) {
-    throw usageError(`failed to write ${flag} ${file}: ${(error as Error).message}`);
-  }
 }

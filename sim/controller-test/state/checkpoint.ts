@@ -1,0 +1,34 @@
+import type { Fields } from './fields.ts';
+
+/** `Kind namespace/name` or `Kind name`. The random part of a generated name is `*`. */
+export type ObjectKey = string;
+
+export interface ObjectState {
+  readonly key: ObjectKey;
+  readonly fields: Fields;
+  /** Whether the controller has created or updated it. */
+  readonly isWritten: boolean;
+  /** Whether a built-in controller manages it, as with the pods of a Deployment. Its owner represents it. */
+  readonly isDerived: boolean;
+  /** Whether it is older than the first change. Such an object is listed only if the controller has changed it. */
+  readonly isInstalled: boolean;
+}
+
+/** The cluster after it has settled. */
+export interface Checkpoint {
+  /** The changes since the previous checkpoint. It is empty if the controller was only restarted. */
+  readonly changes: readonly number[];
+  /** The latest change so far. */
+  readonly change: number;
+  readonly objects: readonly ObjectState[];
+  /** The objects that existed at the previous checkpoint, and that the controller has deleted since. */
+  readonly deletions: readonly ObjectKey[];
+  /** Every object that has existed since the first change. */
+  readonly seen: readonly ObjectKey[];
+  /** The longest time without activity before the cluster settled. */
+  readonly pauseMillis: number;
+}
+
+export function kindOf(key: ObjectKey): string {
+  return key.slice(0, key.indexOf(' '));
+}

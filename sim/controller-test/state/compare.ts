@@ -1,0 +1,110 @@
+/** Compares the checkpoints of a run with those of the fault-free runs. */
+
+import { kindOf, type Checkpoint, type ObjectKey } from './checkpoint.ts';
+import { isWithin } from './fields.ts';
+import { groupObjects, maskerOf, pathsOf, type ObjectGroup } from './noise.ts';
+import { expectedAt, type Reference } from './reference.ts';
+import { sortSymptoms, type Symptom } from './symptom.ts';
+
+const shownCharactersMax = 80;
+
+/** Returns what is wrong at the last of `checkpoints`. */
+export function compareCheckpoint(
+  checkpoints: readonly Checkpoint[],
+  reference: Reference,
+): readonly Symptom[] {
+  const checkpoint = checkpoints.at(-1)!;
+  const expected = expectedAt(reference, checkpoint.change)?.objects;
+  if (expected === undefined) return [];
+  const { noise } = reference;
+  const mask = maskerOf(noise);
+  const actual = groupObjects(checkpoint.objects, mask);
+  const seen = new Set(checkpoint.seen.map(mask));
+  const hasSkippedState = checkpoints.some(({ changes }) => changes.length > 1);
+  const deleted = wrongDeletions(checkpoint, reference).filter(
+    (key) => (expected[key] ?? actual[key]) !== undefined,
+  );
+  const symptoms: Symptom[] = deleted.map((object) => ({
+    type: 'wrongly-deleted',
+    object,
+    message: `the controller deleted ${object}, which it keeps without faults`,
+  }));
+  for (const object of new Set([...Object.keys(expected), ...Object.keys(actual)])) {
+    const [want, got] = [expected[object], actual[object]];
+    const groups = [want, got].filter((group) => group !== undefined);
+    const isWritten = groups.some((group) => group.isWritten);
+    const isRepresented = !isWritten && groups.every(({ isDerived }) => isDerived);
+    if (isRepresented || deleted.includes(object)) continue;
+    if (want?.count === got?.count) {
+      // The reference has no fields of a derived object that the controller does not write.
+      if (!want!.isDerived || want!.isWritten)
+        symptoms.push(...compareFields(object, want!, got!, noise.fields[object] ?? []));
+      continue;
+    }
+    // Claims outlive the replicas that they were created for, so a run that skipped those replicas has none.
+    const isLeftover = !isWritten || kindOf(object) === 'PersistentVolumeClaim';
+    if (noise.counts.includes(object) || (hasSkippedState && isLeftover && !seen.has(object))) continue;
+    symptoms.push(compareCounts(object, want, got));
+  }
+  return sortSymptoms(symptoms);
+}
+
+/**
+ * Returns the deletions that no fault-free run has during the same changes. Objects with generated names are
+ * interchangeable, so a controller may delete any of them to remove a duplicate.
+ */
+function wrongDeletions({ changes, deletions }: Checkpoint, reference: Reference): readonly ObjectKey[] {
+  const usual = new Set(changes.flatMap((change) => expectedAt(reference, change)?.deletions ?? []));
+  return deletions.map(maskerOf(reference.noise)).filter((key) => !key.includes('*') && !usual.has(key));
+}
+
+function compareCounts(
+  object: ObjectKey,
+  want: ObjectGroup | undefined,
+  got: ObjectGroup | undefined,
+): Symptom {
+  if ((want ?? got)!.isInstalled) {
+    const [did, does] = want === undefined ? ['changed', 'does not'] : ['did not change', 'does'];
+    return {
+      type: 'differs',
+      object,
+      message: `the controller ${did} ${object}; without faults, it ${does}`,
+    };
+  }
+  if (got === undefined) return { type: 'missing', object, message: `${object} is missing` };
+  if (want === undefined) {
+    const state = 'metadata.deletionTimestamp' in got.fields ? 'is stuck terminating' : 'is left behind';
+    return { type: 'leaked', object, message: `${object} ${state}` };
+  }
+  const message = `there are ${got.count} of ${object}, but ${want.count} without faults`;
+  return { type: got.count > want.count ? 'leaked' : 'missing', object, message };
+}
+
+function compareFields(
+  object: ObjectKey,
+  want: ObjectGroup,
+  got: ObjectGroup,
+  ignored: readonly string[],
+): readonly Symptom[] {
+  return pathsOf([want.fields, got.fields])
+    .filter((path) => want.fields[path] !== got.fields[path] && !ignored.some((one) => isWithin(path, one)))
+    .map((field) => {
+      const isSecret = kindOf(object) === 'Secret' && isWithin(field, 'data');
+      const [actual, usual] = [got.fields[field], want.fields[field]];
+      const detail = isSecret
+        ? 'differs from its value without faults'
+        : `is ${excerpt(actual, usual)}, but ${excerpt(usual, actual)} without faults`;
+      return { type: 'differs', object, field, message: `${field} of ${object} ${detail}` };
+    });
+}
+
+/** Quotes a value. Of a long one, it shows the part where it starts to differ from `other`. */
+function excerpt(value: string | undefined, other = ''): string {
+  if (value === undefined) return 'unset';
+  if (value.length <= shownCharactersMax) return JSON.stringify(value);
+  let common = 0;
+  while (common < value.length && value[common] === other[common]) common++;
+  const start = Math.max(0, common - shownCharactersMax / 4);
+  const end = start + shownCharactersMax;
+  return JSON.stringify(`${start > 0 ? '…' : ''}${value.slice(start, end)}${end < value.length ? '…' : ''}`);
+}

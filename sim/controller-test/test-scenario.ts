@@ -1,0 +1,33 @@
+import type { ControllerStep } from '../actions/test-controller.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import type { ControllerTest } from './controller-test.ts';
+import type { RunRequest } from './run/run-record.ts';
+
+const zones = ['a', 'b', 'c'];
+const capacity = { cpu: '256', memory: '1024Gi', 'ephemeral-storage': '1024Gi' };
+/** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
+const stopDefault = '500ms';
+
+/** Returns the scenario that simulates one run. */
+export function testScenario(test: ControllerTest, request: RunRequest): RawScenario {
+  const { name, program, args, env, image, serviceAccount } = test.controller;
+  const step: ControllerStep = { controller: name, changes: test.changes, ...request };
+  return {
+    name: 'controller-test',
+    about: `The controller ${name} reaches the same states as without faults.`,
+    cluster: {
+      servers: 1,
+      agents: zones
+        .slice(0, request.nodes)
+        .map((zone, i) => ({ zone, count: Math.ceil((request.nodes - i) / zones.length), capacity })),
+      // Heartbeats are rare and no pod is evicted, so idle time is cheap and a lost node changes no outcome.
+      timing: 'default',
+    },
+    objects: test.objects,
+    behaviours: [...test.behaviours, { image: '*', stop: stopDefault }],
+    controllers: [{ name, program, args, env, ...(image === undefined ? { serviceAccount } : { image }) }],
+    timeline: [{ at: '+0s', 'test-controller': step }],
+    expect: { always: [] },
+    duration: '1s',
+  };
+}

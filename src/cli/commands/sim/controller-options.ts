@@ -1,0 +1,160 @@
+/** The flags of `drydock sim test --controller`. Each function throws a UserError with exit code 2. */
+
+import { Ajv } from 'ajv';
+import type { Command } from 'commander';
+import { parse as parseYaml } from 'yaml';
+
+import { objectSchema } from '../../../../sim/actions/action.ts';
+import { strategies, type Strategy } from '../../../../sim/controller-test/generate-plans.ts';
+import {
+  changesOf,
+  faultSchema,
+  faultText,
+  type Fault,
+  type Plan,
+} from '../../../../sim/controller-test/plan.ts';
+import { schemaErrors } from '../../../../sim/scenario/schema-errors.ts';
+import { suggestion } from '../../../base/nearest.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { quote } from '../../../kubelet/runtime/shell.ts';
+
+export interface ControllerFlags {
+  readonly controller?: string;
+  readonly changes?: string;
+  readonly controllerArg?: readonly string[];
+  readonly controllerEnv?: readonly string[];
+  readonly image?: string;
+  readonly serviceAccount?: string;
+  readonly native?: boolean;
+  readonly ignore?: readonly string[];
+  readonly settle?: string;
+  readonly minutes?: string;
+  readonly plan?: readonly string[];
+  readonly onlyChanges?: string;
+}
+
+/** The flags on which a run depends, besides its plan. */
+const runFlags = [
+  'controller',
+  'changes',
+  'controllerArg',
+  'controllerEnv',
+  'image',
+  'serviceAccount',
+  'native',
+  'ignore',
+  'settle',
+] as const;
+export const controllerFlags = [...runFlags, 'minutes', 'plan', 'onlyChanges'] as const;
+
+export const settleDefaults = { simulated: '65s', real: '5s' } as const;
+export const minutesDefault = '10';
+
+const collect = (value: string, values: readonly string[] = []): readonly string[] => [...values, value];
+
+export function addControllerOptions(command: Command): Command {
+  return command
+    .optionsGroup('Options for testing a controller:')
+    .option(
+      '--controller <program>',
+      'search for bugs in this controller: a Go package directory, a .wasm, JavaScript or TypeScript file, or an executable',
+    )
+    .option(
+      '--changes <file>',
+      'YAML list of changes that follow the creation of the custom resources (default: scale, delete, create again)',
+    )
+    .option('--controller-arg <argument>', 'additional argument of the controller; can be repeated', collect)
+    .option(
+      '--controller-env <name=value>',
+      'additional environment variable of the controller; can be repeated',
+      collect,
+    )
+    .option('--image <image>', "image of the controller's container in the manifests (default: detected)")
+    .option(
+      '--service-account <name>',
+      "the controller's account, as NAME or NAMESPACE/NAME (default: detected)",
+    )
+    .option('--native', 'run the controller as a real process in real time; implied by an executable')
+    .option(
+      '--ignore <rule>',
+      'do not compare KIND[/NAME][:FIELD], such as Database:status.history; can be repeated',
+      collect,
+    )
+    .option(
+      '--settle <time>',
+      `time without a change after which the cluster has settled (default: ${settleDefaults.simulated}, or ${settleDefaults.real} with --native)`,
+    )
+    .option(
+      '--minutes <m>',
+      `start no more runs after this many minutes; without --seeds, random plans fill the time (default: at most ${minutesDefault})`,
+    )
+    .option(
+      '--plan <fault>',
+      'instead of searching, run once with this fault and print the log; can be repeated',
+      collect,
+    )
+    .option('--only-changes <list>', 'instead of searching, run once with only these changes, such as 1,3');
+}
+
+export function flagOf(name: string): string {
+  return `--${name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
+}
+
+export function parseStrategies(text: string | undefined): readonly Strategy[] {
+  return (text?.split(',') ?? strategies).map((word) => {
+    const strategy = strategies.find((one) => one === word);
+    if (strategy !== undefined) return strategy;
+    throw usageError(
+      `invalid --faults ${JSON.stringify(text)}: expected a comma-separated list of ${strategies.join(', ')}${suggestion(word, strategies)}`,
+    );
+  });
+}
+
+export function parseEnvironment(pairs: readonly string[] = []): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    pairs.map((pair) => {
+      const [, name, value = ''] = /^([^=]+)=(.*)$/s.exec(pair) ?? [];
+      if (name === undefined)
+        throw usageError(`invalid --controller-env ${JSON.stringify(pair)}: expected NAME=VALUE`);
+      return [name, value];
+    }),
+  );
+}
+
+/** Returns the plan that the flags describe. `count` is the number of the test's changes. */
+export function parsePlan({ plan = [], onlyChanges }: ControllerFlags, seed: number, count: number): Plan {
+  const numbers = onlyChanges?.split(',').map((word) => integerOption('--only-changes', word, 1, count));
+  const changes = Array.from({ length: count }, (_, i) => i + 1).filter(
+    (one) => numbers?.includes(one) ?? true,
+  );
+  const validate = new Ajv({ allErrors: true, verbose: true }).compile(objectSchema({ plan: faultSchema }));
+  const faults = plan.map((text) => {
+    const reject = (why: string) => usageError(`invalid --plan ${JSON.stringify(text)}: ${why}`);
+    let fault: unknown;
+    try {
+      fault = parseYaml(text, { logLevel: 'error' });
+    } catch {
+      throw reject(`expected a map such as ${String(faultSchema['description'])}`);
+    }
+    if (!validate({ plan: fault })) throw reject(schemaErrors(validate.errors ?? [])[0]!.message);
+    const missing = changesOf(fault as Fault).find((change) => !changes.includes(change));
+    if (missing !== undefined)
+      throw reject(`there is no change ${missing}; the changes are ${changes.join(', ')}`);
+    return fault as Fault;
+  });
+  return { seed, changes, faults };
+}
+
+/** Returns the shell words that run a plan again, after those of `argumentsText`. */
+export function replayText(flags: ControllerFlags, plan: Plan): string {
+  const given = runFlags.flatMap((name) =>
+    [flags[name] ?? []].flat().flatMap((value) => {
+      if (typeof value !== 'string') return [flagOf(name)];
+      return value.startsWith('-') ? [`${flagOf(name)}=${value}`] : [flagOf(name), value];
+    }),
+  );
+  const faults = plan.faults.flatMap((fault) => ['--plan', faultText(fault)]);
+  return [...given, '--seed', String(plan.seed), '--only-changes', plan.changes.join(','), ...faults]
+    .map(quote)
+    .join(' ');
+}

@@ -1,0 +1,248 @@
+/** `drydock sim test --controller`. */
+
+import { existsSync, statSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { dirname, isAbsolute, join } from 'node:path';
+
+import { durationMillis } from '../../../../sim/actions/action.ts';
+import {
+  creationOf,
+  defaultChanges,
+  placeController,
+} from '../../../../sim/controller-test/assemble-test.ts';
+import type { Change, ControllerTest } from '../../../../sim/controller-test/controller-test.ts';
+import type { Executor } from '../../../../sim/controller-test/executor.ts';
+import { parseChanges } from '../../../../sim/controller-test/parse-changes.ts';
+import { installObjects, prepareTest } from '../../../../sim/controller-test/run/prepare-test.ts';
+import { runPlan } from '../../../../sim/controller-test/run/run-plan.ts';
+import {
+  findingLines,
+  searchJunit,
+  summaryText,
+  type SearchReport,
+} from '../../../../sim/controller-test/search-report.ts';
+import { Search } from '../../../../sim/controller-test/search.ts';
+import { isIgnoreRule } from '../../../../sim/controller-test/state/ignore-rules.ts';
+import { testScenario } from '../../../../sim/controller-test/test-scenario.ts';
+import { isNativeProgram } from '../../../../sim/live/native/program.ts';
+import type { ObjectCatalog } from '../../../../sim/manifests/object-catalog.ts';
+import { loadBehaviours, type ApplicationInput } from '../../../../sim/node/application-input.ts';
+import { verdictText } from '../../../../sim/node/report-text.ts';
+import { parseMinutes, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
+import { SimulatedExecutor } from '../../../../sim/node/simulated-executor.ts';
+import { rebaseManifests } from '../../../../sim/node/source.ts';
+import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+import { readInput } from '../../../host/files/input-file.ts';
+import { integerOption, usageError } from '../../../host/options.ts';
+import { invocation } from '../../../host/program.ts';
+import { stdoutColors } from '../../../host/terminal/colors.ts';
+import {
+  minutesDefault,
+  parseEnvironment,
+  parsePlan,
+  parseStrategies,
+  replayText,
+  settleDefaults,
+} from './controller-options.ts';
+import { parseSeed } from './scenario-arguments.ts';
+import {
+  argumentsText,
+  parseSettings,
+  requireDuration,
+  writeOutput,
+  type TestOptions,
+} from './test-options.ts';
+
+const randomSeedsDefault = '1..20';
+const nodesMax = 50;
+const progressIntervalMillis = 10_000;
+const ignoredShownMax = 3;
+
+/** Returns whether it printed a command that reads the input again. */
+export async function testController(
+  program: string,
+  paths: readonly string[],
+  input: ApplicationInput,
+  options: TestOptions,
+): Promise<boolean> {
+  if (!existsSync(program))
+    throw usageError(`invalid --controller ${JSON.stringify(program)}: it does not exist`);
+  const isNative = options.native === true || isNativeProgram(program);
+  const isExport = options.print === true || options.save !== undefined;
+  if (isNative && isExport)
+    throw usageError(
+      '--print and --save write a scenario for the simulator, which cannot run a native program',
+    );
+  const settings = parseSearchSettings(options, isNative);
+  const minutes = parseMinutes(options.minutes ?? minutesDefault);
+  const jobs = options.jobs === undefined ? undefined : integerOption('--jobs', options.jobs, 1, 1024);
+  for (const path of paths) await input.add(path);
+  const { test, notices } = loadTest(program, input, options);
+  const isReplay = isExport || options.plan !== undefined || options.onlyChanges !== undefined;
+  const plan = isReplay ? parsePlan(options, settings.seed, test.changes.length) : undefined;
+  // Write the file now, so that a wrong path is reported before the runs.
+  if (options.junit !== undefined) writeOutput('--junit', options.junit, '');
+  const executor = isNative
+    ? await openNative(test, jobs ?? 1)
+    : new SimulatedExecutor(test, jobs ?? availableParallelism());
+  const deadline = performance.now() + minutes * 60_000;
+  const { faults: _, ...runOptions } = options;
+  const search = new Search(test, executor, {
+    ...settings,
+    notices,
+    isOver: () => performance.now() >= deadline,
+    onProgress: progressPrinter(),
+    commandsFor(found) {
+      const replay = `${invocation()} sim test ${argumentsText(input.paths, runOptions)} ${replayText(options, found)}`;
+      const view = `${replay} --save finding.yaml && ${invocation()} sim view finding.yaml --seed ${found.seed}`;
+      return { replay, ...(!isNative && { view }) };
+    },
+  });
+  let report: SearchReport;
+  try {
+    if (plan !== undefined && isExport) {
+      const scenario = rebaseManifests(
+        testScenario(test, await search.requestFor(plan)),
+        '.',
+        dirname(options.save ?? '.'),
+      );
+      const text = `# Run this scenario with --seed ${plan.seed}.\n${scenarioText(scenario)}`;
+      if (options.save === undefined) process.stdout.write(text);
+      else writeOutput('--save', options.save, text);
+      return false;
+    }
+    report = await (plan === undefined
+      ? search.run()
+      : search.replay(plan, (line) => process.stderr.write(`${line}\n`)));
+  } finally {
+    await executor.close();
+  }
+  if (options.junit !== undefined) writeOutput('--junit', options.junit, searchJunit(report));
+  if (report.error !== undefined) process.stderr.write(`error: ${report.error}\n`);
+  if (options.json === true) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
+  else if (report.error === undefined) process.stdout.write(renderSearch(report));
+  process.exitCode = { passed: 0, failed: 1, error: 2 }[report.verdict];
+  return report.findings.length > 0;
+}
+
+function parseSearchSettings(options: TestOptions, isNative: boolean) {
+  const {
+    faults,
+    ignore = [],
+    settle = settleDefaults[isNative ? 'real' : 'simulated'],
+    ...others
+  } = options;
+  requireDuration('--settle', settle);
+  const invalid = ignore.find((rule) => !isIgnoreRule(rule));
+  if (invalid !== undefined)
+    throw usageError(
+      `invalid --ignore ${JSON.stringify(invalid)}: expected KIND[/NAME][:FIELD], such as Database:status.history`,
+    );
+  return {
+    seed: parseSeed(options.seed ?? '1'),
+    seeds: seedsIn(
+      parseSeeds(
+        options.seeds ?? (options.minutes === undefined ? randomSeedsDefault : undefined),
+        undefined,
+      ),
+    ),
+    strategies: parseStrategies(faults),
+    nodes: options.nodes === undefined ? undefined : integerOption('--nodes', options.nodes, 1, nodesMax),
+    settleMillis: Math.round(durationMillis(settle)),
+    waitMillis: Math.round(durationMillis(parseSettings(others).wait)),
+    ignore,
+    failFast: options.failFast === true,
+  };
+}
+
+function loadTest(
+  program: string,
+  input: ApplicationInput,
+  options: TestOptions,
+): { readonly test: ControllerTest; readonly notices: readonly string[] } {
+  const { catalog, notices } = input.load(options.namespace, { hasControllers: true });
+  const placed = placeController(catalog.versions, options);
+  if (!placed.ok) throw usageError(placed.error);
+  const { objects, notice, ...identity } = placed.value;
+  const resources = catalog.versions.filter(({ resource }) => resource.isCustom === true);
+  if (resources.length === 0 && options.changes === undefined)
+    throw usageError(
+      'the manifests have no custom resource for the controller to act on; add a sample, or use --changes',
+    );
+  const changes =
+    options.changes === undefined
+      ? defaultChanges(resources)
+      : loadChanges(options.changes, catalog, options.namespace);
+  const controller = {
+    name: 'controller',
+    program,
+    args: options.controllerArg ?? [],
+    env: parseEnvironment(options.controllerEnv),
+    ...identity,
+  };
+  return {
+    test: {
+      controller,
+      objects,
+      changes: [...(resources.length > 0 ? [creationOf(resources)] : []), ...changes],
+      behaviours: options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog),
+    },
+    notices: [...notices, ...(notice === undefined ? [] : [notice])],
+  };
+}
+
+function loadChanges(file: string, catalog: ObjectCatalog, namespace: string | undefined): readonly Change[] {
+  const text = existsSync(file) && statSync(file).isFile() ? readInput(file) : undefined;
+  if (text === undefined)
+    throw usageError(`invalid --changes ${JSON.stringify(file)}: expected the path of a YAML file`);
+  const parsed = parseChanges(
+    text,
+    file,
+    catalog,
+    (path) => (isAbsolute(path) ? path : join(dirname(file), path)),
+    namespace,
+  );
+  if (!parsed.ok) throw usageError(parsed.error);
+  return parsed.value;
+}
+
+async function openNative(test: ControllerTest, jobs: number): Promise<Executor> {
+  const { openNativeExecutor } = await import('../../../../sim/live/native/native-executor.ts');
+  const prepared = prepareTest(test);
+  return openNativeExecutor(
+    test,
+    {
+      install: (cluster) => installObjects(prepared, cluster),
+      run: (request, cluster) => runPlan(prepared.changes, request, cluster),
+    },
+    jobs,
+  );
+}
+
+function progressPrinter(): (text: string) => void {
+  let printedAt = -Infinity;
+  return (text) => {
+    if (performance.now() - printedAt < progressIntervalMillis) return;
+    printedAt = performance.now();
+    process.stderr.write(`${text}\n`);
+  };
+}
+
+function renderSearch(report: SearchReport): string {
+  const { notices, ignored, findings, changes, verdict } = report;
+  const more = ignored.length - ignoredShownMax;
+  const ignoredText = `${ignored.slice(0, ignoredShownMax).join(', ')}${more > 0 ? ` and ${more} more (--json lists all)` : ''}`;
+  const notes = [
+    ...notices,
+    ...(ignored.length > 0 ? [`not compared, because fault-free runs differ there: ${ignoredText}`] : []),
+  ];
+  const paragraphs = [
+    notes.map((text) => `note: ${text}`),
+    ...findings.map((finding) => [
+      `${stdoutColors.red('✘')} ${finding.type}: ${finding.message}`,
+      ...findingLines(finding, changes).map((line) => `  ${line}`),
+    ]),
+    [`${verdictText({ verdict: verdict === 'passed' ? verdict : 'failed' })}  ${summaryText(report)}`],
+  ];
+  return `${paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')}\n`;
+}
