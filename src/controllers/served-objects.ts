@@ -10,6 +10,8 @@ import type { ControllerTiming } from './timing.ts';
 import { isRequestError } from './request-error.ts';
 
 const discoveryMillisDefault = 30_000;
+/** The time from a new CustomResourceDefinition to the discovery of its resource. */
+const definitionsMillis = 500;
 /** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
 const syncMillisMax = 30_000;
 /** Resources that are not cached. Events are numerous and short-lived, and never own anything. */
@@ -58,6 +60,9 @@ export class ServedObjects {
    */
   readonly #refs = new Map<KindName, ServedRef>();
 
+  /** Aborted to run discovery before its time. */
+  #pause = new AbortController();
+
   constructor(client: ApiClient, platform: Platform, informers: Informers, timing: ControllerTiming) {
     this.#client = client;
     this.#platform = platform;
@@ -88,10 +93,12 @@ export class ServedObjects {
     return monitor?.informer.lister.get(key);
   }
 
-  /** Runs discovery periodically and updates the informers, until `signal` aborts. */
+  /** Runs discovery periodically and after a new definition, and updates the informers, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
     if (this.#handlers.length === 0) return;
+    signal.addEventListener('abort', () => this.#pause.abort());
     while (!signal.aborted) {
+      const pause = (this.#pause = new AbortController());
       let pauseMillis = this.#timing.discoveryMillis ?? discoveryMillisDefault;
       try {
         this.#syncMonitors((await discoverResources(this.#client)).served);
@@ -100,7 +107,9 @@ export class ServedObjects {
         else this.#platform.containment.contain('background-task', error, { task: 'discovery' });
         pauseMillis = this.#timing.informerBackoff.baseMillis;
       }
-      await this.#platform.clock.sleep(pauseMillis, signal);
+      await this.#platform.clock.sleep(pauseMillis, pause.signal);
+      // Definitions are usually installed together.
+      if (pause.signal.aborted) await this.#platform.clock.sleep(definitionsMillis, signal);
     }
     for (const { stop } of this.#monitors.values()) stop.abort();
   }
@@ -152,6 +161,8 @@ export class ServedObjects {
       updated: (before, object) => this.#notify(object, (handler) => handler.changed?.(before, object)),
       deleted: (object) => this.#notify(object, (handler) => handler.deleted?.(object)),
     });
+    if (ref.resource === 'customresourcedefinitions')
+      informer.addHandler({ added: () => this.#pause.abort() });
     if (shared === undefined) void informer.run(stop.signal);
   }
 

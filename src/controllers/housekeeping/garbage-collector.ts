@@ -14,6 +14,7 @@ import { OwnedObjects } from './owned-objects.ts';
 const workers = 5;
 /** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
 const absentMax = 500;
+const unknownOwnerRetryMillis = 10_000;
 
 /**
  * Deletes objects whose owners are gone (background deletion), and processes the orphan and
@@ -74,8 +75,10 @@ class GarbageCollector {
     }
   }
 
-  #enqueue(object: ApiObject): void {
-    this.#queue.add(`${kindNameOf(object)} ${keyOf(object)}`);
+  #enqueue(object: ApiObject, delayMillis?: number): void {
+    const key = `${kindNameOf(object)} ${keyOf(object)}`;
+    if (delayMillis === undefined) this.#queue.add(key);
+    else this.#queue.addAfter(key, delayMillis);
   }
 
   /** `key` consists of the kind, its group and the object's key, as in `Pod. default/web-1`. */
@@ -100,6 +103,8 @@ class GarbageCollector {
     if (ownerReferences.length === 0) return;
     const states: OwnerState[] = [];
     for (const owner of ownerReferences) states.push(await this.#stateOf(owner, namespace));
+    // The owner may be gone before its kind is discovered, and then no event reports that.
+    if (states.includes('unknown')) this.#enqueue(object, unknownOwnerRetryMillis);
     const decision = decideDependent(object, states, this.#owned.of(object));
     if (decision.action === 'keep') return;
     if (decision.action === 'setOwners') return this.#setOwners(object, decision.ownerReferences);
