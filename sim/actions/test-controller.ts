@@ -6,7 +6,6 @@ import { changeActions, prepareChanges, type PreparedChange } from '../controlle
 import { runPlan, symptomsOf } from '../controller-test/run/run-plan.ts';
 import type { RunRecord, RunRequest } from '../controller-test/run/run-record.ts';
 import { GuestError } from '../guests/guest-error.ts';
-import type { Guest } from '../guests/scenario-guest.ts';
 import {
   objectSchema,
   ScenarioError,
@@ -18,6 +17,8 @@ import { heal } from './heal.ts';
 import { network } from './network.ts';
 import { reset } from './reset.ts';
 import { clock } from './clock.ts';
+
+type Guest = NonNullable<ReturnType<SimulationContext['guests']['get']>>;
 
 export interface ControllerStep<C = Change> extends RunRequest {
   readonly controller: string;

@@ -5,8 +5,6 @@ import type { RunRequest } from './run/run-record.ts';
 
 const zones = ['a', 'b', 'c'];
 const capacity = { cpu: '256', memory: '1024Gi', 'ephemeral-storage': '1024Gi' };
-/** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
-const stopDefault = '500ms';
 
 /** Returns the scenario that simulates one run. */
 export function testScenario(test: ControllerTest, request: RunRequest): RawScenario {
@@ -24,7 +22,7 @@ export function testScenario(test: ControllerTest, request: RunRequest): RawScen
       timing: 'default',
     },
     objects: test.objects,
-    behaviours: [...test.behaviours, { image: '*', stop: stopDefault }],
+    behaviours: test.behaviours,
     controllers: [{ name, program, args, env, ...(image === undefined ? { serviceAccount } : { image }) }],
     timeline: [{ at: '+0s', 'test-controller': step }],
     expect: { always: [] },

@@ -8,7 +8,6 @@ package controller
 
 import (
 	"context"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -87,7 +86,7 @@ func (r *DatabaseReconciler) addFinalizer(ctx context.Context, db *examplev1.Dat
 func (r *DatabaseReconciler) syncMembers(ctx context.Context, db *examplev1.Database) error {
 	members := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: db.Namespace, Name: db.Name + "-members"}}
 	_, err := controllerutil.CreateOrUpdate(ctx, r.Client, members, func() error {
-		members.Data = map[string]string{"members": strings.Join(memberNames(db), ",")}
+		members.Data = map[string]string{"members": membersOf(db)}
 		return controllerutil.SetControllerReference(db, members, r.Scheme())
 	})
 	return err

@@ -23,12 +23,12 @@ func labelsOf(db *examplev1.Database) map[string]string {
 	return map[string]string{nameLabel: db.Name, uidLabel: string(db.UID)}
 }
 
-func memberNames(db *examplev1.Database) []string {
+func membersOf(db *examplev1.Database) string {
 	names := make([]string, db.Spec.Replicas)
 	for i := range names {
 		names[i] = fmt.Sprintf("%s-%d", db.Name, i)
 	}
-	return names
+	return strings.Join(names, ",")
 }
 
 func newStatefulSet(db *examplev1.Database) *appsv1.StatefulSet {

@@ -54,6 +54,8 @@ import {
 } from './test-options.ts';
 
 const randomSeedsDefault = '1..20';
+/** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
+const stopDefault = '500ms';
 const nodesMax = 50;
 const progressIntervalMillis = 10_000;
 const ignoredShownMax = 3;
@@ -185,7 +187,10 @@ function loadTest(
       controller,
       objects,
       changes: [...(resources.length > 0 ? [creationOf(resources)] : []), ...changes],
-      behaviours: options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog),
+      behaviours: [
+        ...(options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog)),
+        { image: '*', stop: stopDefault },
+      ],
     },
     notices: [...notices, ...(notice === undefined ? [] : [notice])],
   };
