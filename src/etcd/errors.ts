@@ -56,6 +56,11 @@ const mvccErrors: Record<MvccErrorCode, readonly [GrpcCode, string]> = {
   'lease-ttl-too-large': ['out-of-range', 'etcdserver: too large lease TTL'],
 };
 
+/** Returns the error for a cancelled call. The client has gone and never receives it. */
+export function canceledError(): EtcdError {
+  return new EtcdError('canceled', 'context canceled');
+}
+
 /** Converts an mvcc error code to the error that etcd returns. */
 export function fromMvccError(code: MvccErrorCode): EtcdError {
   return new EtcdError(...mvccErrors[code]);

@@ -92,6 +92,8 @@ export const rareBranches = {
   'snapshot.refuse': 0.05,
   /** Makes a watch fall behind, so that it must catch up from the store. */
   'watch.behind': 0.05,
+  /** Runs a range, a delete or a hash in tiny slices, with other events between them. */
+  'store.tiny-slices': 0.25,
   /** Checkpoints the remaining TTL of every lease. */
   'lease.checkpoint': 0.25,
   /** Transfers leadership to another voter. */

@@ -114,7 +114,7 @@ export const keyspaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/etcd/member/lease-tracker.ts',
-        find: '    await this.#options.confirmLeadership();\n    for (;;) {',
+        find: '    await this.#options.confirmLeadership(id);\n    for (;;) {',
         replace: '    for (;;) {',
       },
     ],

@@ -1,6 +1,8 @@
 import { assert } from '../../base/assert.ts';
+import type { Result } from '../../base/result.ts';
+import { decodedKvs } from '../../mvcc/kv-format.ts';
 import { checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
-import { noLease, type LeaseId, type RangeRequest } from '../../mvcc/types.ts';
+import { noLease, type LeaseId, type MvccError, type RangeRequest } from '../../mvcc/types.ts';
 import type {
   EtcdClient,
   MemberStatus,
@@ -13,6 +15,7 @@ import type {
 import { fromMvccError } from '../errors.ts';
 import type { Member } from '../member/member.ts';
 import type { Applied, Request } from '../member/request.ts';
+import { awaitRead, type StoreRead } from '../member/sliced-reads.ts';
 
 /** The minimum lease TTL: 1.5 election timeouts, rounded up (etcd's minTTL with default settings). */
 const ttlSecondsMin = 2;
@@ -27,9 +30,7 @@ export class LocalEtcdClient implements EtcdClient {
 
   async range(request: RangeRequest & ReadOptions): ReturnType<EtcdClient['range']> {
     if (request.serializable !== true) await this.#member.linearizableRead();
-    const result = this.#member.store.range(request);
-    if (!result.ok) throw fromMvccError(result.error.code);
-    return { ...result.value, header: this.#member.header() };
+    return await this.#read((store, budget) => store.rangeInSlices(request, decodedKvs, budget));
   }
 
   async put(request: Parameters<EtcdClient['put']>[0]): ReturnType<EtcdClient['put']> {
@@ -48,9 +49,7 @@ export class LocalEtcdClient implements EtcdClient {
     if (isReadOnly(request)) {
       await this.#member.linearizableRead();
       // A read-only txn changes nothing, so it runs on the local store without a log entry.
-      const result = this.#member.store.txn(request);
-      if (!result.ok) throw fromMvccError(result.error.code);
-      return { ...result.value, header: this.#member.header() };
+      return await this.#read((store, budget) => store.txnInSlices(request, decodedKvs, budget));
     }
     return this.#toResponse(await this.#member.propose({ type: 'txn', request }));
   }
@@ -81,6 +80,17 @@ export class LocalEtcdClient implements EtcdClient {
 
   async status(): Promise<MemberStatus> {
     return this.#member.status();
+  }
+
+  /** Runs a sliced read. The header has the revision at which it started. */
+  #read<T>(start: StoreRead<Result<T, MvccError>>): Promise<T & { readonly header: ResponseHeader }> {
+    const member = this.#member;
+    return awaitRead(member, function* (store, budget) {
+      const header = member.header();
+      const result = yield* start(store, budget);
+      if (!result.ok) throw fromMvccError(result.error.code);
+      return { ...result.value, header };
+    });
   }
 
   #toResponse<R extends Request>(

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/assert.ts';
 import { err, ok, type Result } from '../../base/result.ts';
+import type { LeaseKeys } from '../../mvcc/auth/permission-check.ts';
 import type { MvccError } from '../../mvcc/types.ts';
 import type { Entry, Index } from '../../raft/types.ts';
 import {
@@ -23,7 +24,7 @@ export function apply(
   auth: RequestAuth | undefined,
   { index, term: raftTerm }: Pick<Entry, 'index' | 'term'>,
 ): Result<Applied, EtcdError> {
-  const rejection = checkAllowed(state, request, auth);
+  const rejection = checkAllowed(state, request, auth, state.store);
   if (rejection !== undefined) return err(rejection);
   const result = dispatch(state, request, index);
   return result.ok ? ok({ response: result.value, revision: state.store.revision, raftTerm }) : result;
@@ -33,15 +34,16 @@ export function apply(
  * Returns the error if an alarm or a missing permission forbids the request at apply time (etcd's corrupt,
  * quota and auth appliers).
  */
-function checkAllowed(
-  { alarms, auth: users, store }: StateMachine,
+export function checkAllowed(
+  { alarms, auth: users }: StateMachine,
   request: Request,
   auth: RequestAuth | undefined,
+  leases: LeaseKeys,
 ): EtcdError | undefined {
   // Alarm requests are always allowed, so that an alarm can be disarmed.
   if (request.type === 'alarm' || isInternal(request)) return undefined;
   if (alarms.raised('corrupt') && touchesData(request)) return corruptError();
-  const denied = users.checkRequest(request, auth, store);
+  const denied = users.checkRequest(request, auth, leases);
   if (denied !== undefined) return fromAuthError(denied);
   return alarms.raised('nospace') && consumesQuota(request) ? noSpaceError() : undefined;
 }

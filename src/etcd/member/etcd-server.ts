@@ -2,13 +2,15 @@ import type { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Lease } from '../../mvcc/lessor.ts';
-import type { LeaseId, Revision } from '../../mvcc/types.ts';
+import type { KvFormat } from '../../mvcc/kv-format.ts';
+import type { KvList, LeaseId, Revision } from '../../mvcc/types.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Index, MemberId, Term } from '../../raft/types.ts';
 import type { Alarm } from '../storage/alarms.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import type { Applied, Request, RequestAuth } from './request.ts';
+import type { Cancellable, StoreRead } from './sliced-reads.ts';
 
 /**
  * The interface that the services use to reach a member (etcd's EtcdServer). All state read through it is
@@ -52,6 +54,12 @@ export interface EtcdServer {
   linearizableRead(): Promise<void>;
   /** Like `linearizableRead`, with callbacks instead of a promise. May call back synchronously. */
   whenReadable(done: Done<void>): void;
+
+  /**
+   * Runs a read of the local store in slices, so that it does not block the member. Calls exactly one
+   * callback, possibly synchronously. If `call` is cancelled, the read stops and fails.
+   */
+  read<T>(start: StoreRead<T>, done: Done<T>, call?: Cancellable): void;
 
   watch(request: WatchRequest, events: WatchEvents): Watch;
 
@@ -97,6 +105,7 @@ export interface EtcdServer {
    */
   hashKv(
     revision: number,
+    call?: Cancellable,
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }>;
   /** Returns a consistent view of the applied state, for the Snapshot RPC. The caller closes it. */
   view(): BackendView;
@@ -107,6 +116,8 @@ export interface EtcdServer {
 export interface ProposeOptions {
   readonly auth?: RequestAuth | undefined;
   readonly encoded?: Uint8Array;
+  /** The form of the lists of kvs in a large response. By default, and in a small one, they are decoded. */
+  readonly format?: KvFormat<KvList> | undefined;
 }
 
 export interface Done<T> {

@@ -1,21 +1,24 @@
-import type { Store } from '../../mvcc/store.ts';
+import { type Deferred, deferred } from '../../base/deferred.ts';
 import type { Revision } from '../../mvcc/types.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { fromMvccError, stoppedError } from '../errors.ts';
+import { fromMvccError } from '../errors.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
+import type { EtcdServer } from './etcd-server.ts';
+import type { StoreRead } from './sliced-reads.ts';
 
 /** The number of records processed before yielding to other work. */
 const recordsPerScrub = 2000;
-const recordsPerHashStep = 5000;
+/** How often scrubbing checks whether a sliced write has ended, before which it must not commit. */
+const blockedScrubMillis = 1;
 
-/**
- * Runs the tasks that scan a member's whole history in batches: scrubbing after a compaction, and hashing.
- */
+/** Scrubs a member's history in batches after a compaction. */
 export class HistoryTasks {
   readonly #clock: Clock;
   /** Returns the current state machine. A leader's snapshot may replace it between two batches. */
   readonly #state: () => StateMachine;
   #scrubbing: Promise<void> | undefined;
+  /** Set while the state machine is being replaced. */
+  #resumed: Deferred<void> | undefined;
   #stopped = false;
 
   constructor(clock: Clock, state: () => StateMachine) {
@@ -35,49 +38,47 @@ export class HistoryTasks {
     return this.#scrubbing ?? Promise.resolve();
   }
 
-  /** Implements EtcdServer.hashKv. @throws EtcdError */
-  async hashKv(
-    revision: number,
-  ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }> {
-    for (;;) {
-      const store = this.#store;
-      const started = store.hashKv(revision);
-      if (!started.ok) throw fromMvccError(started.error.code);
-      const run = started.value;
-      try {
-        while (run.step(recordsPerHashStep)) {
-          await this.#clock.sleep(0);
-          if (this.#stopped) throw stoppedError();
-        }
-        // A compaction or a snapshot during the scan invalidates the hash, so start again.
-        if (store !== this.#store || Math.max(0, run.compactRevision) !== store.compactRevision) continue;
-        return {
-          hash: run.hash,
-          compactRevision: run.compactRevision,
-          hashRevision: run.revision as Revision,
-        };
-      } finally {
-        run.close();
-      }
-    }
+  suspend(): void {
+    if (!this.#stopped) this.#resumed ??= deferred();
+  }
+
+  resume(): void {
+    this.#resumed?.resolve();
+    this.#resumed = undefined;
   }
 
   stop(): void {
     this.#stopped = true;
-  }
-
-  get #store(): Store {
-    return this.#state().store;
+    this.resume();
   }
 
   async #scrubAll(): Promise<void> {
-    for (;;) {
-      await this.#clock.sleep(0);
+    for (let pauseMillis = 0; ;) {
+      await this.#clock.sleep(pauseMillis);
+      while (this.#resumed !== undefined) await this.#resumed.promise;
       if (this.#stopped) return;
-      const more = this.#store.scrub(recordsPerScrub);
-      this.#state().commit();
+      const state = this.#state();
+      pauseMillis = state.store.isWriting ? blockedScrubMillis : 0;
+      if (pauseMillis > 0) continue;
+      const more = state.store.scrub(recordsPerScrub);
+      state.commit();
       if (!more) return;
-      await this.#state().backend.drained();
+      await state.backend.drained();
     }
   }
+}
+
+/** Returns the read that implements EtcdServer.hashKv. */
+export function hashKvRead(revision: number): StoreRead<Awaited<ReturnType<EtcdServer['hashKv']>>> {
+  return function* (store, budget) {
+    const started = store.hashKv(revision);
+    if (!started.ok) throw fromMvccError(started.error.code);
+    const run = started.value;
+    try {
+      while (run.runSlice(budget)) yield;
+      return { hash: run.hash, compactRevision: run.compactRevision, hashRevision: run.revision as Revision };
+    } finally {
+      run.close();
+    }
+  };
 }

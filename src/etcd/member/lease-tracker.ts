@@ -19,10 +19,11 @@ export interface LeaseTrackerOptions {
   readonly faults?: FaultPoints;
   /**
    * Confirms with a quorum that this member is still the leader (etcd's ensureLeadership, etcd#15247).
+   * It also waits until the committed entries are applied, unless they cannot affect the lease `renewed`.
    *
    * @throws EtcdError
    */
-  readonly confirmLeadership: () => Promise<void>;
+  readonly confirmLeadership: (renewed?: LeaseId) => Promise<void>;
   /**
    * Appends the revocation to this leader's own log, or rejects. It must not be forwarded to another leader.
    */
@@ -72,6 +73,11 @@ export class LeaseTracker {
     if (this.#leading) this.#expiry.granted(id, ttlSeconds, this.#now());
   }
 
+  /** Reports whether this member leads and tracks the lease. */
+  has(id: LeaseId): boolean {
+    return this.#expiry.remainingMillis(id, this.#now()) !== undefined;
+  }
+
   revoked(id: LeaseId): void {
     if (this.#leading) this.#expiry.revoked(id);
   }
@@ -83,7 +89,7 @@ export class LeaseTracker {
    * @throws EtcdError
    */
   async renew(id: LeaseId): Promise<number> {
-    await this.#options.confirmLeadership();
+    await this.#options.confirmLeadership(id);
     for (;;) {
       if (!this.#leading) throw noLeaderError();
       await this.#clearCheckpoint(id);

@@ -6,6 +6,7 @@ import type { LeaseOperation, PeerRequests } from '../peer/requests.ts';
 import type { MemberContext } from './context.ts';
 import type { EtcdServer } from './etcd-server.ts';
 import { LeaseTracker } from './lease-tracker.ts';
+import type { PendingRevocations } from './pending-revocations.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Request } from './request.ts';
 
@@ -20,7 +21,13 @@ export class MemberLeases {
   readonly #raft: RaftDriver;
   readonly #peerRequests: PeerRequests;
 
-  constructor(context: MemberContext, server: EtcdServer, raft: RaftDriver, peerRequests: PeerRequests) {
+  constructor(
+    context: MemberContext,
+    server: EtcdServer,
+    raft: RaftDriver,
+    peerRequests: PeerRequests,
+    revocations: PendingRevocations,
+  ) {
     const { platform, metrics } = context;
     this.#context = context;
     this.#server = server;
@@ -29,7 +36,15 @@ export class MemberLeases {
     this.tracker = new LeaseTracker({
       clock: platform.clock,
       faults: platform.faults,
-      confirmLeadership: () => server.linearizableRead(),
+      // Renewals go on while a large write is applied, so that it does not make leases expire.
+      confirmLeadership: (renewed) =>
+        new Promise((resolve, reject) => {
+          raft.whenReadable(
+            { ok: resolve, failed: reject },
+            (index) =>
+              renewed !== undefined && this.tracker.has(renewed) && !revocations.mayRevoke(renewed, index),
+          );
+        }),
       revoke: (id) => {
         metrics.leasesExpired.add();
         return this.#proposeAsLeader({ type: 'lease-revoke', id });

@@ -14,7 +14,11 @@ const retryMillis = 500;
  */
 const sweepMillis = 250;
 
+/** Reports whether the unapplied entries up to `index` cannot change the result of a read. */
+export type IsUnaffected = (index: Index) => boolean;
+
 interface Waiter {
+  readonly isUnaffected: IsUnaffected | undefined;
   readonly done: Done<void>;
   readonly deadlineMillis: number;
 }
@@ -70,13 +74,17 @@ export class LinearizableReads {
   }
 
   /** Calls `done.ok` once the local state includes every write acknowledged before this call. */
-  wait(done: Done<void>): void {
+  wait(done: Done<void>, isUnaffected?: IsUnaffected): void {
     if (this.#waiting >= waitingMax) {
       done.failed(tooManyRequestsError());
       return;
     }
     this.#waiting++;
-    this.#queued.push({ done, deadlineMillis: this.#clock.monotonicMillis() + this.#timeoutMillis });
+    this.#queued.push({
+      done,
+      isUnaffected,
+      deadlineMillis: this.#clock.monotonicMillis() + this.#timeoutMillis,
+    });
     this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#checkDeadlines());
   }
 
@@ -116,6 +124,19 @@ export class LinearizableReads {
       this.#waiting -= waiters.length;
       for (const { done } of waiters) done.ok();
     }
+  }
+
+  /** Completes the confirmed reads that need not wait for their index. Called while applying is paused. */
+  serveUnaffected(): void {
+    const served: Waiter[] = [];
+    for (const batch of this.#confirmed) {
+      const remaining: Waiter[] = [];
+      for (const waiter of batch.waiters)
+        (waiter.isUnaffected?.(batch.index!) === true ? served : remaining).push(waiter);
+      batch.waiters = remaining;
+    }
+    this.#waiting -= served.length;
+    for (const { done } of served) done.ok();
   }
 
   failAll(error: () => EtcdError): void {

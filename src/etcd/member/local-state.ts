@@ -4,6 +4,7 @@ import type { DurableLog } from '../storage/durable-log.ts';
 import { StateMachine } from '../storage/state-machine.ts';
 import type { MemberContext } from './context.ts';
 import { HistoryTasks } from './history-tasks.ts';
+import { SlicedReads } from './sliced-reads.ts';
 import { MemberWatches } from './watches.ts';
 
 /**
@@ -14,6 +15,7 @@ export class LocalState {
   readonly log: DurableLog;
   readonly watches: MemberWatches;
   readonly history: HistoryTasks;
+  readonly reads: SlicedReads;
   /** The Raft configuration as of the last applied entry. */
   confState: ConfState;
   /** The index at which the log was last truncated. */
@@ -30,6 +32,7 @@ export class LocalState {
     this.confState = this.#machine.applied.confState;
     this.watches = new MemberWatches(context.platform, this.#machine.store);
     this.history = new HistoryTasks(context.platform.clock, () => this.#machine);
+    this.reads = new SlicedReads(context.platform, () => this.#machine.store);
   }
 
   get machine(): StateMachine {
@@ -52,12 +55,21 @@ export class LocalState {
     return backend;
   }
 
+  /** Closes the backend before `replace`. Sliced reads and scrubbing wait until then. */
+  closeForReplacement(): Promise<void> {
+    this.reads.suspend();
+    this.history.suspend();
+    return this.#machine.backend.close();
+  }
+
   /** Switches to the backend of an installed snapshot. Watches resume from their current revisions. */
   replace(backend: Backend, metadata: SnapshotMetadata): void {
     this.#machine = new StateMachine(backend);
     this.confState = metadata.confState;
     this.snapshotIndex = metadata.index;
     this.watches.move(this.#machine.store);
+    this.reads.resume();
+    this.history.resume();
   }
 
   #monitor(backend: Backend): void {

@@ -1,9 +1,14 @@
 import { assert } from '../../base/assert.ts';
-import { ok } from '../../base/result.ts';
+import { type Deferred, deferred } from '../../base/deferred.ts';
+import { ok, type Result } from '../../base/result.ts';
+import { discardedKvs } from '../../mvcc/kv-format.ts';
+import { costs, type Sliced } from '../../mvcc/slices.ts';
+import type { KvList } from '../../mvcc/types.ts';
+import type { Timer } from '../../platform/clock.ts';
 import { decodeConfChange } from '../../raft/conf-change.ts';
 import type { Ready } from '../../raft/ready.ts';
 import type { Entry, Snapshot } from '../../raft/types.ts';
-import { fromMembershipError } from '../errors.ts';
+import { type EtcdError, fromMembershipError } from '../errors.ts';
 import type { ConfChanges } from '../membership/conf-changes.ts';
 import { MemberRemovedError } from '../storage/data-directory.ts';
 import { apply } from './applier.ts';
@@ -13,7 +18,9 @@ import type { LeaseTracker } from './lease-tracker.ts';
 import type { LocalState } from './local-state.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';
-import type { Request } from './request.ts';
+import type { Applied, Request } from './request.ts';
+import { SlicePacer } from './slice-pacer.ts';
+import { applyInSlices, needsSlices } from './sliced-applier.ts';
 import type { Transport } from './transport.ts';
 import type { VersionMonitor } from './version-monitor.ts';
 
@@ -36,23 +43,105 @@ export interface LogApplierParts {
 export class LogApplier {
   readonly #context: MemberContext;
   readonly #parts: LogApplierParts;
+  /** All batches share its slices, so that a backlog of small entries also pauses. */
+  readonly #pacer = new SlicePacer();
+  /** The batches that are not fully applied, oldest first. Raft limits their size (committedBytesMax). */
+  readonly #batches: { readonly operation: Sliced<void>; readonly done: () => void }[] = [];
+  #nextSlice: Timer | undefined;
+  /** Set while a snapshot waits for the batches before it. */
+  #idle: Deferred<void> | undefined;
+  /** The last applied entry, if the backend has not been committed since. */
+  #uncommitted: Entry | undefined;
 
   constructor(context: MemberContext, parts: LogApplierParts) {
     this.#context = context;
     this.#parts = parts;
   }
 
-  /** Applies a non-empty batch of committed entries in one backend commit. */
-  applyEntries(entries: readonly Entry[]): void {
-    const { platform, options, metrics } = this.#context;
+  /**
+   * Applies a non-empty batch of committed entries after all earlier batches, and then calls `done`. That is
+   * at once, unless the slice is used up.
+   */
+  applyEntries(entries: readonly Entry[], done: () => void): void {
+    this.#batches.push({ operation: this.#applyBatch(entries), done });
+    if (this.#batches.length > 1) return;
+    this.#context.metrics.beginApplying();
+    this.#runSlice();
+  }
+
+  /** Abandons the unapplied entries. A paused write was never committed, so a restart applies it again. */
+  stop(): void {
+    this.#nextSlice?.cancel();
+    this.#idle?.resolve();
+  }
+
+  #runSlice(): void {
+    const { platform, lifecycle } = this.#context;
+    for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
+      if (batch.operation.next().done !== true) {
+        if (lifecycle.stopped) return;
+        this.#parts.raft.reads.serveUnaffected();
+        this.#nextSlice = platform.clock.setTimer(this.#pacer.pauseMillis, () => {
+          this.#pacer.startSlice();
+          this.#runSlice();
+          this.#parts.raft.queueDrive();
+        });
+        return;
+      }
+      this.#batches.shift();
+      batch.done();
+    }
+    this.#idle?.resolve();
+    this.#idle = undefined;
+  }
+
+  /** The backend is committed at the end of the batch and before every pause, but never inside an entry. */
+  *#applyBatch(entries: readonly Entry[]): Sliced<void> {
+    const { platform, id, options } = this.#context;
+    const { state, raft } = this.#parts;
+    const { budget } = this.#pacer;
+    for (const entry of entries) {
+      if (budget.isSpent) {
+        this.#commit();
+        yield;
+      }
+      budget.spend(costs.change + entry.data.length * costs.byte);
+      if (entry.type === 'conf-change') this.#applyConfChange(entry);
+      else if (entry.data.length === 0) this.#applyTermStart(entry);
+      else {
+        const proposal = decodeProposal(entry.data);
+        const { incarnation, sequence, auth, request } = proposal;
+        if (needsSlices(state.machine, request)) {
+          // If this entry pauses, views of the backend must have everything before it.
+          this.#commit();
+          this.#pacer.injectTinySlices(platform.faults);
+          const own = incarnation === raft.incarnation ? raft.proposals.beginApplying(sequence) : undefined;
+          this.#applied(
+            proposal,
+            yield* applyInSlices(state.machine, request, auth, entry, own ?? discardedKvs, budget),
+          );
+        } else {
+          this.#applied(proposal, apply(state.machine, request, auth, entry));
+        }
+      }
+      state.machine.advance(entry, state.confState);
+      this.#uncommitted = entry;
+      options.observer?.applied(id, entry, state.machine.store, state.confState);
+    }
+    this.#commit();
+  }
+
+  /** Commits the entries that were applied since the last commit, and releases what waited for them. */
+  #commit(): void {
+    const last = this.#uncommitted;
+    if (last === undefined) return;
+    this.#uncommitted = undefined;
+    const { platform, options } = this.#context;
     const { state, raft } = this.#parts;
     const { faults } = platform;
-    metrics.beginApplying();
-    for (const entry of entries) this.#applyEntry(entry);
     faults.reach('apply.before-commit');
     state.machine.commit();
     faults.reach('apply.after-commit');
-    const last = entries.at(-1)!;
     raft.proposals.termApplied(last.term);
     raft.reads.applied(last.index);
     state.watches.progress();
@@ -66,9 +155,13 @@ export class LogApplier {
     const { platform, id, options, lifecycle } = this.#context;
     const { state, raft, transport, version } = this.#parts;
     const { metadata } = snapshot;
+    if (this.#batches.length > 0 && !lifecycle.stopped) {
+      await (this.#idle ??= deferred()).promise;
+      if (lifecycle.stopped) return;
+    }
     assert(metadata.index > state.appliedIndex, 'snapshot must be ahead of the applied index');
     const backend = transport.snapshots.take(metadata.index);
-    await state.machine.backend.close();
+    await state.closeForReplacement();
     platform.faults.reach('snapshot.install.before-log');
     await state.log.install(metadata, ready.hardState);
     if (ready.entries.length > 0) await state.log.append(ready.entries, undefined, true);
@@ -87,21 +180,13 @@ export class LogApplier {
     await this.#parts.raft.disk.idle();
   }
 
-  #applyEntry(entry: Entry): void {
-    const { id, options } = this.#context;
-    const { state } = this.#parts;
-    if (entry.type === 'conf-change') this.#applyConfChange(entry);
-    else if (entry.data.length === 0) this.#applyTermStart(entry);
-    else this.#applyProposal(entry);
-    state.machine.advance(entry, state.confState);
-    options.observer?.applied(id, entry, state.machine.store, state.confState);
-  }
-
-  #applyProposal(entry: Entry): void {
+  /** Carries out the local effects of a proposal that was just applied. */
+  #applied(
+    { incarnation, sequence, request }: ReturnType<typeof decodeProposal>,
+    result: Result<Applied<Request, KvList>, EtcdError>,
+  ): void {
     const { platform, metrics } = this.#context;
     const { state, raft, leases } = this.#parts;
-    const { incarnation, sequence, auth, request } = decodeProposal(entry.data);
-    const result = apply(state.machine, request, auth, entry);
     metrics.applied(request.type, result.ok);
     if (result.ok) this.#afterSuccess(request);
     // The lease survives the revocation if the caller may not write its keys.

@@ -43,14 +43,17 @@ import { ClusterAdmin } from './cluster-admin.ts';
 import { Lifecycle, type MemberContext } from './context.ts';
 import { CorruptionCheck } from './corruption-check.ts';
 import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
+import { hashKvRead } from './history-tasks.ts';
 import { MemberMetrics } from './member-metrics.ts';
 import { MemberLeases } from './leases.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';
 import { withDefaults, type MemberOptions, type ResolvedOptions } from './options.ts';
+import { PendingRevocations } from './pending-revocations.ts';
 import { purgeCompactedData } from './purge.ts';
 import { RaftDriver, type ReadyHandler } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
+import { awaitRead, type Cancellable, type StoreRead } from './sliced-reads.ts';
 import { Transport, type TransportHandler } from './transport.ts';
 import { VersionMonitor } from './version-monitor.ts';
 
@@ -139,7 +142,13 @@ export class Member implements EtcdServer {
     this.#state = new LocalState(context, startup.log, startup.backend);
     this.#raft = new RaftDriver(context, this.#state, this.#readyHandler());
     this.#transport = new Transport(context, this.#state, this.#raft, startup, this.#transportHandler());
-    this.#leases = new MemberLeases(context, this, this.#raft, this.#transport.requests);
+    this.#leases = new MemberLeases(
+      context,
+      this,
+      this.#raft,
+      this.#transport.requests,
+      new PendingRevocations(this.#state),
+    );
     this.#admin = new ClusterAdmin(context, this, this.#state, this.#raft, this.#transport);
     this.#version = new VersionMonitor(context, this, this.#state, this.#transport.peers);
     this.#corruption = this.#createCorruptionCheck(options);
@@ -158,7 +167,7 @@ export class Member implements EtcdServer {
   #readyHandler(): ReadyHandler {
     return {
       send: (message) => this.#transport.send(message),
-      apply: (entries) => this.#applier.applyEntries(entries),
+      apply: (entries, done) => this.#applier.applyEntries(entries, done),
       install: (snapshot, ready) => this.#applier.installSnapshot(snapshot, ready),
       lostLeadership: () => {
         this.#leases.tracker.demote();
@@ -346,6 +355,10 @@ export class Member implements EtcdServer {
     this.#raft.whenReadable(done);
   }
 
+  read<T>(start: StoreRead<T>, done: Done<T>, call?: Cancellable): void {
+    this.#state.reads.run(start, done, call);
+  }
+
   watch(request: WatchRequest, events: WatchEvents): Watch {
     return this.#state.watches.open(request, events);
   }
@@ -404,8 +417,8 @@ export class Member implements EtcdServer {
     return this.#state.history.scrubbed();
   }
 
-  hashKv(revision: number): ReturnType<EtcdServer['hashKv']> {
-    return this.metrics.time(this.metrics.hashSeconds, () => this.#state.history.hashKv(revision));
+  hashKv(revision: number, call?: Cancellable): ReturnType<EtcdServer['hashKv']> {
+    return this.metrics.time(this.metrics.hashSeconds, () => awaitRead(this, hashKvRead(revision), call));
   }
 
   view(): BackendView {
@@ -472,6 +485,8 @@ export class Member implements EtcdServer {
     this.#admin.confChanges.failAll(stoppedError);
     this.#leases.tracker.stop();
     this.#state.history.stop();
+    this.#state.reads.stop();
+    this.#applier.stop();
     this.#raft.disk.close();
     this.#state.watches.close(reason);
   }

@@ -1,16 +1,21 @@
 import type { Result } from '../../base/result.ts';
+import { decodedKvs, type KvFormat } from '../../mvcc/kv-format.ts';
+import type { KvList } from '../../mvcc/types.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Term } from '../../raft/types.ts';
 import { leaderChangedError, timeoutError, tooManyRequestsError, type EtcdError } from '../errors.ts';
 import type { Done } from './etcd-server.ts';
 import { Counter } from '../../base/metrics.ts';
-import type { Applied } from './request.ts';
+import type { Applied, Request } from './request.ts';
 
 interface Pending {
   readonly sequence: number;
   readonly bytes: Uint8Array;
   readonly done: Done<Applied>;
   readonly deadlineMillis: number;
+  readonly format: KvFormat<KvList>;
+  /** Set once its entry is being applied in slices. It then no longer times out. */
+  isApplying: boolean;
   /** The term in which the proposal was passed to Raft. Undefined while it waits for a leader. */
   term: Term | undefined;
 }
@@ -63,13 +68,21 @@ export class Proposals {
   /**
    * Adds a proposal. `done` receives the result once it has been applied locally. Sequences must increase.
    */
-  add(sequence: number, bytes: Uint8Array, done: Done<Applied>): void {
+  add(sequence: number, bytes: Uint8Array, done: Done<Applied>, format: KvFormat<KvList> = decodedKvs): void {
     if (this.full) {
       done.failed(tooManyRequestsError());
       return;
     }
     const deadlineMillis = this.#clock.monotonicMillis() + this.#timeoutMillis;
-    const pending: Pending = { sequence, bytes, done, deadlineMillis, term: undefined };
+    const pending: Pending = {
+      sequence,
+      bytes,
+      done,
+      deadlineMillis,
+      format,
+      isApplying: false,
+      term: undefined,
+    };
     this.#pending.set(sequence, pending);
     this.#waiting.push(pending);
     this.#sweep ??= this.#clock.setTimer(sweepMillis, () => this.#expire());
@@ -91,11 +104,22 @@ export class Proposals {
     else if (passed > 0) waiting.splice(0, passed);
   }
 
+  /**
+   * Records that a proposal of this incarnation is being applied in slices, and returns the format of its
+   * response. Returns undefined if the proposal has already failed.
+   */
+  beginApplying(sequence: number): KvFormat<KvList> | undefined {
+    const pending = this.#pending.get(sequence);
+    if (pending !== undefined) pending.isApplying = true;
+    return pending?.format;
+  }
+
   /** Completes a proposal of this incarnation. Does nothing if the proposal has already failed. */
-  applied(sequence: number, result: Result<Applied, EtcdError>): void {
+  applied(sequence: number, result: Result<Applied<Request, KvList>, EtcdError>): void {
     const pending = this.#take(sequence);
     if (pending === undefined) return;
-    if (result.ok) pending.done.ok(result.value);
+    // The lists are in the format that the proposer chose.
+    if (result.ok) pending.done.ok(result.value as Applied);
     else pending.done.failed(result.error);
   }
 
@@ -123,7 +147,7 @@ export class Proposals {
     const now = this.#clock.monotonicMillis();
     for (const pending of this.#pending.values()) {
       if (pending.deadlineMillis > now) break;
-      this.#fail(pending, timeoutError());
+      if (!pending.isApplying) this.#fail(pending, timeoutError());
     }
     this.#waiting = this.#waiting.filter(({ sequence }) => this.#pending.has(sequence));
     if (this.#pending.size > 0) this.#sweep = this.#clock.setTimer(sweepMillis, () => this.#expire());

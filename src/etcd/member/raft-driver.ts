@@ -9,7 +9,7 @@ import { noLeaderError, requestTooLargeError, stoppedError, tooManyRequestsError
 import { DiskQueue } from '../storage/disk-queue.ts';
 import type { MemberContext } from './context.ts';
 import type { Done, ProposeOptions } from './etcd-server.ts';
-import { LinearizableReads } from './linearizable-reads.ts';
+import { type IsUnaffected, LinearizableReads } from './linearizable-reads.ts';
 import type { LocalState } from './local-state.ts';
 import { roundTicksMaxOf } from './options.ts';
 import { encodeProposal, incarnationMax } from './proposal-codec.ts';
@@ -19,7 +19,8 @@ import type { Applied, Request } from './request.ts';
 /** Carries out the effects of Raft's Readys, apart from writing the log. */
 export interface ReadyHandler {
   send(message: Message): void;
-  apply(entries: readonly Entry[]): void;
+  /** Applies entries after all earlier ones, and then calls `done`, which is usually at once. */
+  apply(entries: readonly Entry[], done: () => void): void;
   /** Replaces the log and the state with a leader's snapshot. */
   install(snapshot: Snapshot, ready: Ready): Promise<void>;
   lostLeadership(): void;
@@ -98,7 +99,11 @@ export class RaftDriver {
   }
 
   /** Queues a proposal. Calls `done` once it has been applied locally or has failed. */
-  submit<R extends Request>(request: R, { auth, encoded }: ProposeOptions, done: Done<Applied<R>>): void {
+  submit<R extends Request>(
+    request: R,
+    { auth, encoded, format }: ProposeOptions,
+    done: Done<Applied<R>>,
+  ): void {
     const { platform, options, lifecycle } = this.#context;
     if (lifecycle.stopped) {
       done.failed(stoppedError());
@@ -114,17 +119,17 @@ export class RaftDriver {
       done.failed(requestTooLargeError());
       return;
     }
-    this.proposals.add(sequence, bytes, done as Done<Applied>);
+    this.proposals.add(sequence, bytes, done as Done<Applied>, format);
     this.queueDrive();
   }
 
   /** Queues a linearizable read. Calls `done` once the local state is recent enough to serve it. */
-  whenReadable(done: Done<void>): void {
+  whenReadable(done: Done<void>, isUnaffected?: IsUnaffected): void {
     if (this.#context.lifecycle.stopped) {
       done.failed(stoppedError());
       return;
     }
-    this.reads.wait(done);
+    this.reads.wait(done, isUnaffected);
     this.queueDrive();
   }
 
@@ -219,11 +224,12 @@ export class RaftDriver {
    * Applies entries, and acknowledges them to Raft once the backend has drained, which gives backpressure.
    */
   #apply({ entries, responses }: MsgStorageApply): void {
-    this.#handler.apply(entries);
-    void this.#state.machine.backend.drained().then(() => {
-      if (this.#context.lifecycle.stopped) return;
-      for (const response of responses) this.node.step(response);
-      this.queueDrive();
+    this.#handler.apply(entries, () => {
+      void this.#state.machine.backend.drained().then(() => {
+        if (this.#context.lifecycle.stopped) return;
+        for (const response of responses) this.node.step(response);
+        this.queueDrive();
+      });
     });
   }
 

@@ -2,6 +2,7 @@ import type { AuthRequest, AuthResponse } from '../../mvcc/auth/auth-request.ts'
 import type {
   DeleteRangeRequest,
   DeleteRangeResponse,
+  KeyValue,
   LeaseId,
   PutRequest,
   PutResponse,
@@ -47,10 +48,10 @@ export interface LeaseCheckpoint {
 }
 
 /** The response type for each type of Request. */
-export interface Responses {
+export interface Responses<List = readonly KeyValue[]> {
   readonly put: PutResponse;
-  readonly 'delete-range': DeleteRangeResponse;
-  readonly txn: TxnResponse;
+  readonly 'delete-range': DeleteRangeResponse<List>;
+  readonly txn: TxnResponse<List>;
   readonly compact: null;
   readonly 'lease-grant': null;
   readonly 'lease-revoke': null;
@@ -73,8 +74,8 @@ export interface RequestAuth {
 }
 
 /** A Request's response, with the store's revision immediately after it was applied. */
-export interface Applied<R extends Request = Request> {
-  readonly response: Responses[R['type']];
+export interface Applied<R extends Request = Request, List = readonly KeyValue[]> {
+  readonly response: Responses<List>[R['type']];
   readonly revision: Revision;
   readonly raftTerm: number;
 }

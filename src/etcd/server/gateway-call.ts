@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes } from '../../base/bytes.ts';
 import { type Deferred, deferred } from '../../base/deferred.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
@@ -36,7 +35,7 @@ export class GatewayCall implements ServerCall {
   onCancelled: ((reason: string) => void) | undefined;
   /** The events of a streaming method, once it is open. */
   events: CallEvents | undefined;
-  readonly #queue: Uint8Array[] = [];
+  readonly #queue: Message[] = [];
   readonly #containment: Containment;
   #queuedBytes = 0;
   #full = false;
@@ -88,9 +87,8 @@ export class GatewayCall implements ServerCall {
 
   send(message: Message): boolean {
     if (this.ended) return true;
-    const bytes = message instanceof Uint8Array ? message : concatBytes(message.pieces);
-    this.#queue.push(bytes);
-    this.#queuedBytes += bytes.length;
+    this.#queue.push(message);
+    this.#queuedBytes += message.length;
     if (this.#queuedBytes > sendQueueBytesMax) this.#full = true;
     this.#wake();
     return !this.#full;
@@ -103,7 +101,7 @@ export class GatewayCall implements ServerCall {
   }
 
   /** Resolves with the next message, or with the final status after the last one. Calls must not overlap. */
-  async next(): Promise<Uint8Array | GrpcStatus> {
+  async next(): Promise<Message | GrpcStatus> {
     assert(this.#waiting === undefined, 'next() must not be called concurrently');
     for (;;) {
       const message = this.#queue.shift();

@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '../../base/bytes.ts';
+import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
 import type { GrpcMethod, GrpcMethods } from '../../grpc/service.ts';
 import { grpcCode, type GrpcStatus } from '../../grpc/status.ts';
@@ -8,7 +9,8 @@ import { noContainment, type Containment } from '../../platform/containment.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { MethodType } from '../../grpc/message-type.ts';
 import { GatewayCall, deadlineExceeded } from './gateway-call.ts';
-import { fromJson, toJson } from '../proto/json.ts';
+import { fromJson } from '../proto/json.ts';
+import { jsonChunkBytes, jsonChunks, jsonText } from '../proto/json-chunks.ts';
 import { JsonError, JsonReader } from '../proto/json-reader.ts';
 import { services } from '../proto/services.ts';
 
@@ -43,6 +45,8 @@ interface Binding {
 export class Gateway {
   readonly #platform: { readonly clock: Clock; readonly containment: Containment };
   readonly #bindings = new Map<string, Binding>();
+  /** Resolves when the last request for an iteration of the event loop is granted. */
+  #lastIteration: Promise<unknown> = Promise.resolve();
 
   constructor(methods: GrpcMethods, clock: Clock, containment = noContainment) {
     this.#platform = { clock, containment };
@@ -92,11 +96,28 @@ export class Gateway {
       const waited = new Promise<undefined>((resolve) => {
         this.#platform.clock.setTimer(firstMessageMillis, () => resolve(undefined));
       });
-      return streamResponse(type, call, first, await Promise.race([first, waited]));
+      const lines = new Lines(call, first, (message) => this.#toJson(type, message, '{"result":', '}\n'));
+      return streamResponse(lines, await Promise.race([first, waited]));
     }
     const result = await first;
-    if (!(result instanceof Uint8Array)) return errorResponse(result);
-    return { status: 200, headers: responseHeaders, body: encodeUtf8(responseText(type, result)) };
+    if ('code' in result) return errorResponse(result);
+    return { status: 200, headers: responseHeaders, body: this.#toJson(type, result, '', '') };
+  }
+
+  /** Converts a response to JSON between `before` and `after`. A large one is converted as it is read. */
+  #toJson({ response }: MethodType, message: Message, before: string, after: string): JsonBody {
+    if (message.length <= jsonChunkBytes) return encodeUtf8(before + jsonText(response, message) + after);
+    return this.#paced(jsonChunks(response, message), before, after);
+  }
+
+  /** Yields chunks so that all responses together convert one per iteration of the event loop. */
+  async *#paced(chunks: Iterable<string>, before: string, after: string): AsyncGenerator<Uint8Array, void> {
+    if (before !== '') yield encodeUtf8(before);
+    for (const chunk of chunks) {
+      yield encodeUtf8(chunk);
+      await (this.#lastIteration = this.#lastIteration.then(() => this.#platform.clock.sleep(0)));
+    }
+    if (after !== '') yield encodeUtf8(after);
   }
 }
 
@@ -133,44 +154,51 @@ function invoke({ method }: Binding, call: GatewayCall, messages: readonly Uint8
 }
 
 /** Builds a streamed response. An error before the first message also sets the HTTP status. */
-function streamResponse(
-  type: MethodType,
-  call: GatewayCall,
-  first: Promise<Next>,
-  firstResult: Next | undefined,
-): HttpResponse {
-  const failed =
-    firstResult !== undefined && !(firstResult instanceof Uint8Array) && firstResult.code !== grpcCode.ok;
+function streamResponse(lines: Lines, firstResult: Next | undefined): HttpResponse {
+  const failed = firstResult !== undefined && 'code' in firstResult && firstResult.code !== grpcCode.ok;
   return {
     status: failed ? httpStatuses[firstResult.code]! : 200,
     headers: failed ? jsonHeaders : responseHeaders,
-    body: { [Symbol.asyncIterator]: () => new Lines(type, call, first) },
+    body: { [Symbol.asyncIterator]: () => lines },
   };
 }
 
-type Next = Uint8Array | GrpcStatus;
+type Next = Message | GrpcStatus;
+type JsonBody = Uint8Array | AsyncGenerator<Uint8Array, void>;
 
 /**
  * Yields the messages of a stream as lines. This is not a generator, because a generator that is waiting for
  * a message cannot be interrupted when the client disconnects.
  */
 class Lines implements AsyncIterator<Uint8Array, undefined> {
-  readonly #type: MethodType;
+  readonly #toLine: (message: Message) => JsonBody;
   readonly #call: GatewayCall;
   #first: Promise<Next> | undefined;
+  /** The rest of a large message's line. */
+  #rest: AsyncGenerator<Uint8Array, void> | undefined;
   #done = false;
 
-  constructor(type: MethodType, call: GatewayCall, first: Promise<Next>) {
-    this.#type = type;
+  constructor(call: GatewayCall, first: Promise<Next>, toLine: (message: Message) => JsonBody) {
+    this.#toLine = toLine;
     this.#call = call;
     this.#first = first;
   }
 
   async next(): Promise<IteratorResult<Uint8Array, undefined>> {
     if (this.#done) return { done: true, value: undefined };
+    if (this.#rest !== undefined) {
+      const part = await this.#rest.next();
+      if (part.done !== true) return part;
+      this.#rest = undefined;
+    }
     const next = await (this.#first ?? this.#call.next());
     this.#first = undefined;
-    if (next instanceof Uint8Array) return line(`{"result":${responseText(this.#type, next)}}`);
+    if (!('code' in next)) {
+      const body = this.#toLine(next);
+      if (body instanceof Uint8Array) return { done: false, value: body };
+      this.#rest = body;
+      return await this.next();
+    }
     this.#done = true;
     if (next.code === grpcCode.ok) return { done: true, value: undefined };
     return line(`{"error":${JSON.stringify(next)}}`);
@@ -185,10 +213,6 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
 
 function line(text: string): IteratorResult<Uint8Array, undefined> {
   return { done: false, value: encodeUtf8(`${text}\n`) };
-}
-
-function responseText({ response }: MethodType, message: Uint8Array): string {
-  return JSON.stringify(toJson(response, response.decode(message)));
 }
 
 function errorResponse({ code, message }: GrpcStatus): HttpResponse {

@@ -1,8 +1,13 @@
+import type { Message } from '../../grpc/message.ts';
 import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
+import { isSingleKey } from '../../mvcc/key-range.ts';
+import { EncodedKvs } from '../../mvcc/kv-format.ts';
 import { checkDeleteRange, checkPut, checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
+import type { KvList } from '../../mvcc/types.ts';
 import { fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
 import type { Done } from '../member/etcd-server.ts';
 import type { Applied, Request } from '../member/request.ts';
+import type { StoreRead } from '../member/sliced-reads.ts';
 import {
   decodeCompactionRequest,
   decodeDeleteRangeRequest,
@@ -14,7 +19,7 @@ import { encodeDeleteRangeResponse, encodePutResponse, encodeTxnResponse } from 
 import { requireLeader } from './leader.ts';
 import { checkQuota } from './quota.ts';
 import { RangeStream } from './range-stream.ts';
-import { serveRange, decodeCheckedRange } from './range.ts';
+import { decodeCheckedRange, requireSendable, serveKey, serveRange } from './range.ts';
 import { statusOf, unary, type ServiceContext } from './service.ts';
 
 /** Returns the methods of etcdserverpb.KV. */
@@ -38,12 +43,21 @@ export function kvService(context: ServiceContext): GrpcMethods {
     else member.whenReadable({ ok: run, failed: (error) => call.fail(statusOf(error)) });
   }
 
+  /** Replies with the message that a sliced read returns. */
+  function replyWithRead(call: ServerCall, start: StoreRead<Message>): void {
+    member.read(
+      start,
+      replier(call, (message) => message),
+      call,
+    );
+  }
+
   /** Proposes a write, and replies with the result as encoded by `encode`. */
   function write<R extends Request>(
     call: ServerCall,
     request: R,
     encoded: Uint8Array,
-    encode: (applied: Applied<R>) => Uint8Array,
+    encode: (applied: Applied<R, KvList>) => Message,
   ): void {
     if (member.learner) throw notSupportedForLearnerError();
     requireLeader(member, call);
@@ -53,17 +67,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
       void rejection.then((error) => call.fail(statusOf(error)));
       return;
     }
-    member.submit(request, { auth, encoded }, {
-      ok: (applied) => {
-        // This runs while entries are applied. A bug in the response must fail the call, not the member.
-        try {
-          call.reply(encode(applied));
-        } catch (error) {
-          call.fail(statusOf(error));
-        }
-      },
-      failed: (error) => call.fail(statusOf(error)),
-    } satisfies Done<Applied<R>>);
+    const format = request.type === 'put' ? undefined : new EncodedKvs();
+    member.submit(request, { auth, encoded, format }, replier(call, encode));
   }
 
   const put = unary((bytes, call) => {
@@ -79,7 +84,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
     const request = decodeCheckedRange(member, bytes, call);
     const auth = context.authenticate(call);
     whenReadable(call, request.serializable ?? false, () => {
-      call.reply(serveRange(context, auth, request));
+      if (isSingleKey(request)) call.reply(serveKey(context, auth, request));
+      else replyWithRead(call, (_, budget) => serveRange(context, auth, request, budget));
     });
   });
 
@@ -108,14 +114,16 @@ export function kvService(context: ServiceContext): GrpcMethods {
     const serializable = [...request.success, ...request.failure].every(
       (op) => op.type === 'range' && (op.request as RangeCall).serializable === true,
     );
-    whenReadable(call, serializable, () => {
-      const denied = member.auth.checkRequest({ type: 'txn', request }, auth, member.store);
+    const read: StoreRead<Message> = function* (store, budget) {
+      const denied = member.auth.checkRequest({ type: 'txn', request }, auth, store);
       if (denied !== undefined) throw fromAuthError(denied);
+      const fields = currentHeader();
       // A read-only txn changes nothing, so it runs on the local store without a log entry.
-      const result = member.store.txn(request);
+      const result = yield* store.txnInSlices(request, new EncodedKvs(), budget);
       if (!result.ok) throw fromMvccError(result.error.code);
-      call.reply(encodeTxnResponse(header, currentHeader(), result.value));
-    });
+      return encodeTxnResponse(header, fields, result.value);
+    };
+    whenReadable(call, serializable, () => replyWithRead(call, read));
   });
 
   const compact = unary((bytes, call) => {
@@ -147,4 +155,19 @@ export function kvService(context: ServiceContext): GrpcMethods {
     ['/etcdserverpb.KV/Txn', txn],
     ['/etcdserverpb.KV/Compact', compact],
   ]);
+}
+
+/** Returns the callbacks that end a call with a result, as encoded by `encode`, or with an error. */
+function replier<T>(call: ServerCall, encode: (result: T) => Message): Done<T> {
+  return {
+    ok: (result) => {
+      // This may run while entries are applied. A bug in the response must fail the call, not the member.
+      try {
+        call.reply(requireSendable(encode(result)));
+      } catch (error) {
+        call.fail(statusOf(error));
+      }
+    },
+    failed: (error) => call.fail(statusOf(error)),
+  };
 }

@@ -1,11 +1,14 @@
 import { bytesOfByteString } from '../../base/protobuf.ts';
+import type { Message } from '../../grpc/message.ts';
 import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts';
+import { RunWriter } from '../../mvcc/kv-format.ts';
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { fromAuthError, tooManyRequestsError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
 import type { RequestAuth } from '../member/request.ts';
+import { awaitRead, type StoreRead } from '../member/sliced-reads.ts';
 import {
   type MethodResult,
   tableMethod,
@@ -14,10 +17,12 @@ import {
   requireServing,
 } from './unary-method.ts';
 import { checkQuota } from './quota.ts';
-import { type ServiceContext, streamStatusOf } from './service.ts';
+import { type ServiceContext, streamStatusOf, unary } from './service.ts';
 
 /** The maximum number of queued renewals per stream. */
 const keepAlivesWaitingMax = 10_000;
+/** The field number of LeaseTimeToLiveResponse.keys. */
+const leaseKeysField = 5;
 
 /**
  * Returns the minimum lease TTL. It is 1.5 election timeouts, so that a lease survives a normal leader
@@ -72,25 +77,31 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     }),
   );
 
-  const timeToLive = tableMethod(
-    context,
-    pb.LeaseTimeToLiveRequest,
-    pb.LeaseTimeToLiveResponse,
-    async ({ ID, keys }, call) => {
-      requireNamed(call);
-      const id = ID as LeaseId;
-      const found = await member.leaseTimeToLive(id);
-      // An unknown lease is not an error. The response has a TTL of -1 and no granted TTL.
-      if (found === undefined) return { body: { ID, TTL: -1 } };
-      const { grantedTtl, remainingTtl } = found;
-      const body = { ID, TTL: Math.trunc(remainingTtl), grantedTTL: grantedTtl };
-      if (!keys) return { body };
-      // Permissions are checked after the wait, against the keys that are attached now.
-      throwIfDenied(member.auth.checkLeaseKeys(id, requireNamed(call), member.store));
-      const held = member.store.leaseKeys(id) ?? [];
-      return { body: { ...body, keys: held.map(bytesOfByteString) } };
-    },
-  );
+  const timeToLive = unary(async (bytes, call) => {
+    const { ID, keys } = pb.LeaseTimeToLiveRequest.decode(bytes);
+    requireServing(context, call);
+    requireNamed(call);
+    const id = ID as LeaseId;
+    const found = await member.leaseTimeToLive(id);
+    // An unknown lease is not an error. The response has a TTL of -1 and no granted TTL.
+    if (found === undefined)
+      return encodeResult(context, pb.LeaseTimeToLiveResponse, { body: { ID, TTL: -1 } });
+    const body = { ID, TTL: Math.trunc(found.remainingTtl), grantedTTL: found.grantedTtl };
+    if (!keys) return encodeResult(context, pb.LeaseTimeToLiveResponse, { body });
+    const auth = requireNamed(call);
+    const read: StoreRead<Message> = function* (store, budget) {
+      const pieces = [encodeResult(context, pb.LeaseTimeToLiveResponse, { body })];
+      const writer = new RunWriter(leaseKeysField, (run) => void pieces.push(run));
+      yield* store.visitLeaseKeys(id, budget, (key) => {
+        // Permissions are checked after the wait, against the keys that are attached now.
+        throwIfDenied(member.auth.checkRead({ key }, auth));
+        writer.add(bytesOfByteString(key));
+      });
+      writer.flush();
+      return { pieces, length: pieces.reduce((sum, piece) => sum + piece.length, 0) };
+    };
+    return await awaitRead(member, read, call);
+  });
 
   const leases = tableMethod(context, pb.LeaseLeasesRequest, pb.LeaseLeasesResponse, async (_, call) => {
     requireNamed(call);

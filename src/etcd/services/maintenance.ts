@@ -126,7 +126,7 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
   const hash = unary(async (bytes, call) => {
     HashRequest.decode(bytes);
     checkAdmin(call);
-    const { hash: value } = await member.hashKv(0);
+    const { hash: value } = await member.hashKv(0, call);
     return HashResponse.encode({ header: header(), hash: value });
   });
 
@@ -140,7 +140,9 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
       hash: value,
       compactRevision,
       hashRevision,
-    } = known === undefined ? await member.hashKv(revision) : { ...known, hashRevision: known.revision };
+    } = known === undefined
+      ? await member.hashKv(revision, call)
+      : { ...known, hashRevision: known.revision };
     return HashKVResponse.encode({ header: header(), hash: value, compactRevision, hashRevision });
   });
 

@@ -1,5 +1,6 @@
 import { must } from '../../base/assert.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
+import { decodedKvs } from '../../mvcc/kv-format.ts';
 import {
   type Event,
   type Key,
@@ -14,7 +15,8 @@ import {
   type TxnResponse,
 } from '../../mvcc/types.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
-import { EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
+import { canceledError, EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
+import { awaitRead } from '../member/sliced-reads.ts';
 import type { HeaderFields } from '../wire/responses.ts';
 import { type MethodResult, tableMethod, currentHeader } from './unary-method.ts';
 import { grantLease } from './lease.ts';
@@ -161,19 +163,17 @@ export class PrefixQueue {
     await member.linearizableRead();
     const denied = member.auth.checkRead(request, this.#auth());
     if (denied !== undefined) throw fromAuthError(denied);
-    const result = member.store.range(request);
-    if (!result.ok) throw fromMvccError(result.error.code);
-    return { kv: result.value.kvs[0], header: currentHeader(member) };
+    return await awaitRead(member, function* (store, budget) {
+      const header = currentHeader(member);
+      const result = yield* store.rangeInSlices(request, decodedKvs, budget);
+      if (!result.ok) throw fromMvccError(result.error.code);
+      return { kv: result.value.kvs[0], header };
+    });
   }
 
   #auth(): ReturnType<ServiceContext['authenticate']> {
     return this.#context.authenticate(this.#call);
   }
-}
-
-/** Returns the error for a cancelled call. The client has gone and never receives it. */
-function canceledError(): EtcdError {
-  return new EtcdError('canceled', 'context canceled');
 }
 
 /**

@@ -1,9 +1,10 @@
 import { emptyBytes } from '../../base/bytes.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
 import type { RequestAuth } from '../member/request.ts';
+import { awaitRead } from '../member/sliced-reads.ts';
 import type { RangeCall } from '../wire/requests.ts';
 import { encodeRangeChunk, encodeRangeRuns, encodeRangeStreamResponse } from '../wire/responses.ts';
-import { decodeCheckedRange, readRuns } from './range.ts';
+import { decodeCheckedRange, readRuns, requireSendable } from './range.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
 /** The number of keys in the first chunk. Later chunks grow or shrink towards half the request size limit. */
@@ -30,6 +31,7 @@ export class RangeStream implements CallEvents {
   readonly #call: ServerCall;
   #requested = false;
   #remaining: Remaining | undefined;
+  #sending = false;
   #ended = false;
 
   constructor(context: ServiceContext, call: ServerCall) {
@@ -82,24 +84,38 @@ export class RangeStream implements CallEvents {
     this.#send();
   }
 
+  /** Reads and sends chunks until the range ends or the client stops reading. */
   #send(): void {
+    if (this.#sending) return;
+    this.#sending = true;
+    this.#sendChunks().catch((error: unknown) => this.#fail(error));
+  }
+
+  async #sendChunks(): Promise<void> {
     const { member, header, options } = this.#context;
-    for (
-      let remaining = this.#remaining;
-      remaining !== undefined && !this.#ended;
-      remaining = this.#remaining
-    ) {
+    for (let next = this.#remaining; next !== undefined; next = this.#remaining) {
+      const remaining = next;
       const keys = Math.min(remaining.chunkKeys, remaining.limit);
-      const request = { ...remaining.request, key: remaining.key, limit: keys === Infinity ? 0 : keys };
-      const found = readRuns(member, remaining.auth, request);
+      const request = {
+        ...remaining.request,
+        key: remaining.key,
+        limit: keys === Infinity ? 0 : keys,
+        withoutCount: remaining.count !== undefined,
+      };
+      const found = await awaitRead(
+        member,
+        (_, budget) => readRuns(member, remaining.auth, request, budget),
+        this.#call,
+      );
+      if (this.#ended) return;
       remaining.count ??= found.count;
       remaining.limit -= found.kvCount;
       if (!found.more || remaining.limit <= 0 || found.kvCount === 0) {
         const fields = { revision: member.store.revision, raftTerm: member.term };
         const response = encodeRangeRuns(header, fields, { ...found, count: remaining.count });
+        this.#call.send(requireSendable(encodeRangeStreamResponse(response)));
         this.#remaining = undefined;
         this.#ended = true;
-        this.#call.send(encodeRangeStreamResponse(response));
         this.#call.end();
         return;
       }
@@ -108,8 +124,9 @@ export class RangeStream implements CallEvents {
       else if (chunk.length > options.requestBytesMax * 2)
         remaining.chunkKeys = Math.ceil(remaining.chunkKeys / 2);
       remaining.key = `${found.lastKey}\0`;
-      if (!this.#call.send(encodeRangeStreamResponse(chunk))) return;
+      if (!this.#call.send(requireSendable(encodeRangeStreamResponse(chunk)))) break;
     }
+    this.#sending = false;
   }
 
   #guard(run: () => void): void {

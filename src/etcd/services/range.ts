@@ -1,16 +1,17 @@
-import type { Result } from '../../base/result.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { ServerCall } from '../../grpc/service.ts';
-import { isSingleKey } from '../../mvcc/key-range.ts';
+import { EncodedKvs, responseBytesMax } from '../../mvcc/kv-format.ts';
 import { checkRange } from '../../mvcc/request-check.ts';
-import type { MvccError, RangeRecords, RangeRuns } from '../../mvcc/types.ts';
-import { fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
+import type { Budget, Sliced } from '../../mvcc/slices.ts';
+import type { RangeRuns } from '../../mvcc/types.ts';
+import { EtcdError, fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import type { RequestAuth } from '../member/request.ts';
 import { decodeRangeRequest, type RangeCall } from '../wire/requests.ts';
 import { encodeRangeResponse, encodeRangeRuns } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
 import type { ServiceContext } from './service.ts';
+import { currentHeader } from './unary-method.ts';
 
 /**
  * Decodes a RangeRequest and makes the checks that do not depend on the store.
@@ -27,33 +28,56 @@ export function decodeCheckedRange(member: EtcdServer, bytes: Uint8Array, call: 
 }
 
 /**
- * Serves a range and encodes the RangeResponse.
+ * Reads a single key and encodes the RangeResponse.
  *
  * @throws EtcdError if permission is denied or the revision is unavailable
  */
-export function serveRange(
+export function serveKey(
   { member, header }: ServiceContext,
   auth: RequestAuth | undefined,
   request: RangeCall,
 ): Message {
-  const fields = { revision: member.store.revision, raftTerm: member.term };
-  if (!isSingleKey(request)) return encodeRangeRuns(header, fields, readRuns(member, auth, request));
   checkAccess(member, auth, request);
-  return encodeRangeResponse(header, fields, valueOf(member.store.rangeRecords(request)));
+  const result = member.store.rangeRecords(request);
+  if (!result.ok) throw fromMvccError(result.error.code);
+  return encodeRangeResponse(header, currentHeader(member), result.value);
+}
+
+/** Like `serveKey`, for a range of keys. The header has the revision at which the read started. */
+export function* serveRange(
+  { member, header }: ServiceContext,
+  auth: RequestAuth | undefined,
+  request: RangeCall,
+  budget: Budget,
+): Sliced<Message> {
+  const fields = currentHeader(member);
+  return encodeRangeRuns(header, fields, yield* readRuns(member, auth, request, budget));
 }
 
 /** Reads a range as encoded runs. @throws EtcdError if permission is denied or the revision is unavailable */
-export function readRuns(member: EtcdServer, auth: RequestAuth | undefined, request: RangeCall): RangeRuns {
+export function* readRuns(
+  member: EtcdServer,
+  auth: RequestAuth | undefined,
+  request: RangeCall,
+  budget: Budget,
+): Sliced<RangeRuns> {
   checkAccess(member, auth, request);
-  return valueOf(member.store.rangeRuns(request));
+  const result = yield* member.store.rangeInSlices(request, new EncodedKvs(), budget);
+  if (!result.ok) throw fromMvccError(result.error.code);
+  const { kvs, count, more } = result.value;
+  return { runs: kvs.runs, length: kvs.length, kvCount: kvs.kvCount, lastKey: kvs.lastKey, count, more };
+}
+
+/** Returns `message` if gRPC can send it. @throws EtcdError with grpc-go's text */
+export function requireSendable(message: Message): Message {
+  if (message.length <= responseBytesMax) return message;
+  throw new EtcdError(
+    'resource-exhausted',
+    `grpc: trying to send message larger than max (${message.length} vs. ${responseBytesMax})`,
+  );
 }
 
 function checkAccess({ auth: users }: EtcdServer, auth: RequestAuth | undefined, request: RangeCall): void {
   const denied = users.checkRead(request, auth);
   if (denied !== undefined) throw fromAuthError(denied);
-}
-
-function valueOf<T extends RangeRecords | RangeRuns>(result: Result<T, MvccError>): T {
-  if (!result.ok) throw fromMvccError(result.error.code);
-  return result.value;
 }

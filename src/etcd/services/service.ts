@@ -1,4 +1,5 @@
 import { ProtoError } from '../../base/protobuf.ts';
+import type { Message } from '../../grpc/message.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
 import { grpcCode, unexpectedStatus, type GrpcStatus } from '../../grpc/status.ts';
 import { EtcdError, grpcCodes } from '../errors.ts';
@@ -54,7 +55,7 @@ export function streamStatusOf(error: unknown): GrpcStatus {
  * replies itself.
  */
 export function unary(
-  handle: (request: Uint8Array, call: ServerCall) => Promise<Uint8Array> | Uint8Array | void,
+  handle: (request: Uint8Array, call: ServerCall) => Promise<Message> | Uint8Array | void,
 ): GrpcMethod {
   return {
     handle(request, call) {

@@ -44,6 +44,7 @@ export class StateMachine {
   /** Ends a batch of applied entries, which then become durable atomically. */
   commit(): void {
     writeApplied(this.backend, this.#applied);
+    assert(!this.store.isWriting, 'backend must not be committed during a sliced write');
     this.backend.commit();
   }
 }

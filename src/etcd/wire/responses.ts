@@ -1,12 +1,14 @@
 import { ProtoReader, ProtoWriter, putVarint, varintBytes } from '../../base/protobuf.ts';
 import { Slab } from '../../base/slab.ts';
-import type { MessagePieces } from '../../grpc/message.ts';
+import type { Message, MessagePieces } from '../../grpc/message.ts';
 import { decodeKeyValue, encodeKeyValue } from '../../mvcc/key-value-codec.ts';
+import { kvsField, prevKvsField } from '../../mvcc/kv-format.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
 import {
   type DeleteRangeResponse,
   type Event,
   type KeyValue,
+  type KvList,
   type PutResponse,
   type RangeRecords,
   type RangeResponse,
@@ -115,19 +117,43 @@ export function encodePutResponse(
   return bytes;
 }
 
+/** A longer list of encoded kvs is not copied into its response, which then consists of pieces. */
+const copiedRunBytesMax = 16 * 1024;
+
+/** Collects the pieces of a message: what `writer` has written, and long runs between that. */
+class Pieces {
+  readonly #pieces: Uint8Array[] = [];
+  #length = 0;
+
+  /** Appends `content`, after what `writer` has. */
+  add(content: MessagePieces): void {
+    this.flush();
+    for (const piece of content.pieces) this.#pieces.push(piece);
+    this.#length += content.length;
+  }
+
+  /** Appends what `writer` has. */
+  flush(): void {
+    const written = writer.finish();
+    this.#pieces.push(written);
+    this.#length += written.length;
+  }
+
+  finish(): MessagePieces {
+    this.flush();
+    return { pieces: this.#pieces, length: this.#length };
+  }
+}
+
 export function encodeDeleteRangeResponse(
   header: HeaderEncoder,
   fields: HeaderFields,
-  response: DeleteRangeResponse,
-): Uint8Array {
+  response: DeleteRangeResponse<KvList>,
+): Message {
+  const pieces = isLong(response.prevKvs) ? new Pieces() : undefined;
   writer.elementBytes(1, headerContent(header, fields));
-  writeDeleteRange(response);
-  return writer.finish();
-}
-
-function writeDeleteRange({ deleted, prevKvs }: DeleteRangeResponse): void {
-  writer.int(2, deleted);
-  for (const kv of prevKvs) writer.elementBytes(3, encodeKeyValue(kv));
+  writeOp({ type: 'delete-range', response }, pieces);
+  return pieces?.finish() ?? writer.finish();
 }
 
 /**
@@ -137,41 +163,83 @@ function writeDeleteRange({ deleted, prevKvs }: DeleteRangeResponse): void {
 export function encodeTxnResponse(
   header: HeaderEncoder,
   fields: HeaderFields,
-  response: TxnResponse,
-): Uint8Array {
+  response: TxnResponse<KvList>,
+): Message {
+  const pieces = response.responses.some(hasLongList) ? new Pieces() : undefined;
   writer.elementBytes(1, headerContent(header, fields));
-  writeTxn(response, fields.revision, !response.responses.some(hasChanged));
-  return writer.finish();
+  writeTxn(response, fields.revision, !response.responses.some(hasChanged), pieces);
+  return pieces?.finish() ?? writer.finish();
 }
 
 /**
  * Writes the operations' responses, and returns the updated `changed`. `changed` is true if an earlier
  * operation changed something, or if the whole transaction changes nothing. Headers then use `revision`
- * itself.
+ * itself. `pieces` is set if an operation has a long list.
  */
-function writeTxn({ succeeded, responses }: TxnResponse, revision: number, changed: boolean): boolean {
+function writeTxn(
+  { succeeded, responses }: TxnResponse<KvList>,
+  revision: number,
+  changed: boolean,
+  pieces: Pieces | undefined,
+): boolean {
   let changedNow = changed;
   writer.bool(2, succeeded);
   for (const op of responses) {
-    const outer = writer.begin(3);
-    const inner = writer.begin(opFields[op.type]);
-    const head = writer.begin(1);
-    if (op.type === 'txn') {
-      writer.end(head);
-      changedNow = writeTxn(op.response, revision, changedNow);
-    } else {
-      changedNow ||= hasChanged(op);
-      writer.int(3, changedNow ? revision : revision - 1);
-      writer.end(head);
-      writeOp(op);
+    if (pieces === undefined || !hasLongList(op)) {
+      const outer = writer.begin(3);
+      const inner = writer.begin(opFields[op.type]);
+      changedNow = writeTxnOp(op, revision, changedNow, undefined);
+      writer.end(inner);
+      writer.end(outer);
+      continue;
     }
-    writer.end(inner);
-    writer.end(outer);
+    pieces.flush();
+    const own = new Pieces();
+    changedNow = writeTxnOp(op, revision, changedNow, own);
+    const content = own.finish();
+    writer.fieldHeader(3, 1 + varintBytes(content.length) + content.length);
+    writer.fieldHeader(opFields[op.type], content.length);
+    pieces.add(content);
   }
   return changedNow;
 }
 
-function hasChanged(op: ResponseOp): boolean {
+/** Writes one operation's response with its header. The parameters and the result are those of `writeTxn`. */
+function writeTxnOp(
+  op: ResponseOp<KvList>,
+  revision: number,
+  changed: boolean,
+  pieces: Pieces | undefined,
+): boolean {
+  const head = writer.begin(1);
+  if (op.type === 'txn') {
+    writer.end(head);
+    return writeTxn(op.response, revision, changed, pieces);
+  }
+  const changedNow = changed || hasChanged(op);
+  writer.int(3, changedNow ? revision : revision - 1);
+  writer.end(head);
+  writeOp(op, pieces);
+  return changedNow;
+}
+
+function isLong(list: KvList): boolean {
+  return 'runs' in list && list.length > copiedRunBytesMax;
+}
+
+function hasLongList(op: ResponseOp<KvList>): boolean {
+  if (op.type === 'txn') return op.response.responses.some(hasLongList);
+  return op.type !== 'put' && isLong(op.type === 'range' ? op.response.kvs : op.response.prevKvs);
+}
+
+/** Writes a list of kvs. Runs already have their field number. */
+function writeKvs(field: number, list: KvList, pieces: Pieces | undefined): void {
+  if (!('runs' in list)) for (const kv of list) writer.elementBytes(field, encodeKeyValue(kv));
+  else if (pieces === undefined) for (const run of list.runs) writer.literal(run);
+  else pieces.add({ pieces: list.runs, length: list.length });
+}
+
+function hasChanged(op: ResponseOp<KvList>): boolean {
   switch (op.type) {
     case 'range':
       return false;
@@ -186,11 +254,11 @@ function hasChanged(op: ResponseOp): boolean {
 
 const opFields = { range: 1, put: 2, 'delete-range': 3, txn: 4 } as const;
 
-function writeOp(op: Exclude<ResponseOp, { type: 'txn' }>): void {
+function writeOp(op: Exclude<ResponseOp<KvList>, { type: 'txn' }>, pieces: Pieces | undefined): void {
   switch (op.type) {
     case 'range': {
       const { kvs, count, more } = op.response;
-      for (const kv of kvs) writer.elementBytes(2, encodeKeyValue(kv));
+      writeKvs(kvsField, kvs, pieces);
       writer.bool(3, more);
       writer.int(4, count);
       return;
@@ -199,7 +267,8 @@ function writeOp(op: Exclude<ResponseOp, { type: 'txn' }>): void {
       if (op.response.prevKv !== undefined) writer.elementBytes(2, encodeKeyValue(op.response.prevKv));
       return;
     case 'delete-range':
-      writeDeleteRange(op.response);
+      writer.int(2, op.response.deleted);
+      writeKvs(prevKvsField, op.response.prevKvs, pieces);
   }
 }
 

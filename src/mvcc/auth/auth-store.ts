@@ -168,16 +168,6 @@ export class AuthStore {
     return this.#enabled ? this.#checkAdmin(info) : undefined;
   }
 
-  /** Checks that the caller may read all keys of the lease (TimeToLive with `keys`). */
-  checkLeaseKeys(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
-    if (!this.#enabled) return undefined;
-    for (const key of leases.leaseKeys(id) ?? []) {
-      const denied = this.checkRead({ key }, info);
-      if (denied !== undefined) return denied;
-    }
-    return undefined;
-  }
-
   /** Checks that the caller may renew or revoke the lease. */
   checkLeaseWrite(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
     return this.#enabled ? checkLease(id, this.permissionsOf(info), leases) : undefined;

@@ -7,7 +7,7 @@ import { Authenticator } from '../../../src/etcd/auth/authenticator.ts';
 import { Passwords } from '../../../src/etcd/auth/passwords.ts';
 import { SimpleTokens } from '../../../src/etcd/auth/simple-tokens.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../../../src/etcd/client/client.ts';
-import type { EtcdServer, ProposeOptions } from '../../../src/etcd/member/etcd-server.ts';
+import type { Done, EtcdServer, ProposeOptions } from '../../../src/etcd/member/etcd-server.ts';
 import { MemberWatches } from '../../../src/etcd/member/watches.ts';
 import type { MessageType } from '../../../src/grpc/message-type.ts';
 import type { Applied, Request } from '../../../src/etcd/member/request.ts';
@@ -25,6 +25,7 @@ import { type GrpcStatus, okStatus } from '../../../src/grpc/status.ts';
 import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
 import { noFaultPoints } from '../../../src/platform/fault-points.ts';
+import { SlicedReads, type StoreRead } from '../../../src/etcd/member/sliced-reads.ts';
 import { OsClock } from '../../../src/platform/os/os-clock.ts';
 import { OsRandom } from '../../../src/platform/os/os-random.ts';
 import { index, memberId, term } from '../../../src/raft/types.ts';
@@ -44,6 +45,7 @@ export class SingleMember {
   readonly quotaBytes = 0;
   readonly electionTimeoutMillis = 1000;
   readonly #state: StateMachine;
+  readonly #reads = new SlicedReads({ clock: this.platform.clock, faults: noFaultPoints }, () => this.store);
   readonly #watches: MemberWatches;
 
   constructor() {
@@ -77,6 +79,10 @@ export class SingleMember {
 
   async linearizableRead(): Promise<void> {
     await Promise.resolve();
+  }
+
+  read<T>(start: StoreRead<T>, done: Done<T>): void {
+    this.#reads.run(start, done);
   }
 
   watch(request: WatchRequest, events: WatchEvents): Watch {

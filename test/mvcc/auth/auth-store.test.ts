@@ -265,7 +265,6 @@ describe('authorization', () => {
     ]);
     expect(revoke(2n, store.rootInfo())).toBeUndefined();
     expect(revoke(2n, undefined)).toBe('user-name-empty');
-    expect(store.checkLeaseKeys(2n as LeaseId, u, leases)).toBe('permission-denied');
   });
 
   test('only root may change users and roles, but a user may read itself and its own roles', () => {
