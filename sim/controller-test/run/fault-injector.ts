@@ -5,7 +5,7 @@ import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import { failureResponse } from '../../perturbations/write-faults.ts';
 import type { TestCluster } from '../executor.ts';
 import type { Fault } from '../plan.ts';
-import type { ControllerProcess } from './controller-process.ts';
+import type { ControllerMonitor } from './controller-monitor.ts';
 import { InformerFaults, type Send } from './informer-faults.ts';
 import type { ObjectTracker, TrackedEvent } from './object-tracker.ts';
 import type { ObjectEvent } from './run-record.ts';
@@ -28,7 +28,7 @@ export class FaultInjector {
   readonly #faults: readonly Fault[];
   readonly #cluster: TestCluster;
   readonly #objects: ObjectTracker;
-  readonly #controller: ControllerProcess;
+  readonly #controller: ControllerMonitor;
   readonly #attribution = new WriteAttribution();
   #inProgress = 0;
   #writes = 0;
@@ -40,7 +40,7 @@ export class FaultInjector {
     faults: readonly Fault[],
     cluster: TestCluster,
     objects: ObjectTracker,
-    controller: ControllerProcess,
+    controller: ControllerMonitor,
   ) {
     this.#faults = faults;
     this.#cluster = cluster;

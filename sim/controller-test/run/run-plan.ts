@@ -7,7 +7,7 @@ import type { Checkpoint } from '../state/checkpoint.ts';
 import { compareCheckpoint } from '../state/compare.ts';
 import { expectedAt } from '../state/reference.ts';
 import { sortSymptoms, type Symptom } from '../state/symptom.ts';
-import { ControllerProcess } from './controller-process.ts';
+import { ControllerMonitor } from './controller-monitor.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { conditionOf, ObjectTracker } from './object-tracker.ts';
 import { appliedBy, performChange, type PreparedChange } from './prepare-test.ts';
@@ -49,7 +49,7 @@ class PlanRun {
   readonly #request: RunRequest;
   readonly #cluster: TestCluster;
   readonly #objects: ObjectTracker;
-  readonly #controller: ControllerProcess;
+  readonly #controller: ControllerMonitor;
   readonly #faults: FaultInjector;
   readonly #checkpoints: Checkpoint[] = [];
   readonly #unschedulable = new Set<string>();
@@ -62,7 +62,7 @@ class PlanRun {
     this.#request = request;
     this.#cluster = cluster;
     this.#objects = new ObjectTracker(cluster.clock, request.ignore);
-    this.#controller = new ControllerProcess(cluster);
+    this.#controller = new ControllerMonitor(cluster);
     this.#faults = new FaultInjector(request.plan.faults, cluster, this.#objects, this.#controller);
   }
 

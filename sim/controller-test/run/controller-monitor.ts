@@ -10,7 +10,7 @@ const panicsMax = 10;
 const denialsMax = 20;
 
 /** Follows the controller's process: whether it is working, what it logs, and how it exits. */
-export class ControllerProcess {
+export class ControllerMonitor {
   readonly log: string[] = [];
   readonly exits: number[] = [];
   readonly panics: Symptom[] = [];
