@@ -2,6 +2,7 @@ import type { Backend, BackendView } from '../../mvcc/backend.ts';
 import type { ConfState, Index, SnapshotMetadata } from '../../raft/types.ts';
 import type { DurableLog } from '../storage/durable-log.ts';
 import { StateMachine } from '../storage/state-machine.ts';
+import { AlarmLog } from './alarm-log.ts';
 import type { MemberContext } from './context.ts';
 import { HistoryTasks } from './history-tasks.ts';
 import { SlicedReads } from './sliced-reads.ts';
@@ -21,6 +22,7 @@ export class LocalState {
   /** The index at which the log was last truncated. */
   snapshotIndex: Index;
   readonly #context: MemberContext;
+  readonly #alarmLog: AlarmLog;
   #machine: StateMachine;
 
   constructor(context: MemberContext, log: DurableLog, backend: Backend) {
@@ -28,6 +30,8 @@ export class LocalState {
     this.log = log;
     this.#machine = new StateMachine(backend);
     this.#monitor(backend);
+    this.#alarmLog = new AlarmLog(context.platform.logger);
+    this.#logAlarms();
     this.snapshotIndex = (log.storage.firstIndex() - 1) as Index;
     this.confState = this.#machine.applied.confState;
     this.watches = new MemberWatches(context.platform, this.#machine.store);
@@ -70,6 +74,13 @@ export class LocalState {
     this.watches.move(this.#machine.store);
     this.reads.resume();
     this.history.resume();
+    this.#logAlarms();
+  }
+
+  #logAlarms(): void {
+    const { alarms } = this.#machine;
+    alarms.onChange = (active) => this.#alarmLog.update(active);
+    this.#alarmLog.update(alarms.list());
   }
 
   #monitor(backend: Backend): void {

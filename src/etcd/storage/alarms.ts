@@ -15,6 +15,8 @@ const prefix = 'alarm/';
 
 /** The alarms raised by members through the log (etcd's AlarmStore). Part of the replicated state. */
 export class Alarms {
+  /** If set, is called with the active alarms after each change. */
+  onChange: ((active: readonly Alarm[]) => void) | undefined;
   readonly #backend: Backend;
   #raised: readonly Alarm[];
 
@@ -42,11 +44,13 @@ export class Alarms {
     );
     const { name, content } = alarmValue({ alarm, memberId: member });
     this.#backend.setValue(name, content);
+    this.onChange?.(this.#raised);
   }
 
   deactivate(alarm: AlarmType, member: MemberId): void {
     this.#raised = this.#raised.filter((raised) => raised.alarm !== alarm || raised.memberId !== member);
     this.#backend.setValue(alarmValue({ alarm, memberId: member }).name, undefined);
+    this.onChange?.(this.#raised);
   }
 
   #find(alarm: AlarmType, member: MemberId): Alarm | undefined {
