@@ -157,7 +157,7 @@ export class EtcdService {
         options.extensiveMetrics === true ? platform.clock : undefined,
       );
       const unread = new UnreadResponses(platform);
-      const endpoints = new HttpEndpoints(member, methods, metrics, byCertificate, options.gateway);
+      const endpoints = new HttpEndpoints(member, methods, metrics, byCertificate, options.gateway, unread);
       const tls = options.clientTls ?? 'none';
       const handle = controlAccess(endpoints.handle, options.access ?? openAccess, tls !== 'none');
       const httpAddresses = options.listenClientHttp ?? [];

@@ -4,10 +4,12 @@ import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
 import { grpcCode, type GrpcStatus, okStatus, unexpectedStatus } from '../../grpc/status.ts';
+import type { UnreadResponses } from '../../grpc/unread-responses.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Containment } from '../../platform/containment.ts';
 import type { Identity } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { HeldMessages } from './held-messages.ts';
 
 /** `send` returns false once more than this many bytes are queued. */
 const sendQueueBytesMax = 1024 * 1024;
@@ -35,6 +37,7 @@ export class GatewayCall implements ServerCall {
   onCancelled: ((reason: string) => void) | undefined;
   /** The events of a streaming method, once it is open. */
   events: CallEvents | undefined;
+  readonly held: HeldMessages;
   readonly #queue: Message[] = [];
   readonly #containment: Containment;
   #queuedBytes = 0;
@@ -51,7 +54,9 @@ export class GatewayCall implements ServerCall {
     remoteHost: string,
     { clock, containment }: Pick<Platform, 'clock' | 'containment'>,
     timeoutMillis: number | undefined,
+    unread?: UnreadResponses,
   ) {
+    this.held = new HeldMessages(unread);
     this.path = path;
     this.#containment = containment;
     this.metadata = metadata;
@@ -87,9 +92,9 @@ export class GatewayCall implements ServerCall {
 
   send(message: Message): boolean {
     if (this.ended) return true;
-    this.#queue.push(message);
+    this.#queue.push(this.held.add(message));
     this.#queuedBytes += message.length;
-    if (this.#queuedBytes > sendQueueBytesMax) this.#full = true;
+    if (this.#queuedBytes > sendQueueBytesMax || this.held.isCrowded) this.#full = true;
     this.#wake();
     return !this.#full;
   }
@@ -134,6 +139,8 @@ export class GatewayCall implements ServerCall {
 
   /** Cancels the call because the client has disconnected. */
   cancel(reason: string): void {
+    this.#queue.length = 0;
+    this.held.close();
     this.#cancel(reason, okStatus);
   }
 

@@ -3,9 +3,11 @@ import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
 import type { GrpcMethod, GrpcMethods } from '../../grpc/service.ts';
 import { grpcCode, type GrpcStatus } from '../../grpc/status.ts';
+import type { UnreadResponses } from '../../grpc/unread-responses.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { noContainment, type Containment } from '../../platform/containment.ts';
+import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { MethodType } from '../../grpc/message-type.ts';
 import { GatewayCall, deadlineExceeded } from './gateway-call.ts';
@@ -44,11 +46,13 @@ interface Binding {
  */
 export class Gateway {
   readonly #platform: { readonly clock: Clock; readonly containment: Containment };
+  readonly #unread: UnreadResponses | undefined;
   readonly #bindings = new Map<string, Binding>();
   /** Resolves when the last request for an iteration of the event loop is granted. */
   #lastIteration: Promise<unknown> = Promise.resolve();
 
-  constructor(methods: GrpcMethods, clock: Clock, containment = noContainment) {
+  constructor(methods: GrpcMethods, clock: Clock, containment = noContainment, unread?: UnreadResponses) {
+    this.#unread = unread;
     this.#platform = { clock, containment };
     for (const service of services) {
       for (const type of service.methods) {
@@ -81,7 +85,14 @@ export class Gateway {
     if (timeoutMillis !== undefined && timeoutMillis < timeoutMillisMin)
       return errorResponse(deadlineExceeded);
     const metadata = new HeaderMetadata(request.headers);
-    const call = new GatewayCall(binding.path, metadata, request.remoteHost, this.#platform, timeoutMillis);
+    const call = new GatewayCall(
+      binding.path,
+      metadata,
+      request.remoteHost,
+      this.#platform,
+      timeoutMillis,
+      this.#unread,
+    );
     request
       .disconnectSignal?.()
       .addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
@@ -101,6 +112,9 @@ export class Gateway {
     }
     const result = await first;
     if ('code' in result) return errorResponse(result);
+    if (result.length > jsonChunkBytes)
+      return streamResponse(new Lines(call, first, (message) => this.#toJson(type, message, '', '')), result);
+    call.held.close();
     return { status: 200, headers: responseHeaders, body: this.#toJson(type, result, '', '') };
   }
 
@@ -163,6 +177,8 @@ function streamResponse(lines: Lines, firstResult: Next | undefined): HttpRespon
   };
 }
 
+const evictedReason = 'the client is not reading its response';
+
 type Next = Message | GrpcStatus;
 type JsonBody = Uint8Array | AsyncGenerator<Uint8Array, void>;
 
@@ -177,29 +193,46 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
   /** The rest of a large message's line. */
   #rest: AsyncGenerator<Uint8Array, void> | undefined;
   #done = false;
+  #isEvicted = false;
 
   constructor(call: GatewayCall, first: Promise<Next>, toLine: (message: Message) => JsonBody) {
     this.#toLine = toLine;
     this.#call = call;
     this.#first = first;
+    call.held.evict = () => {
+      this.#isEvicted = true;
+      this.#first = undefined;
+      this.#rest = undefined;
+      call.cancel(evictedReason);
+    };
   }
 
   async next(): Promise<IteratorResult<Uint8Array, undefined>> {
+    const result = await this.#next();
+    // An error breaks the response, so that the client cannot take it for complete.
+    if (this.#isEvicted) throw new NetworkError('EOTHER', evictedReason);
+    this.#call.held.progress += result.value?.length ?? 0;
+    return result;
+  }
+
+  async #next(): Promise<IteratorResult<Uint8Array, undefined>> {
     if (this.#done) return { done: true, value: undefined };
     if (this.#rest !== undefined) {
       const part = await this.#rest.next();
       if (part.done !== true) return part;
       this.#rest = undefined;
     }
+    if (this.#first === undefined) this.#call.held.releaseOldest();
     const next = await (this.#first ?? this.#call.next());
     this.#first = undefined;
     if (!('code' in next)) {
       const body = this.#toLine(next);
       if (body instanceof Uint8Array) return { done: false, value: body };
       this.#rest = body;
-      return await this.next();
+      return await this.#next();
     }
     this.#done = true;
+    this.#call.held.close();
     if (next.code === grpcCode.ok) return { done: true, value: undefined };
     return line(`{"error":${JSON.stringify(next)}}`);
   }

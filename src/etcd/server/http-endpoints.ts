@@ -1,6 +1,7 @@
 import { emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
 import type { GrpcMethods } from '../../grpc/service.ts';
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import type { UnreadResponses } from '../../grpc/unread-responses.ts';
 import { Gateway } from './gateway.ts';
 import { HealthChecks } from './health-checks.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
@@ -39,12 +40,13 @@ export class HttpEndpoints {
     metrics: Metrics,
     byCertificate: boolean,
     withGateway = true,
+    unread?: UnreadResponses,
   ) {
     this.#member = member;
     this.#metrics = metrics;
     this.#checks = new HealthChecks(member, metrics);
     const { clock, containment } = member.platform;
-    this.#gateway = withGateway ? new Gateway(methods, clock, containment) : undefined;
+    this.#gateway = withGateway ? new Gateway(methods, clock, containment, unread) : undefined;
     this.#byCertificate = byCertificate;
   }
 

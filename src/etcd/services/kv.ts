@@ -4,7 +4,7 @@ import { isSingleKey } from '../../mvcc/key-range.ts';
 import { EncodedKvs } from '../../mvcc/kv-format.ts';
 import { checkDeleteRange, checkPut, checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
 import type { KvList } from '../../mvcc/types.ts';
-import { fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
+import { canceledError, fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
 import type { Done } from '../member/etcd-server.ts';
 import type { Applied, Request } from '../member/request.ts';
 import type { StoreRead } from '../member/sliced-reads.ts';
@@ -32,13 +32,15 @@ export function kvService(context: ServiceContext): GrpcMethods {
 
   /** Runs `then` once a linearizable read can be served, or immediately for a serializable read. */
   function whenReadable(call: ServerCall, serializable: boolean, then: () => void): void {
-    const run = (): void => {
+    const respond = (): void => {
       try {
+        if (call.cancelled) throw canceledError();
         then();
       } catch (error) {
         call.fail(statusOf(error));
       }
     };
+    const run = (): void => (call.whenSendable === undefined ? respond() : call.whenSendable(respond));
     if (serializable) run();
     else member.whenReadable({ ok: run, failed: (error) => call.fail(statusOf(error)) });
   }

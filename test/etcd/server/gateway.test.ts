@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { Gateway } from '../../../src/etcd/server/gateway.ts';
@@ -9,10 +9,12 @@ import {
   PutRequest,
   PutResponse,
   RangeRequest,
+  RangeResponse,
   WatchRequest,
   WatchResponse,
 } from '../../../src/etcd/proto/rpc.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from '../../../src/grpc/service.ts';
+import { UnreadResponses } from '../../../src/grpc/unread-responses.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';
 import { OsClock } from '../../../src/platform/os/os-clock.ts';
 
@@ -298,5 +300,40 @@ describe('the JSON gateway', () => {
     await post(to, '/v3/kv/range', '');
     await post(to, '/v3/kv/range', '{"limit":1} {"limit":2} nonsense');
     expect(seen).toEqual([0, 1]);
+  });
+});
+
+describe('gateway responses', () => {
+  const value = new Uint8Array(300_000);
+
+  function bounded(): { to: Gateway; unread: UnreadResponses } {
+    const clock = new OsClock();
+    const hurried = { setTimer: (_: number, fire: () => void) => clock.setTimer(0, fire) };
+    const unread = new UnreadResponses({ clock: hurried, logger: { warn: () => {} } }, 700_000);
+    const range = (): Uint8Array => RangeResponse.encode({ kvs: [{ value }] });
+    const methods = new Map<string, GrpcMethod>([
+      ['/etcdserverpb.KV/Range', { handle: (_, call) => call.reply(range()) }],
+      ['/etcdserverpb.KV/Put', { handle: (_, call) => call.reply(PutResponse.encode({})) }],
+    ]);
+    return { to: new Gateway(methods, clock, undefined, unread), unread };
+  }
+
+  it('are accounted for until they are read', async () => {
+    const { to, unread } = bounded();
+    await post(to, '/v3/kv/put', '{}');
+    expect(unread.bytes).toBe(0);
+    const response = await post(to, '/v3/kv/range', '{}');
+    expect(unread.bytes).toBeGreaterThan(value.length);
+    expect(JSON.parse(await bodyOf(response)).kvs[0].value).toHaveLength(400_000);
+    expect(unread.bytes).toBe(0);
+  });
+
+  it('are broken if they are not read and exceed the limit', async () => {
+    const { to, unread } = bounded();
+    const responses = await Promise.all(Array.from({ length: 5 }, () => post(to, '/v3/kv/range', '{}')));
+    await vi.waitFor(() => expect(unread.bytes).toBeLessThan(700_000), { timeout: 20_000 });
+    const outcomes = await Promise.allSettled(responses.map(bodyOf));
+    expect(new Set(outcomes.map(({ status }) => status))).toEqual(new Set(['rejected', 'fulfilled']));
+    expect(unread.bytes).toBe(0);
   });
 });
