@@ -2,6 +2,7 @@
 // paths dist/program/cli/drydock.js and dist/cni/plugin.js, so these two must not change.
 
 import { readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
 import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { Visitor } from 'rolldown/utils';
@@ -62,24 +63,28 @@ const libraryEntries = {
   'testing-api': 'sim/live/testing/api.ts',
 };
 
-/** The module with public types that library entries may refer to, and its output name. */
-const sharedTypes = { name: 'queue-policy', path: 'src/scheduler/jobs/queue-policy.ts' };
+/** The modules with public types that library entries may refer to, by output name. */
+const sharedTypes = {
+  'queue-policy': 'src/scheduler/jobs/queue-policy.ts',
+  'sim-extension': 'sim/extensions/extension.ts',
+};
 
 /**
- * Emits one declaration file per library entry, and one for the shared types. No others are shipped.
+ * Emits one declaration file per library entry, and one per module of shared types. No others are shipped.
  *
  * @type {import('rolldown').Plugin}
  */
 const declarations = {
   name: 'declarations',
   generateBundle() {
-    for (const [name, path] of Object.entries({ ...libraryEntries, [sharedTypes.name]: sharedTypes.path })) {
+    for (const [name, path] of Object.entries({ ...libraryEntries, ...sharedTypes })) {
       const { code, errors } = isolatedDeclarationSync(path, readFileSync(path, 'utf8'));
       if (errors.length > 0) this.error(`${path}: ${errors[0]?.message}`);
       const source = code.replace(/ from ["']([^"']+)["'];$/gm, (_, specifier) => {
-        if (!specifier.endsWith(`/${sharedTypes.path}`))
-          this.error(`${path}: a public type refers to ${specifier}`);
-        return ` from './${sharedTypes.name}.js';`;
+        const target = join(dirname(path), specifier);
+        const shared = Object.entries(sharedTypes).find(([, one]) => one === target);
+        if (shared === undefined) this.error(`${path}: a public type refers to ${specifier}`);
+        return ` from './${shared[0]}.js';`;
       });
       this.emitFile({ type: 'asset', fileName: `${name}.d.ts`, source });
     }

@@ -2,6 +2,7 @@ import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import type { Result } from '../../src/base/result.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
+import type { FactSink } from '../cluster/observations.ts';
 import { selectorKeys, type Role } from '../cluster/roles.ts';
 import type { Guests } from '../guests/guests.ts';
 import type { Task } from '../operator/task.ts';
@@ -42,6 +43,9 @@ export interface OperatorContext<H extends TargetHost = TargetHost> extends Targ
 export interface SimulationContext extends OperatorContext<Host> {
   readonly world: World;
   readonly state: ClusterState;
+  readonly facts: FactSink;
+  /** False in a store-only cluster, where `api` has no server. */
+  readonly hasApi: boolean;
   readonly guests: Guests;
 }
 

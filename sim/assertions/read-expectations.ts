@@ -3,6 +3,7 @@
 import { durationMillis, durationSchema, either, objectSchema, type Schema } from '../actions/action.ts';
 import { bounds, type Bounds } from '../checkers/bounds.ts';
 import { checkers, storeCheckers, type CheckerName } from '../checkers/registry.ts';
+import type { Checker } from '../cluster/observations.ts';
 import { releases, type Release } from '../cluster/releases.ts';
 import { withinMillisDefault, type Report } from '../scenario/read-timeline.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
@@ -38,9 +39,6 @@ interface RawFinal extends RawCondition {
 
 export const releaseSchema: Schema = { enum: Object.keys(releases), description: '`older` or `newer`' };
 
-const checkerNames = Object.keys(checkers);
-const checkerSchema: Schema = { enum: checkerNames, description: `one of ${checkerNames.join(', ')}` };
-
 const finalConditions = {
   ...conditionSchemas,
   'processes-running': objectSchema({ count: { type: 'integer', minimum: 0 } }, ['count']),
@@ -51,27 +49,40 @@ const finalConditions = {
 const finalChoices =
   '`pods-running: {count: 3}`, `cel: EXPRESSION`, `processes-running: {count: 3}`, `converged: true` or `release: newer`';
 
-export const expectationsSchema: Schema = objectSchema({
-  always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
-  eventually: { type: 'array', items: eventuallySchema },
-  bounds: objectSchema(
-    Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
-  ),
-  liveness: durationSchema,
-  finally: {
-    type: 'array',
-    items: {
-      ...objectSchema({ ...finalConditions, name: assertionNameSchema, stays: durationSchema }),
-      description: finalChoices,
+/** Returns the schema of `expect`. `added` are the names of the extensions' checkers. */
+export function expectationsSchemaWith(added: readonly string[]): Schema {
+  const checkerNames = [...Object.keys(checkers), ...added];
+  const checkerSchema: Schema = { enum: checkerNames, description: `one of ${checkerNames.join(', ')}` };
+  return objectSchema({
+    always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
+    eventually: { type: 'array', items: eventuallySchema },
+    bounds: objectSchema(
+      Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
+    ),
+    liveness: durationSchema,
+    finally: {
+      type: 'array',
+      items: {
+        ...objectSchema({ ...finalConditions, name: assertionNameSchema, stays: durationSchema }),
+        description: finalChoices,
+      },
     },
-  },
-  within: durationSchema,
-});
+    within: durationSchema,
+  });
+}
 
 /** Reads the `expect` section and reports its errors. */
 export function readExpectations(
   raw: RawExpectations,
-  { scope, isStoreOnly }: { readonly scope: ScenarioScope; readonly isStoreOnly: boolean },
+  {
+    scope,
+    isStoreOnly,
+    added,
+  }: {
+    readonly scope: ScenarioScope;
+    readonly isStoreOnly: boolean;
+    readonly added: ReadonlyMap<string, () => Checker>;
+  },
   report: Report,
 ): Expectations {
   const at = (key: string, i: number) => ({ path: ['expect', key, i], scope, report });
@@ -89,8 +100,10 @@ export function readExpectations(
       ['expect'],
       ' has assertions on objects, which require API servers; set `servers` and `agents` in cluster',
     );
+  const names = always.filter((one) => typeof one === 'string');
   return {
-    always: always.filter((one) => typeof one === 'string'),
+    always: names.filter((name) => !added.has(name)),
+    extensionCheckers: [...new Set(names)].flatMap((name) => added.get(name) ?? []),
     invariants,
     eventually: eventually.map((one, i) => readEventually(one, at('eventually', i))),
     bounds: raw.bounds ?? {},

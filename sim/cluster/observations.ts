@@ -29,7 +29,22 @@ export type { InvolvedOperation, Violation } from './violation.ts';
  */
 export type Observation = { readonly atMillis: number } & Fact;
 
-export type Fact = MemberFact | ClientFact | ApiFact | WatchFact | LeaseFact | ExclusionFact | ClusterFact;
+export type Fact =
+  | MemberFact
+  | ClientFact
+  | ApiFact
+  | WatchFact
+  | LeaseFact
+  | ExclusionFact
+  | ClusterFact
+  | ExtensionFact;
+
+/** What an extension's action or workload reports to its checkers. */
+export interface ExtensionFact {
+  readonly type: 'reported';
+  readonly name: string;
+  readonly value: unknown;
+}
 
 /** Facts about store members. */
 export type MemberFact =

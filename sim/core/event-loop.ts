@@ -4,6 +4,7 @@ import { EventQueue } from './event-queue.ts';
 import { finish, hashString } from './hash.ts';
 import type { Trace } from './trace.ts';
 import { setTraps } from './traps.ts';
+import { trackProcesses } from './user-code.ts';
 
 /** What the event loop requires from the JavaScript engine. */
 export interface Engine {
@@ -290,6 +291,7 @@ export class EventLoop {
   ): RunResult['reason'] | undefined {
     const drain = this.#engine.drainMicrotasks;
     const restore = this.#traps ? setTraps(() => this.#current?.name ?? 'the world') : undefined;
+    const outerProcesses = trackProcesses(() => this.#current);
     try {
       this.#executing = true;
       if (drain !== undefined) this.#assertDrains(drain);
@@ -308,6 +310,7 @@ export class EventLoop {
       // Between macrotasks, only the microtasks of simulated events may schedule, and none remain after a
       // drain.
       if (drain !== undefined) this.#executing = false;
+      trackProcesses(outerProcesses);
       restore?.();
     }
   }

@@ -1,4 +1,5 @@
 import { AssertionError } from '../../src/base/assert.ts';
+import { runningUserCode } from './user-code.ts';
 
 /**
  * Runtime traps. While a simulation runs, any use of the real clock, timers or randomness throws an error
@@ -57,6 +58,8 @@ export function setTraps(currentHost: () => string): () => void {
 }
 
 function throwTrap(name: string, remedy: string): never {
+  // A user's code may catch the error.
+  runningUserCode()?.escape(`use ${name.replace('globalThis.', '')}`);
   throw new AssertionError(`${runningHost()} used ${name} in a simulation: ${remedy}`);
 }
 

@@ -2,15 +2,16 @@
  * `drydock/sim`: runs failure scenarios from code. This directory holds the Node side of the simulator:
  * scenario files, worker threads and reports.
  *
- * Every exported name is public API. The types must not refer to other modules, because only this file's
- * declarations are shipped.
+ * Every exported name is public API. The types may refer only to sim/extensions/extension.ts, because no
+ * other declarations are shipped.
  */
 
-import { stringify } from 'yaml';
-
+import type { Extension } from '../extensions/extension.ts';
+import { LibraryScenario } from './library-scenario.ts';
+import type { TimedReport } from './scenario-run.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
-import { SimulationThread, type SimulationJob } from './simulation-thread.ts';
-import { checkMode, readScenario, loadScenario } from './source.ts';
+
+export type * from '../extensions/extension.ts';
 
 /**
  * The content of a scenario file as an object. It is validated when it runs; `drydock sim schema` prints the
@@ -20,7 +21,27 @@ export interface ScenarioDefinition {
   readonly name: string;
   readonly cluster: object;
   readonly expect: object;
+  /** Checkers, actions and workloads, as objects or as paths of files that export them. */
+  readonly extensions?: readonly (string | Extension)[];
+  readonly controllers?: readonly ControllerDefinition[];
   readonly [key: string]: unknown;
+}
+
+/** A controller that runs inside the simulation. */
+export interface ControllerDefinition {
+  readonly name: string;
+  /** The path of a Go package, a .wasm file, or a JavaScript or TypeScript file. */
+  readonly program: string;
+  readonly args?: readonly string[];
+  readonly env?: Readonly<Record<string, string>>;
+  /** It runs in the pods that have this image. Without it, it has a host of its own. */
+  readonly image?: string;
+  /** `NAMESPACE/NAME`, for a controller on a host of its own. */
+  readonly serviceAccount?: string;
+  /** A quantity such as `256Mi`. */
+  readonly memoryLimit?: string;
+  /** The real time for which it may compute without waiting, such as `30s`. */
+  readonly spinLimit?: string;
 }
 
 export interface RunScenarioOptions {
@@ -28,8 +49,40 @@ export interface RunScenarioOptions {
   readonly seed?: number;
   /** Runs the seed twice and reports a `determinism` violation if the runs differ. Defaults to false. */
   readonly checkDeterminism?: boolean;
-  /** The directory that manifest paths in a `ScenarioDefinition` are relative to. Defaults to the current one. */
+  /** The directory that paths in a `ScenarioDefinition` are relative to. Defaults to the current one. */
   readonly baseDirectory?: string;
+  /** Adds the run's log to the result. Defaults to false. */
+  readonly log?: boolean;
+}
+
+export interface SweepScenarioOptions extends Omit<RunScenarioOptions, 'seed'> {
+  /** The last seed, starting from 1, or an inclusive range. Defaults to 100. */
+  readonly seeds?: number | { readonly from: number; readonly to: number };
+  /** The number of worker threads. Defaults to the number of cores. */
+  readonly jobs?: number;
+  /** Starts no seed after the first failure. Defaults to false. */
+  readonly failFast?: boolean;
+}
+
+export interface SweepResult {
+  readonly runs: number;
+  readonly passed: number;
+  /** The results of the lowest failed seeds, at most 100. */
+  readonly failed: readonly ScenarioResult[];
+}
+
+export interface ShrinkScenarioOptions extends RunScenarioOptions {
+  /** The maximum number of candidates to run. Defaults to 200. */
+  readonly runsMax?: number;
+}
+
+export interface ShrinkResult {
+  /** The smallest failing scenario. Its paths are relative to `baseDirectory`. */
+  readonly scenario: ScenarioDefinition;
+  readonly result: ScenarioResult;
+  readonly runs: number;
+  /** False if `runsMax` ended the search. */
+  readonly minimal: boolean;
 }
 
 /** A violated invariant or expectation. */
@@ -85,6 +138,8 @@ export interface ScenarioResult {
   readonly notices: readonly string[];
   /** Present if the scenario has a `service` workload. */
   readonly services?: readonly ServiceResult[];
+  /** With the option `log`, the last 100,000 lines of the log of all hosts and controllers. */
+  readonly log?: readonly string[];
   readonly simulatedMillis: number;
   /** The wall-clock duration of the simulation. */
   readonly realMillis: number;
@@ -120,36 +175,66 @@ export function listScenarios(): ScenarioInfo[] {
  * or a definition.
  *
  * A violation is a result with the verdict `failed`. The promise rejects if the scenario is missing or
- * invalid. Each call uses its own worker thread, so calls may run concurrently.
+ * invalid. Concurrent calls use separate worker threads. A scenario with extension objects runs on the calling
+ * thread instead, one run at a time.
  */
 export async function runScenario(
   scenario: string | ScenarioDefinition,
   options: RunScenarioOptions = {},
 ): Promise<ScenarioResult> {
-  const { seed = 1, checkDeterminism = false, baseDirectory = process.cwd() } = options;
-  if (!Number.isSafeInteger(seed) || seed < 0) {
-    throw new RangeError(`invalid seed ${seed}: expected a non-negative integer`);
-  }
-  const source: SimulationJob['source'] =
-    typeof scenario === 'string'
-      ? { type: 'file', file: scenario }
-      : {
-          type: 'text',
-          text: stringify(scenario, { aliasDuplicateObjects: false }),
-          file: 'scenario',
-          directory: baseDirectory,
-        };
-  const parsed =
-    source.type === 'text'
-      ? readScenario(source.text, source.file, source.directory)
-      : loadScenario(source, seed);
-  checkMode(parsed, 'sim');
-  // A simulation replaces the global timers and clocks with traps, so it must not share the caller's thread.
-  const thread = new SimulationThread({ source, twice: checkDeterminism });
-  try {
-    const { points: _points, branches: _branches, probes: _probes, ...result } = await thread.run(seed);
-    return result;
-  } finally {
-    await thread.terminate();
-  }
+  return resultOf(await new LibraryScenario(scenario, options).run(options.seed ?? 1));
+}
+
+/** Simulates a scenario with many seeds, in parallel. Like `runScenario`, it does not reject for a violation. */
+export async function sweepScenario(
+  scenario: string | ScenarioDefinition,
+  options: SweepScenarioOptions = {},
+): Promise<SweepResult> {
+  const { runs, passed, failed } = await new LibraryScenario(scenario, options).sweep(options);
+  return { runs, passed, failed: failed.map(resultOf) };
+}
+
+/**
+ * Simulates one seed, or with `seeds` a range of them, and rejects if one fails. The error's message has the
+ * seed, the violations and how to replay the run, and its `result` is that run's `ScenarioResult`.
+ */
+export async function assertScenario(
+  scenario: string | ScenarioDefinition,
+  options: RunScenarioOptions & SweepScenarioOptions = {},
+): Promise<void> {
+  if (options.seed !== undefined && options.seeds !== undefined)
+    throw new TypeError('invalid options: expected either seed or seeds');
+  const prepared = new LibraryScenario(scenario, options);
+  const report =
+    options.seeds === undefined
+      ? await prepared.run(options.seed ?? 1)
+      : (await prepared.sweep({ ...options, failFast: true })).failed[0];
+  if (report?.verdict !== 'failed') return;
+  const error = new Error(prepared.describeFailure(report));
+  throw Object.defineProperties(error, {
+    name: { value: 'ScenarioFailure' },
+    result: { value: resultOf(report) },
+  });
+}
+
+/**
+ * Removes steps, objects and workloads from a scenario for as long as the seed violates the same checker.
+ * Rejects if the seed passes.
+ */
+export async function shrinkScenario(
+  scenario: string | ScenarioDefinition,
+  options: ShrinkScenarioOptions = {},
+): Promise<ShrinkResult> {
+  const { seed = 1, runsMax = 200 } = options;
+  const { report, ...shrunk } = await new LibraryScenario(scenario, options).shrink(seed, runsMax);
+  return { ...shrunk, scenario: shrunk.scenario as ScenarioDefinition, result: resultOf(report) };
+}
+
+function resultOf({
+  points: _points,
+  branches: _branches,
+  probes: _probes,
+  ...result
+}: TimedReport): ScenarioResult {
+  return result;
 }

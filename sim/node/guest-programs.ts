@@ -18,6 +18,8 @@ export function prepareGuest(program: string, directory: string): GuestSpec['loa
   const path = locate(program, directory);
   if (statSync(path).isDirectory()) return loaderOf(buildOnce(path), loadGoGuest);
   if (program.endsWith('.wasm')) return loaderOf(path, loadGoGuest);
+  if (/\.[cm]?[jt]s$/.test(program))
+    return async () => (await import('./js-guest/load-guest.ts')).loadJavaScriptGuest(path);
   throw new UserError(
     `cannot run ${program}: expected the directory of a Go package, or a file that ends in .wasm, .js, .mjs, .cjs or .ts`,
   );

@@ -1,4 +1,6 @@
+import { AssertionError } from '../../src/base/assert.ts';
 import type { Engine } from '../core/event-loop.ts';
+import { runningUserCode } from '../core/user-code.ts';
 import { runWatched } from './watchdog.ts';
 
 /**
@@ -16,7 +18,11 @@ export const nodeEngine: Engine = {
   onUnhandledRejection(listener) {
     const others = process.listeners('unhandledRejection');
     process.removeAllListeners('unhandledRejection');
-    process.on('unhandledRejection', listener);
+    process.on('unhandledRejection', (reason) => {
+      const code = runningUserCode();
+      if (code?.onUncaught === undefined || reason instanceof AssertionError) listener(reason);
+      else code.onUncaught(reason, 'unhandledRejection');
+    });
     return () => {
       process.removeAllListeners('unhandledRejection');
       for (const other of others) process.on('unhandledRejection', other);

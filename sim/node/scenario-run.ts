@@ -5,17 +5,38 @@ import type { SimulationReport } from '../scenario/report.ts';
 import { nodeEngine } from './node-engine.ts';
 
 /** A report with the wall-clock duration of the run. The seed determines all other fields. */
-export type TimedReport = SimulationReport & { readonly realMillis: number };
+export type TimedReport = SimulationReport & {
+  readonly realMillis: number;
+  readonly log?: readonly string[];
+};
+
+const logLinesMax = 100_000;
 
 /**
  * Simulates one seed and measures the wall-clock time. With `twice`, it runs the seed twice and requires
- * identical results.
+ * identical results. With `log`, the report has the last lines of the log.
  */
 export async function runTimedSimulation(
   scenario: Scenario,
-  { twice = false, ...options }: Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean },
+  {
+    twice = false,
+    log = false,
+    ...options
+  }: Omit<SimulationOptions, 'engine'> & { readonly twice?: boolean; readonly log?: boolean },
 ): Promise<TimedReport> {
   const startedAt = performance.now();
-  const report = await (twice ? simulateTwice : simulate)(scenario, { ...options, engine: nodeEngine });
-  return { ...report, realMillis: performance.now() - startedAt };
+  const lines: string[] = [];
+  const onLog = (line: string): void => {
+    if (lines.push(line) === 2 * logLinesMax) lines.splice(0, logLinesMax);
+  };
+  const report = await (twice ? simulateTwice : simulate)(scenario, {
+    ...options,
+    ...(log && { onLog }),
+    engine: nodeEngine,
+  });
+  return {
+    ...report,
+    realMillis: performance.now() - startedAt,
+    ...(log && { log: lines.slice(-logLinesMax) }),
+  };
 }

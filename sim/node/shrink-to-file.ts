@@ -1,13 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 
-import { UserError } from '../../src/base/user-error.ts';
-
-import { checkers } from '../checkers/registry.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
-import { shrink } from '../shrink/shrink.ts';
 import { scenarioText } from '../swarm/generate-scenario.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
+import { shrinkFailure } from './shrink-failure.ts';
 import {
   baseDirectoryOf,
   locateScenario,
@@ -16,9 +13,6 @@ import {
   rebaseManifests,
   type ScenarioSource,
 } from './source.ts';
-
-/** The names under which a run reports that drydock's own code threw. */
-const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
 
 interface ShrinkToFileOptions {
   readonly seed: number;
@@ -55,40 +49,16 @@ export async function shrinkToFile(
   const run = async (raw: RawScenario): Promise<TimedReport> =>
     await runTimedSimulation(readScenario(scenarioText(raw), path, directory), { seed });
   const original = loadRawScenario(source, seed);
-  const checker = (await run(original)).violations[0]?.checker;
-  if (checker === undefined) {
-    throw new UserError(
-      `seed ${seed} passes, so there is nothing to shrink; find a failing seed with --seeds`,
-    );
-  }
-  const save = (scenario: RawScenario): void => {
+  const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
     const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
-    writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(scenario, directory, dirname(path)))}`);
-  };
-  save(original);
-  onProgress(
-    `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`,
-  );
-  const stillFails = async (candidate: RawScenario): Promise<boolean> => {
-    try {
-      return (await run(candidate)).violations[0]?.checker === checker;
-    } catch (error) {
-      // The candidate is invalid because it lacks something that another part refers to.
-      if (error instanceof UserError) return false;
-      throw error;
-    }
-  };
-  const { scenario, runs, minimal } = await shrink(original, stillFails, {
-    runsMax,
-    keepsCluster: !(checker in checkers || internalFailures.has(checker)),
-    tried: (smallest, done, failed) => {
-      if (!failed) return;
-      save(smallest);
-      onProgress(`run ${done}: ${stepCount(smallest)} steps, ${smallest.duration}`);
-    },
+    writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(smallest, directory, dirname(path)))}`);
+    onProgress(
+      runs === 0
+        ? `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`
+        : `run ${runs}: ${stepCount(smallest)} steps, ${smallest.duration}`,
+    );
   });
-  const report = await run(scenario);
-  return { path, stepsBefore: stepCount(original), stepsAfter: stepCount(scenario), runs, minimal, report };
+  return { path, stepsBefore: stepCount(original), stepsAfter: stepCount(scenario), ...result };
 }
 
 function defaultPath(source: ScenarioSource, seed: number): string {

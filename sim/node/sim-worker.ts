@@ -5,24 +5,28 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { must } from '../../src/base/assert.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { runTimedSimulation } from './scenario-run.ts';
-import type { SimulationJob, WorkerResponse } from './simulation-thread.ts';
+import type { SimulationJob, WorkerRequest, WorkerResponse } from './simulation-thread.ts';
 import { readScenario, loadScenario } from './source.ts';
 
 const port = must(parentPort);
-const { source, twice } = workerData as SimulationJob;
+let job = workerData as SimulationJob;
 
 /** Only a generated scenario depends on the seed. Parsing the manifests of a large chart takes seconds. */
 let fixed: Scenario | undefined;
 
 function scenarioOf(seed: number): Scenario {
+  const { source } = job;
   if (source.type === 'text') return (fixed ??= readScenario(source.text, source.file, source.directory));
   return source.type === 'file' ? (fixed ??= loadScenario(source, seed)) : loadScenario(source, seed);
 }
 
-port.on('message', (seed: number) => {
-  void runTimedSimulation(scenarioOf(seed), { seed, twice }).then((report) => {
-    // Unlike `rss`, these two figures belong to this thread.
-    const { heapTotal, external } = process.memoryUsage();
-    port.postMessage({ report, memoryBytes: heapTotal + external } satisfies WorkerResponse);
-  });
+port.on('message', ({ seed, job: next }: WorkerRequest) => {
+  if (next !== undefined) [job, fixed] = [next, undefined];
+  void runTimedSimulation(scenarioOf(seed), { seed, twice: job.twice, log: job.log === true }).then(
+    (report) => {
+      // Unlike `rss`, these two figures belong to this thread.
+      const { heapTotal, external } = process.memoryUsage();
+      port.postMessage({ report, memoryBytes: heapTotal + external } satisfies WorkerResponse);
+    },
+  );
 });

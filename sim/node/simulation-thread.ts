@@ -5,7 +5,7 @@ import { scriptPath } from '../../src/host/program.ts';
 import type { TimedReport } from './scenario-run.ts';
 import type { ScenarioSource } from './source.ts';
 
-/** The `workerData` of sim-worker.ts. */
+/** What sim-worker.ts runs. */
 export interface SimulationJob {
   readonly source:
     | ScenarioSource
@@ -13,6 +13,14 @@ export interface SimulationJob {
     | { readonly type: 'text'; readonly text: string; readonly file: string; readonly directory: string };
   /** Whether to run each seed twice and require identical results. */
   readonly twice: boolean;
+  /** Whether the report includes the run's log. */
+  readonly log?: boolean;
+}
+
+export interface WorkerRequest {
+  readonly seed: number;
+  /** Replaces the job that the worker was started with. */
+  readonly job: SimulationJob | undefined;
 }
 
 /** The worker's response to a seed. */
@@ -33,7 +41,7 @@ const retainedBytesMaxDefault = 640 * 2 ** 20;
 
 /** Runs simulations on a worker thread, one seed at a time. */
 export class SimulationThread {
-  readonly #job: SimulationJob;
+  #job: SimulationJob;
   readonly #retainedBytesMax: number;
   #worker: Worker | undefined;
   #workersStarted = 0;
@@ -48,11 +56,15 @@ export class SimulationThread {
     return this.#workersStarted;
   }
 
-  /** Rejects if the thread throws. */
-  async run(seed: number): Promise<TimedReport> {
+  /** Rejects if the thread throws. An idle thread does not keep the process alive. */
+  async run(seed: number, job?: SimulationJob): Promise<TimedReport> {
+    const isNewJob = job !== undefined && job !== this.#job;
+    this.#job = job ?? this.#job;
     const worker = (this.#worker ??= this.#start());
-    worker.postMessage(seed);
+    worker.ref();
+    worker.postMessage({ seed, job: isNewJob ? job : undefined } satisfies WorkerRequest);
     const [{ report, memoryBytes }] = (await once(worker, 'message')) as [WorkerResponse];
+    worker.unref();
     if (memoryBytes > this.#retainedBytesMax) await this.terminate();
     return report;
   }

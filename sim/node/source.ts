@@ -5,6 +5,7 @@ import { parse as parseYaml } from 'yaml';
 
 import { applicationScenario } from '../application/application-scenario.ts';
 import type { Application } from '../application/application.ts';
+import type { LoadExtension } from '../extensions/extensions.ts';
 import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -15,6 +16,7 @@ import { readInput } from '../../src/host/files/input-file.ts';
 import { quoteWord } from '../../src/host/policies/policy-text.ts';
 import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './manifest-files.ts';
+import { readExtension } from './read-extension.ts';
 import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
 import { shippedScenarioPath } from './shipped-scenarios.ts';
 
@@ -148,13 +150,19 @@ export function locateScenario(file: string): { readonly path: string; readonly 
 }
 
 /** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
-export function readScenario(text: string, file: string, directory: string): Scenario {
+export function readScenario(
+  text: string,
+  file: string,
+  directory: string,
+  loadExtension: LoadExtension = (path) => readExtension(path, directory),
+): Scenario {
   const parsed = parseScenario(
     text,
     file,
     fileReader(directory),
     (policy) => readScenarioPolicy(policy, directory),
     (program) => prepareGuest(program, directory),
+    loadExtension,
   );
   if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
   return parsed.value;
@@ -171,7 +179,7 @@ export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void
   );
 }
 
-/** Rewrites the relative paths of manifests, programs and the policy, so that the scenario also runs from the directory `to`. */
+/** Rewrites the relative paths of manifests, programs, extensions and the policy, so that the scenario also runs from the directory `to`. */
 export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
   const rebasePath = (path: string): string =>
     isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
@@ -179,12 +187,13 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
     const { file } = item as { readonly file?: unknown };
     return typeof file === 'string' ? { ...item, file: rebasePath(file) } : item;
   };
-  const { cluster, objects, controllers, timeline } = scenario;
+  const { cluster, extensions, objects, controllers, timeline } = scenario;
   return {
     ...scenario,
     ...(cluster.policy !== undefined && {
       cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) },
     }),
+    ...(extensions && { extensions: extensions.map(rebasePath) }),
     ...(objects && { objects: objects.map(rebase) }),
     ...(controllers && {
       controllers: controllers.map((one) => ({ ...one, program: rebasePath(one.program) })),

@@ -15,6 +15,7 @@ import { style } from '../view/style.ts';
 import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './manifest-files.ts';
 import { nodeEngine } from './node-engine.ts';
+import { readExtension, readExtensionGraph } from './read-extension.ts';
 import { readScenarioPolicy } from './read-policy.ts';
 import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
 
@@ -41,11 +42,22 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
     (name) => (files[name] = readFile(name)),
     policy && (() => policy),
     (program) => prepareGuest(program, baseDirectoryOf(source)),
+    (path) => readExtension(path, baseDirectoryOf(source)),
+  );
+  const extensions = Object.fromEntries(
+    (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
   );
   const steps = (raw.timeline ?? []).map((step) =>
     stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
   );
-  return htmlOf({ recording, files, policy: policy?.bundle, steps, worker: readScript('worker') });
+  return htmlOf({
+    recording,
+    files,
+    policy: policy?.bundle,
+    extensions,
+    steps,
+    worker: readScript('worker'),
+  });
 }
 
 function htmlOf(data: PageData): string {

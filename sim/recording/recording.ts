@@ -1,4 +1,4 @@
-import type { PolicyBundle } from '../../src/scheduler/loading/bundle.ts';
+import type { ModuleGraph, PolicyBundle } from '../../src/scheduler/loading/bundle.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 
@@ -37,6 +37,8 @@ export interface PageData {
   readonly files: Readonly<Record<string, string | readonly string[]>>;
   /** The files of the scenario's policy, if it names one. */
   readonly policy: PolicyBundle | undefined;
+  /** The compiled files of the scenario's extensions, by the path that it names. */
+  readonly extensions: Readonly<Record<string, ModuleGraph>>;
   /** One line of text per timeline step. */
   readonly steps: readonly string[];
   /** The simulator, bundled as a Web Worker script. */

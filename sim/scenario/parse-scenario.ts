@@ -2,7 +2,6 @@
  * sim/scenario parses and validates scenario files, and runs them in simulation (simulation.ts).
  */
 
-import { Ajv, type ValidateFunction } from 'ajv';
 import { LineCounter, parseDocument } from 'yaml';
 
 import {
@@ -16,9 +15,11 @@ import { must } from '../../src/base/assert.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { durationMillis } from '../actions/action.ts';
+import { actions } from '../actions/registry.ts';
 import { readExpectations } from '../assertions/read-expectations.ts';
 import { validateServiceWorkload } from '../availability/validate-service-workload.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
+import { readExtensions, type Extensions, type LoadExtension } from '../extensions/extensions.ts';
 import { readGuests, validateGuests, type PrepareGuest } from '../guests/guest-spec.ts';
 import { validateWorkloads } from '../workloads/registry.ts';
 import { scopeOf } from './scenario-scope.ts';
@@ -28,7 +29,7 @@ import type { ReadFile } from '../manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import type { LoadScenarioPolicy, ScenarioPolicy } from './scenario-policy.ts';
-import { scenarioSchema } from './scenario-schema.ts';
+import { validatorOf } from './scenario-validator.ts';
 import { validateJoins } from './validate-joins.ts';
 import { validateRealMode } from './validate-real-mode.ts';
 import type { Scenario, ScenarioCluster } from './scenario.ts';
@@ -43,9 +44,6 @@ interface ValidationError {
   readonly text: string;
 }
 
-/** Cached, because compiling the schema takes longer than most swarm runs. */
-let validate: ValidateFunction | undefined;
-
 /** Only the first few errors are shown, because later ones are often caused by them. */
 const errorsShownMax = 5;
 
@@ -59,6 +57,7 @@ export function parseScenario(
   readFile: ReadFile,
   loadPolicy?: LoadScenarioPolicy,
   prepareGuest?: PrepareGuest,
+  loadExtension?: LoadExtension,
 ): Result<Scenario, readonly string[]> {
   const lines = new LineCounter();
   const document = parseDocument(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
@@ -79,11 +78,12 @@ export function parseScenario(
     errorAt(lines.linePos(plain.error.offset).line, plain.error.message);
     return failure();
   }
-  // Inlining and optimizing take longer than they save, because a process validates few scenarios.
-  const compiler = { inlineRefs: false, code: { optimize: false } };
-  validate ??= new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true, ...compiler }).compile(
-    scenarioSchema,
+  // Extensions add to the schema, so they are loaded first.
+  const extensions = readExtensions(plain.value, loadExtension, (i, message) =>
+    errorAt(lineOf(document, lines, ['extensions', i]), `extensions[${i}]: ${message}`),
   );
+  if (errors.length > 0) return failure();
+  const validate = validatorOf(extensions);
   if (!validate(plain.value)) {
     for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
       errorAt(lineOf(document, lines, path, key), message);
@@ -128,12 +128,23 @@ export function parseScenario(
   if (scope.isStoreOnly && catalog.versions.length > 0) {
     report(['objects'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
   }
-  const timeline = readTimeline(raw.timeline ?? [], scope, file, lineAt, report);
-  const expect = readExpectations(raw.expect, { scope, isStoreOnly: cluster.agents === undefined }, report);
+  const timeline = readTimeline(
+    raw.timeline ?? [],
+    [...actions, ...extensions.actions],
+    scope,
+    file,
+    lineAt,
+    report,
+  );
+  const expect = readExpectations(
+    raw.expect,
+    { scope, isStoreOnly: cluster.agents === undefined, added: extensions.checkers },
+    report,
+  );
   validateBehaviours(cluster.behaviours, scope, report);
   validateGuests(controllers, scope, report);
   validateJoins(raw, cluster, report);
-  checkWorkloads(raw, report);
+  checkWorkloads(raw, extensions, report);
   validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
   // Building a program can take minutes, so it waits until the rest is valid.
@@ -154,6 +165,7 @@ export function parseScenario(
         ([path, reason]) => `${file}:${lineAt(path)}: ${formatPath(path)} has no effect: ${reason}`,
       ),
     ],
+    extensions,
     workload: raw.workload ?? {},
     timeline,
     expect,
@@ -167,8 +179,9 @@ export function formatErrors(errors: readonly string[]): string {
   return [...errors.slice(0, errorsShownMax), ...(more > 0 ? [`and ${more} more`] : [])].join('\n');
 }
 
-function checkWorkloads({ cluster, workload }: RawScenario, report: Report): void {
-  for (const { at, problem } of validateWorkloads(workload ?? {})) report(['workload', ...at], problem);
+function checkWorkloads({ cluster, workload }: RawScenario, extensions: Extensions, report: Report): void {
+  for (const { at, problem } of validateWorkloads(workload ?? {}, extensions.workloads))
+    report(['workload', ...at], problem);
   if (workload?.api !== undefined && cluster.store !== undefined) {
     report(['workload', 'api'], ' requires API servers; set `servers: 3` and `agents: 0` in cluster');
   }

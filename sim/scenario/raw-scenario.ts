@@ -14,6 +14,7 @@ export interface RawScenario {
   readonly name: string;
   readonly about?: string;
   readonly modes?: readonly Mode[];
+  readonly extensions?: readonly string[];
   readonly cluster: RawCluster;
   readonly objects?: readonly RawObject[];
   readonly controllers?: readonly RawGuest[];

@@ -1,7 +1,6 @@
 import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { ok } from '../../src/base/result.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
-import { actions } from '../actions/registry.ts';
 import { readCondition, type RawCondition } from '../assertions/assertion.ts';
 import { validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
 import type { Trigger, Step } from './scenario.ts';
@@ -30,6 +29,7 @@ export interface RawStep {
 /** Returns the valid steps, and reports the errors of the others. */
 export function readTimeline(
   steps: readonly RawStep[],
+  actions: readonly Action[],
   scope: ScenarioScope,
   file: string,
   lineAt: (path: YamlPath) => number,
@@ -52,7 +52,7 @@ export function readTimeline(
     }
     if (trigger?.type === 'at') reachedMillis = Math.max(reachedMillis, trigger.millis);
     if (trigger?.type === 'after') reachedMillis += trigger.millis;
-    const action = readAction(raw, path, scope, report);
+    const action = readAction(raw, actions, path, scope, report);
     const locate = (field: YamlPath): string => `${file}:${lineAt([...path, action?.name ?? '', ...field])}`;
     const value = action && readValue(action, raw, { path, scope, locate }, report);
     if (raw.as !== undefined) {
@@ -69,7 +69,13 @@ export function readTimeline(
   return timeline;
 }
 
-function readAction(raw: RawStep, path: YamlPath, scope: ScenarioScope, report: Report): Action | undefined {
+function readAction(
+  raw: RawStep,
+  actions: readonly Action[],
+  path: YamlPath,
+  scope: ScenarioScope,
+  report: Report,
+): Action | undefined {
   const named = actions.filter(({ name }) => name in raw);
   const [action] = named;
   if (action === undefined || named.length > 1) {

@@ -5,6 +5,7 @@ import type { ServiceReport } from '../availability/service-report.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { RunFailure } from '../core/event-loop.ts';
+import { ExtensionError } from '../extensions/adapters.ts';
 import { GuestError } from '../guests/guest-error.ts';
 import type { GuestReport } from '../guests/guest-report.ts';
 
@@ -61,6 +62,7 @@ export function outcomesOf(
 export function violationOfFailure({ host, atMillis, error }: RunFailure): Violation {
   const at = { where: host, atMillis };
   if (error instanceof AssertionError) return { checker: 'assertion', ...at, message: error.message };
+  if (error instanceof ExtensionError) return { checker: 'extension', ...at, message: error.message };
   if (error instanceof GuestError) return { checker: error.checker, ...at, message: error.message };
   if (error instanceof PolicyError) return { checker: 'policy', ...at, message: error.message };
   if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };

@@ -3,7 +3,7 @@ import type { RunExpectations } from '../assertions/run-expectations.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import type { Violation } from '../cluster/observations.ts';
+import type { FactSink, Violation } from '../cluster/observations.ts';
 import { Timeline } from '../core/timeline.ts';
 import type { World } from '../core/world.ts';
 import type { Guests } from '../guests/guests.ts';
@@ -17,6 +17,7 @@ interface OperatorOptions {
   readonly cluster: Cluster;
   readonly guests: Guests;
   readonly state: ClusterState;
+  readonly facts: FactSink;
   readonly expectations: RunExpectations;
   readonly recorder: Recorder | undefined;
 }
@@ -43,9 +44,10 @@ export class ScenarioOperator {
 
   /** Runs the timeline, checks that a healthy majority makes progress, and then clears all faults. */
   async #operate(platform: Platform): Promise<void> {
-    const { scenario, world, cluster, guests, state, expectations, recorder } = this.#options;
+    const { scenario, world, cluster, guests, state, facts, expectations, recorder } = this.#options;
     const { store } = cluster;
     const api = cluster.apiClient(platform, 'operator');
+    const hasApi = scenario.cluster.agents !== undefined;
     const timeline = new Timeline(platform, {
       scenario,
       world,
@@ -54,7 +56,7 @@ export class ScenarioOperator {
       state,
       notice: (text) => this.notices.push(text),
       perform: ({ action, value }, context) =>
-        action.perform(value, { ...context, world, api, state, guests }),
+        action.perform(value, { ...context, world, api, hasApi, state, facts, guests }),
       installed: () => guests.bootHosts(),
       guestHosts: (name) => guests.hostsOf(name, state),
       conditions: expectations.conditions,

@@ -3,20 +3,22 @@ import {
   manifestSchema,
   objectSchema,
   schemaDefinitions,
+  type Action,
   type Schema,
 } from '../actions/action.ts';
 import { actions } from '../actions/registry.ts';
 import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
-import { expectationsSchema, releaseSchema } from '../assertions/read-expectations.ts';
+import { expectationsSchemaWith, releaseSchema } from '../assertions/read-expectations.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
+import { Extensions } from '../extensions/extensions.ts';
 import { guestsSchema } from '../guests/guest-spec.ts';
-import { workloadsSchema } from '../workloads/registry.ts';
+import { workloadsSchemaWith } from '../workloads/registry.ts';
 import { agentsSchema, serversSchema } from './read-hosts.ts';
 import { modes } from './scenario.ts';
 
 const members: Schema = { type: 'integer', minimum: 1, maximum: 9 };
 
-const step = {
+const stepSchema = (added: readonly Action[]): Schema => ({
   ...objectSchema({
     at: {
       type: 'string',
@@ -34,61 +36,74 @@ const step = {
     else: { const: 'skip', description: '`else: skip`, which skips the step if it cannot be performed' },
     wait: { type: 'boolean' },
     timeout: durationSchema,
-    ...Object.fromEntries(actions.map((action) => [action.name, action.schema])),
+    ...Object.fromEntries([...actions, ...added].map((action) => [action.name, action.schema])),
   }),
   description: 'a step such as `{at: 10s, crash: leader}`',
-};
+});
 
-const scenario = objectSchema(
-  {
-    name,
-    about: { type: 'string' },
-    modes: {
-      type: 'array',
-      items: { enum: modes },
-      minItems: 1,
-      uniqueItems: true,
-      description: '[sim], or [sim, real] if it can also run on real processes',
+const topLevelSchema = (extensions: Extensions): Schema =>
+  objectSchema(
+    {
+      name,
+      about: { type: 'string' },
+      modes: {
+        type: 'array',
+        items: { enum: modes },
+        minItems: 1,
+        uniqueItems: true,
+        description: '[sim], or [sim, real] if it can also run on real processes',
+      },
+      extensions: {
+        type: 'array',
+        items: {
+          type: 'string',
+          minLength: 1,
+          description: 'the path of a file with checkers, actions or workloads',
+        },
+      },
+      cluster: objectSchema({
+        store: members,
+        servers: serversSchema,
+        spares: { type: 'integer', minimum: 0, maximum: 9 },
+        agents: agentsSchema,
+        timing: {
+          enum: ['fast', 'default'],
+          description: '`fast`, or `default` for the default timeouts of Kubernetes',
+        },
+        release: releaseSchema,
+        policy: {
+          type: 'string',
+          minLength: 1,
+          description: 'a scheduling policy such as easy+best-fit, or ./mine.ts relative to this file',
+        },
+        tick: durationSchema,
+        'backend-commit': durationSchema,
+        'election-ticks': { type: 'integer', minimum: 2, maximum: 100 },
+        'request-timeout': durationSchema,
+        'snapshot-entries': { type: 'integer', minimum: 1 },
+        'catch-up-entries': { type: 'integer', minimum: 0 },
+        'segment-bytes': { type: 'integer', minimum: 500 },
+        'append-bytes': { type: 'integer', minimum: 1 },
+        'inflight-appends': { type: 'integer', minimum: 1, maximum: 4096 },
+        'max-learners': { type: 'integer', minimum: 1, maximum: 9 },
+        'strict-reconfig-check': { type: 'boolean' },
+        'quota-bytes': { type: 'integer', minimum: 0 },
+        'corrupt-check': durationSchema,
+      }),
+      objects: { type: 'array', items: manifestSchema },
+      controllers: guestsSchema,
+      behaviours: behavioursSchema,
+      workload: workloadsSchemaWith(extensions.workloads),
+      timeline: { type: 'array', items: stepSchema(extensions.actions) },
+      expect: expectationsSchemaWith([...extensions.checkers.keys()]),
+      duration: durationSchema,
     },
-    cluster: objectSchema({
-      store: members,
-      servers: serversSchema,
-      spares: { type: 'integer', minimum: 0, maximum: 9 },
-      agents: agentsSchema,
-      timing: {
-        enum: ['fast', 'default'],
-        description: '`fast`, or `default` for the default timeouts of Kubernetes',
-      },
-      release: releaseSchema,
-      policy: {
-        type: 'string',
-        minLength: 1,
-        description: 'a scheduling policy such as easy+best-fit, or ./mine.ts relative to this file',
-      },
-      tick: durationSchema,
-      'backend-commit': durationSchema,
-      'election-ticks': { type: 'integer', minimum: 2, maximum: 100 },
-      'request-timeout': durationSchema,
-      'snapshot-entries': { type: 'integer', minimum: 1 },
-      'catch-up-entries': { type: 'integer', minimum: 0 },
-      'segment-bytes': { type: 'integer', minimum: 500 },
-      'append-bytes': { type: 'integer', minimum: 1 },
-      'inflight-appends': { type: 'integer', minimum: 1, maximum: 4096 },
-      'max-learners': { type: 'integer', minimum: 1, maximum: 9 },
-      'strict-reconfig-check': { type: 'boolean' },
-      'quota-bytes': { type: 'integer', minimum: 0 },
-      'corrupt-check': durationSchema,
-    }),
-    objects: { type: 'array', items: manifestSchema },
-    controllers: guestsSchema,
-    behaviours: behavioursSchema,
-    workload: workloadsSchema,
-    timeline: { type: 'array', items: step },
-    expect: expectationsSchema,
-    duration: durationSchema,
-  },
-  ['name', 'cluster', 'expect', 'duration'],
-);
+    ['name', 'cluster', 'expect', 'duration'],
+  );
 
-/** The JSON Schema (draft 7) of a scenario file. */
-export const scenarioSchema: Schema = { ...scenario, definitions: schemaDefinitions };
+/** Returns the JSON Schema (draft 7) of a scenario file that has these extensions. */
+export function scenarioSchemaWith(extensions: Extensions): Schema {
+  return { ...topLevelSchema(extensions), definitions: schemaDefinitions };
+}
+
+export const scenarioSchema: Schema = scenarioSchemaWith(new Extensions());

@@ -8,6 +8,8 @@ import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { GuestSpec } from '../guests/guest-spec.ts';
+import type { Checker } from '../cluster/observations.ts';
+import type { Extensions } from '../extensions/extensions.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
@@ -30,6 +32,7 @@ export interface Scenario {
   readonly guests: readonly GuestSpec[];
   /** What the scenario contains that is skipped, or does not take effect as it would on a real cluster. */
   readonly notices: readonly string[];
+  readonly extensions: Extensions;
   readonly workload: Workloads;
   readonly timeline: readonly Step[];
   readonly expect: Expectations;
@@ -85,6 +88,8 @@ export type Condition = { readonly type: 'leader' } | StateCondition;
 
 export interface Expectations {
   readonly always: readonly CheckerName[];
+  /** Creates the checkers of extensions that `always` names. */
+  readonly extensionCheckers: readonly (() => Checker)[];
   /** The conditions that the scenario lists under `always`. */
   readonly invariants: readonly AlwaysAssertion[];
   readonly eventually: readonly EventuallyAssertion[];

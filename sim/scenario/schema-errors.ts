@@ -91,7 +91,7 @@ function describeSchema(schema: Schema): string {
     case 'boolean':
       return 'true or false';
     case 'array':
-      return `a list in which each item is ${describeSchema(schema['items'] as Schema)}`;
+      return `a list in which each item is ${describeSchema((schema['items'] ?? {}) as Schema)}`;
     case 'object': {
       const keys = Object.keys((schema['properties'] ?? {}) as object);
       return keys.length === 0 ? 'a map' : `a map with the keys ${keys.join(', ')}`;

@@ -112,6 +112,7 @@ class Simulation {
       keepEvents = false,
       untilMillis = Infinity,
     } = options;
+    scenario.extensions.reset();
     this.#scenario = scenario;
     this.#seed = seed;
     this.#untilMillis = untilMillis;
@@ -131,6 +132,7 @@ class Simulation {
     const model = { hasOwnSchedulingRules: scenario.cluster.policy?.hasOwnRules === true };
     this.#checkers = [
       ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name](model)),
+      ...scenario.expect.extensionCheckers.map((create) => create()),
       ...this.#expectations.checkers,
       ...boundCheckers(scenario.expect.bounds),
     ];
@@ -169,6 +171,7 @@ class Simulation {
       cluster: this.#cluster,
       guests: this.#guests,
       state: this.#bus.state,
+      facts: this.#bus,
       expectations: this.#expectations,
       recorder: this.recorder,
     });
@@ -274,6 +277,7 @@ class Simulation {
       },
       durationMillis: this.#scenario.durationMillis,
       storeClient: this.#storeClient,
+      extensionWorkloads: this.#scenario.extensions.workloads,
     });
   }
 

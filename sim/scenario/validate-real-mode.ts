@@ -8,7 +8,7 @@ const remedy = 'or remove `real` from `modes`';
 
 /** Reports the features of a scenario with `modes: [sim, real]` that real processes do not support. */
 export function validateRealMode(
-  { cluster, behaviours, controllers, workload = {}, expect }: RawScenario,
+  { cluster, extensions, behaviours, controllers, workload = {}, expect }: RawScenario,
   timeline: readonly Step[],
   report: Report,
   errorAt: (line: number, message: string) => void,
@@ -18,7 +18,7 @@ export function validateRealMode(
     if (!Array.isArray(cluster[key])) continue;
     report(['cluster', key], ` has groups, which are only available in simulation; use a number, ${remedy}`);
   }
-  for (const [key, value] of Object.entries({ behaviours, controllers }))
+  for (const [key, value] of Object.entries({ extensions, behaviours, controllers }))
     if (value !== undefined) report([key], ` is only available in simulation; remove it, ${remedy}`);
   if ((cluster.spares ?? 0) > 0) {
     report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);

@@ -321,9 +321,9 @@ class Page {
       else this.#showOther(data.recording, what);
     };
     worker.onerror = ({ message }) => failed(message);
-    const { files, policy } = this.#data;
+    const { files, policy, extensions } = this.#data;
     const { scenario } = this.#recording;
-    worker.postMessage({ id: 1, scenario, files, policy, ...request } satisfies RunRequest);
+    worker.postMessage({ id: 1, scenario, files, policy, extensions, ...request } satisfies RunRequest);
   }
 
   #showOther(other: Recording, what: string): void {

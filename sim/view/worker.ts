@@ -1,5 +1,6 @@
 import { parseDocument } from 'yaml';
 
+import { linkExtension } from '../extensions/extensions.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { linkScenarioPolicy } from '../scenario/scenario-policy.ts';
@@ -13,6 +14,7 @@ export interface RunRequest {
   readonly scenario: string;
   readonly files: PageData['files'];
   readonly policy: PageData['policy'];
+  readonly extensions: PageData['extensions'];
   readonly seed: number;
   /** The indexes of the timeline steps to omit. */
   readonly without: readonly number[];
@@ -40,7 +42,15 @@ function withoutSteps(text: string, without: readonly number[]): string {
   return document.toString({ lineWidth: 0 });
 }
 
-async function run({ scenario, files, policy, seed, without, fork }: RunRequest): Promise<Recording> {
+async function run({
+  scenario,
+  files,
+  policy,
+  extensions,
+  seed,
+  without,
+  fork,
+}: RunRequest): Promise<Recording> {
   const text = withoutSteps(scenario, without);
   const readFile: ReadFile = (path) => {
     const found = files[path];
@@ -52,6 +62,11 @@ async function run({ scenario, files, policy, seed, without, fork }: RunRequest)
     'scenario.yaml',
     readFile,
     policy && ((name) => linkScenarioPolicy(name, policy)),
+    undefined,
+    (path) =>
+      linkExtension(extensions[path]!, (specifier) => {
+        throw new Error(`the page cannot load ${specifier}; use \`drydock sim view\` with another seed`);
+      }),
   );
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   return await recordSimulation(parsed.value, text, {

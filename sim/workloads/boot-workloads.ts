@@ -6,7 +6,7 @@ import type { Platform } from '../../src/platform/platform.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import type { World } from '../core/world.ts';
 import { workloads, type Workloads } from './registry.ts';
-import type { Actor, MembershipControl, StoreConnection, WorkloadContext } from './workload.ts';
+import type { Actor, MembershipControl, StoreConnection, Workload, WorkloadContext } from './workload.ts';
 
 /** The endpoints through which workload clients reach a cluster. */
 export interface StoreEndpoints {
@@ -30,6 +30,7 @@ export interface WorkloadOptions {
   readonly durationMillis: number;
   /** Wraps each store connection. Tests use it to inject bugs. */
   readonly storeClient: (etcd: StoreConnection) => StoreConnection;
+  readonly extensionWorkloads?: readonly Workload[];
 }
 
 const requestTimeoutMillis = 5000;
@@ -38,7 +39,7 @@ const keepalive = { intervalMillis: 2000, timeoutMillis: 1000 };
 
 /** Adds and boots a host for every actor of the chosen workloads. */
 export function bootWorkloads(chosen: Workloads, options: WorkloadOptions): void {
-  for (const { name, actors } of workloads) {
+  for (const { name, actors } of [...workloads, ...(options.extensionWorkloads ?? [])]) {
     const value = chosen[name as keyof Workloads];
     if (value === undefined) continue;
     for (const [i, actor] of actors(value).entries()) boot(actor, i, options);

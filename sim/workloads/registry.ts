@@ -39,11 +39,13 @@ export const workloads: readonly Workload[] = [
   apiWorkload,
 ];
 
-/** Schema of a scenario's `workload` section. */
-export const workloadsSchema: Schema = objectSchema({
-  ...Object.fromEntries(workloads.map(({ name, schema }) => [name, schema])),
-  service: serviceWorkloadSchema,
-});
+/** Returns the schema of a scenario's `workload` section. `added` are the workloads of its extensions. */
+export function workloadsSchemaWith(added: readonly Workload[]): Schema {
+  return objectSchema({
+    ...Object.fromEntries([...workloads, ...added].map(({ name, schema }) => [name, schema])),
+    service: serviceWorkloadSchema,
+  });
+}
 
 /**
  * Validates workloads beyond their schemas. Each error has a path under `workload` and a message that
@@ -51,8 +53,9 @@ export const workloadsSchema: Schema = objectSchema({
  */
 export function validateWorkloads(
   chosen: Workloads,
+  added: readonly Workload[],
 ): readonly { readonly at: readonly string[]; readonly problem: string }[] {
-  return workloads.flatMap(({ name, check }) => {
+  return [...workloads, ...added].flatMap(({ name, check }) => {
     const value = chosen[name as keyof Workloads];
     const found = value === undefined ? undefined : check?.(value);
     return found === undefined ? [] : [{ at: [name, ...found.at], problem: found.problem }];
@@ -64,5 +67,5 @@ export function needsGrpc(chosen: Workloads): boolean {
   const { auth, snapshot, membership, compact, api: _api, service: _service, ...others } = chosen;
   if (auth !== undefined || snapshot !== undefined || membership !== undefined) return true;
   if (compact?.defragment === true) return true;
-  return Object.values(others).some((one: { readonly client?: string }) => one.client === 'grpc');
+  return Object.values(others).some((one: { readonly client?: string } | null) => one?.client === 'grpc');
 }

@@ -8,7 +8,12 @@ import { pathToFileURL } from 'node:url';
 import type * as sucrase from 'sucrase';
 import { parse as parseYaml } from 'yaml';
 
-import type { BundlePart, CompiledModule, PolicyBundle } from '../../scheduler/loading/bundle.ts';
+import type {
+  BundlePart,
+  CompiledModule,
+  ModuleGraph,
+  PolicyBundle,
+} from '../../scheduler/loading/bundle.ts';
 import { whileLoading } from '../../scheduler/loading/link-policy.ts';
 import { isFileArgument, parsePolicyText, partNameOf, policyNameOf, type TextPart } from './policy-text.ts';
 
@@ -44,7 +49,7 @@ function readPart(part: TextPart, directory: string): BundlePart {
     return { type: 'command', ...common, words };
   }
   const path = resolve(directory, part.path);
-  if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, path, modules: readModules(path) };
+  if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, ...readModuleGraph(path) };
   const text = readText(path);
   try {
     return {
@@ -58,7 +63,8 @@ function readPart(part: TextPart, directory: string): BundlePart {
   }
 }
 
-function readModules(entry: string): Record<string, CompiledModule> {
+/** Compiles a file and the files that it imports by relative paths. @throws Error */
+export function readModuleGraph(entry: string): ModuleGraph {
   const modules: Record<string, CompiledModule> = {};
   const paths = new Set([entry]);
   for (const path of paths) {
@@ -71,7 +77,7 @@ function readModules(entry: string): Record<string, CompiledModule> {
     }
     modules[path] = { code, imports };
   }
-  return modules;
+  return { path: entry, modules };
 }
 
 /** As in TypeScript, `./a.js` and `./a` may stand for `./a.ts`. */

@@ -1,0 +1,186 @@
+/**
+ * Compiles a module to a function that can be evaluated once per start of a guest. Node's own loader evaluates
+ * an ES module only once and never frees it. Line numbers do not change.
+ */
+
+import { createRequire } from 'node:module';
+import { Script } from 'node:vm';
+
+import { parse, type ExportSpecifier, type ImportSpecifier } from 'es-module-lexer';
+import type * as sucrase from 'sucrase';
+
+/** A static import or re-export. */
+export interface ModuleRequest {
+  readonly specifier: string;
+  /** `imported` is `*` for the namespace. With `isExported`, `name` is an export instead of a variable. */
+  readonly bindings: readonly { readonly name: string; readonly imported: string }[];
+  readonly isExported: boolean;
+  readonly isStar: boolean;
+}
+
+export type CompiledModule =
+  | { readonly format: 'json'; readonly text: string }
+  /** `script` evaluates to `(host) => function (exports, require, module, __filename, __dirname)`. */
+  | { readonly format: 'commonjs'; readonly script: Script; readonly requires: readonly string[] }
+  /**
+   * `script` evaluates to `(host) => function* ()`. The generator's first step passes getters of the exports to
+   * `host.export`, and its second runs the module. Imports are getters of `host.scope`, so they are live.
+   */
+  | {
+      readonly format: 'module';
+      readonly script: Script;
+      readonly requests: readonly ModuleRequest[];
+      readonly isAsync: boolean;
+    };
+
+type Edit = readonly [start: number, end: number, text: string];
+
+const host = '$drydock';
+const comments = /\/\*[\s\S]*?\*\/|\/\/.*/g;
+
+/** `isModule` is undefined if the syntax decides. @throws Error with the place of a syntax error */
+export function compileModule(path: string, text: string, isModule: boolean | undefined): CompiledModule {
+  const source = text.replace(/^\uFEFF?(#!.*)?/, '');
+  try {
+    if (path.endsWith('.json')) {
+      JSON.parse(source);
+      return { format: 'json', text: source };
+    }
+    const code = /\.[cm]?ts$/.test(path) ? stripTypes(source) : source;
+    const [imports, exports, , hasModuleSyntax] =
+      isModule === true || /\b(import|export)\b/.test(code) ? parse(code) : [[], [], false, false];
+    if (isModule ?? hasModuleSyntax) return compileEsModule(path, code, imports, exports);
+    try {
+      return compileCommonJs(path, code, imports);
+    } catch (error) {
+      // As in Node, a top-level `await` also marks an ES module.
+      if (isModule === false || !/\bawait\b/.test(code)) throw error;
+      return compileEsModule(path, code, imports, exports);
+    }
+  } catch (error) {
+    const { message, stack = '', loc } = error as Error & { readonly loc?: { readonly line: number } };
+    const line = loc?.line ?? /^.*:(\d+)\n/.exec(stack)?.[1] ?? /@:(\d+):/.exec(message)?.[1];
+    throw new Error(`syntax error in ${path}${line === undefined ? '' : `:${line}`}: ${message}`, {
+      cause: error,
+    });
+  }
+}
+
+function stripTypes(source: string): string {
+  const { transform } = createRequire(import.meta.url)('sucrase') as typeof sucrase;
+  if (/^(export\s+)?namespace\s[^{]*\{[^}]*\bexport\s+(const|let|function|class|enum)\b/m.test(source))
+    throw new Error('a TypeScript namespace with values is not supported; name the compiled file instead');
+  // A field's initializer may use a parameter property, so it must then move into the constructor.
+  const hasParameterProperties = /\bconstructor\s*\([^{]*\b(private|protected|public|readonly)\s/.test(
+    source,
+  );
+  return transform(source, { transforms: ['typescript'], disableESTransforms: !hasParameterProperties }).code;
+}
+
+function compileCommonJs(path: string, code: string, imports: readonly ImportSpecifier[]): CompiledModule {
+  const body = applyEdits(code, imports.flatMap(expressionEdits));
+  const wrapped = `(${host}) => function (exports, require, module, __filename, __dirname) {${body}\n}`;
+  const requires = [...code.matchAll(/\brequire\((['"])([^'"\n]+)\1\)/g)].map((match) => match[2]!);
+  return { format: 'commonjs', script: new Script(wrapped, { filename: path }), requires };
+}
+
+function compileEsModule(
+  path: string,
+  code: string,
+  imports: readonly ImportSpecifier[],
+  exports: readonly ExportSpecifier[],
+): CompiledModule {
+  const statements = imports.filter(({ d }) => d === -1);
+  const edits: Edit[] = [
+    ...imports.flatMap(expressionEdits),
+    ...statements.map(({ ss, se }): Edit => [ss, se, ';']),
+  ];
+  const edited = new Set(statements.map(({ ss }) => ss));
+  const own = exports.filter(({ ss }) => !edited.has(ss));
+  for (const one of own) if (!edited.has(one.ss) && edited.add(one.ss)) edits.push(exportEdit(code, one));
+  const getters = own.map(({ n, ln }) => `[${JSON.stringify(n)}, () => ${ln ?? `${host}Default`}]`);
+  const compile = (body: string, isAsync: boolean): CompiledModule => {
+    const start = `${isAsync ? 'async ' : ''}function* () {'use strict'; ${host}.export([${getters.join()}]); yield;`;
+    const wrapped = `(${host}) => { with (${host}.scope) return ${start}${body}\n}}`;
+    const requests = statements.map((one) => requestOf(code, one));
+    return { format: 'module', script: new Script(wrapped, { filename: path }), requests, isAsync };
+  };
+  const body = applyEdits(code, edits);
+  try {
+    // In a function that is not async, `await (x)` would be a call. In a static block it is an error.
+    if (/\bawait\s*[([`+-]/.test(body)) void new Script(`(class { static {${body}\n}})`);
+    return compile(body, false);
+  } catch {
+    // The lexer does not report `export {}`.
+    const withoutEmptyExports = body.replace(/(?<=^|[;}])\s*export\s*\{\s*\}/gm, (found) =>
+      blank(found, ';'),
+    );
+    return compile(withoutEmptyExports, /\bawait\b/.test(body));
+  }
+}
+
+/** Rewrites `import.meta` and `import()`. */
+function expressionEdits({ d, ss }: ImportSpecifier): Edit[] {
+  if (d === -1) return [];
+  return [[ss, ss + 'import'.length, d === -2 ? host : `${host}.import`]];
+}
+
+function exportEdit(code: string, { ss, ln }: ExportSpecifier): Edit {
+  const head = code.slice(ss, ss + 200);
+  if (/^export\s*\{/.test(head)) {
+    const list = /(?:\/\*[\s\S]*?\*\/|\/\/.*|"[^"]*"|'[^']*'|[^}])*\}/y;
+    list.lastIndex = ss;
+    return [ss, ss + list.exec(code)![0].length, ';'];
+  }
+  const [keywords] = /^export(\s+default\b)?/.exec(head)!;
+  if (keywords === 'export' || ln !== undefined) return [ss, ss + keywords.length, ';'];
+  const anonymous = /^\s*((async\s+)?function\s*\*?\s*(?=\()|class\b)/.exec(head.slice(keywords.length));
+  return anonymous === null
+    ? [ss, ss + keywords.length, `;const ${host}Default =`]
+    : [ss, ss + keywords.length + anonymous[0].length, `;${anonymous[1]!.trim()} ${host}Default `];
+}
+
+function requestOf(code: string, { n, ss, s }: ImportSpecifier): ModuleRequest {
+  const statement = code.slice(ss, s - 1).replace(comments, ' ');
+  const clause = statement
+    .slice('import'.length)
+    .replace(/from\s*$/, '')
+    .trim();
+  const isExported = statement.startsWith('export');
+  const [, before = '', list = ''] = /^([^{]*)(?:\{([\s\S]*)\})?/.exec(clause)!;
+  const split = (text: string): string[] =>
+    text
+      .split(',')
+      .map((one) => one.trim())
+      .filter((one) => one !== '');
+  const binding = (item: string): ModuleRequest['bindings'][number] => {
+    const [imported, name = imported] = item
+      .replace(/^\*\s*/, '* ')
+      .split(/\s+as\s+/)
+      .map((one) => one.replace(/^['"]|['"]$/g, ''));
+    return { name: name!, imported: imported! };
+  };
+  const isStar = clause === '*';
+  const leading = split(before).map((item) => binding(item.startsWith('*') ? item : `default as ${item}`));
+  return {
+    specifier: n!,
+    bindings: isStar ? [] : [...leading, ...split(list).map(binding)],
+    isExported,
+    isStar,
+  };
+}
+
+function applyEdits(code: string, edits: readonly Edit[]): string {
+  let result = '';
+  let position = 0;
+  for (const [start, end, text] of edits.toSorted((a, b) => a[0] - b[0])) {
+    result += code.slice(position, start) + blank(code.slice(start, end), text);
+    position = end;
+  }
+  return result + code.slice(position);
+}
+
+/** Returns `text`, followed by the line breaks of the code that it replaces. */
+function blank(replaced: string, text: string): string {
+  return text + replaced.replace(/[^\n]/g, '');
+}

@@ -1,0 +1,154 @@
+import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { createRequire, isBuiltin } from 'node:module';
+import { basename, dirname, join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+
+import { moduleResolve } from 'import-meta-resolve';
+
+import { callAs } from '../../core/user-code.ts';
+import { compileModule, type CompiledModule } from './compile-module.ts';
+
+export type ImportKind = 'import' | 'require';
+
+/** The package that the runtime replaces, because it has its own sockets and HTTP parser. */
+const replacedPackage = 'undici';
+const importConditions = new Set(['node', 'import']);
+
+/** Resolves, reads and compiles the modules of one program, once for all its starts. */
+export class ProgramFiles {
+  readonly entry: string;
+  readonly #modules = new Map<string, CompiledModule>();
+  readonly #ownTexts = new Map<string, string>();
+  readonly #resolved = new Map<string, string>();
+  readonly #packageTypes = new Map<string, unknown>();
+
+  /** Compiles the modules ahead, so that a start does not look like a spinning guest. @throws Error */
+  constructor(entry: string) {
+    this.entry = entry;
+    // The value is true for a module that is loaded unconditionally. Any `require` may be optional.
+    const pending = new Map([[entry, true]]);
+    for (const [path, isNeeded] of pending) {
+      const attempt = <T>(run: () => T, isRequired: boolean): T | undefined => {
+        try {
+          return run();
+        } catch (error) {
+          if (isRequired) throw error;
+          return undefined;
+        }
+      };
+      const module = attempt(() => this.module(path), isNeeded);
+      if (module === undefined || module.format === 'json') continue;
+      const isEsModule = module.format === 'module';
+      for (const specifier of isEsModule ? module.requests.map((one) => one.specifier) : module.requires) {
+        const isRequired = isNeeded && isEsModule;
+        const target = attempt(
+          () => this.resolve(specifier, path, isEsModule ? 'import' : 'require'),
+          isRequired,
+        );
+        if (target?.startsWith('node:') === false && !pending.has(target)) pending.set(target, isRequired);
+      }
+    }
+  }
+
+  /** Reports whether the program's own files are unchanged. A test may rewrite them between two runs. */
+  isCurrent(): boolean {
+    return [...this.#ownTexts].every(([path, text]) => isFile(path) && readFileSync(path, 'utf8') === text);
+  }
+
+  has(path: string): boolean {
+    return this.#modules.has(path);
+  }
+
+  module(path: string): CompiledModule {
+    let module = this.#modules.get(path);
+    if (module === undefined) {
+      if (path.endsWith('.node')) throw new Error(`cannot load ${path}: native addons cannot be simulated`);
+      const text = callAs(undefined, () => readFileSync(path, 'utf8'));
+      module = callAs(undefined, () => compileModule(path, text, this.#isModule(path)));
+      if (!path.includes('/node_modules/')) this.#ownTexts.set(path, text);
+      this.#modules.set(path, module);
+    }
+    return module;
+  }
+
+  /** Returns the contents of a package.json beside or above a module, which programs read for their version. */
+  manifest(path: string): Uint8Array | undefined {
+    if (basename(path) !== 'package.json' || !this.#packageTypes.has(dirname(path))) return undefined;
+    return callAs(undefined, () => (isFile(path) ? readFileSync(path) : undefined));
+  }
+
+  /** Reports whether TypeScript would compile this file to CommonJS. */
+  isCommonJsTypeScript(path: string): boolean {
+    return path.endsWith('.cts') || (path.endsWith('.ts') && this.#packageType(dirname(path)) !== 'module');
+  }
+
+  /** Returns a path, or `node:NAME` for a module of the runtime. @throws Error with Node's code */
+  resolve(specifier: string, parent: string, kind: ImportKind): string {
+    if (isBuiltin(specifier) || specifier === replacedPackage)
+      return `node:${specifier.replace(/^node:/, '')}`;
+    const key = `${kind}\0${dirname(parent)}\0${specifier}`;
+    let path = this.#resolved.get(key);
+    if (path === undefined) {
+      path = callAs(undefined, () => resolveFile(specifier, parent, kind));
+      this.#resolved.set(key, path);
+    }
+    return path;
+  }
+
+  #isModule(path: string): boolean | undefined {
+    const isInModulePackage = this.#packageType(dirname(path)) === 'module';
+    if (path.endsWith('.cjs')) return false;
+    return /\.m[jt]s$/.test(path) || (isInModulePackage && !path.endsWith('.cts')) || undefined;
+  }
+
+  #packageType(directory: string): unknown {
+    if (!this.#packageTypes.has(directory)) {
+      const file = join(directory, 'package.json');
+      const type = isFile(file)
+        ? (JSON.parse(readFileSync(file, 'utf8').replace(/^\uFEFF/, '')) as { readonly type?: unknown }).type
+        : directory === dirname(directory) || this.#packageType(dirname(directory));
+      this.#packageTypes.set(directory, type);
+    }
+    return this.#packageTypes.get(directory);
+  }
+}
+
+function resolveFile(specifier: string, parent: string, kind: ImportKind): string {
+  if (/^\.{0,2}(\/|$)/.test(specifier)) {
+    // As in TypeScript, `./a.js` and `./a` may stand for `./a.ts`.
+    const path = resolve(dirname(parent), specifier);
+    const typeScript = [path.replace(/\.([cm]?)js$/, '.$1ts'), `${path}.ts`, join(path, 'index.ts')];
+    const found = [path, ...(/\.[cm]?ts$/.test(parent) ? typeScript : [])].find(isFile);
+    if (found !== undefined) return realpathSync(found);
+  }
+  const resolvers = [
+    () => fileURLToPath(moduleResolve(specifier, pathToFileURL(parent), importConditions)),
+    () => createRequire(parent).resolve(specifier),
+  ];
+  let cause: unknown;
+  // TypeScript also allows the specifiers of `require` in an import.
+  for (const resolver of kind === 'import' ? resolvers : resolvers.slice(1)) {
+    try {
+      return resolver();
+    } catch (error) {
+      cause ??= error;
+    }
+  }
+  const remedy = /^[./]/.test(specifier)
+    ? ''
+    : "; install the program's dependencies, for example with npm install";
+  throw Object.assign(
+    new Error(`Cannot find module '${specifier}' imported from ${parent}${remedy}`, { cause }),
+    {
+      code: kind === 'import' ? 'ERR_MODULE_NOT_FOUND' : 'MODULE_NOT_FOUND',
+    },
+  );
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+  } catch {
+    return false;
+  }
+}

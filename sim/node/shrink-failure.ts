@@ -1,0 +1,47 @@
+import { UserError } from '../../src/base/user-error.ts';
+import { checkers } from '../checkers/registry.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import { shrink, type Shrunk } from '../shrink/shrink.ts';
+import type { TimedReport } from './scenario-run.ts';
+
+/** The names under which a run reports that drydock's own code threw. */
+const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
+
+/**
+ * Shrinks a scenario while `run` still violates the same checker. `onSmaller` receives the original, and then
+ * each smaller scenario that fails.
+ *
+ * @throws UserError if the original passes
+ */
+export async function shrinkFailure(
+  original: RawScenario,
+  run: (scenario: RawScenario) => Promise<TimedReport>,
+  runsMax: number,
+  onSmaller?: (scenario: RawScenario, checker: string, runs: number) => void,
+): Promise<Shrunk & { readonly report: TimedReport }> {
+  const { seed, violations } = await run(original);
+  const checker = violations[0]?.checker;
+  if (checker === undefined) {
+    throw new UserError(
+      `seed ${seed} passes, so there is nothing to shrink; find a failing seed with --seeds`,
+    );
+  }
+  onSmaller?.(original, checker, 0);
+  const stillFails = async (candidate: RawScenario): Promise<boolean> => {
+    try {
+      return (await run(candidate)).violations[0]?.checker === checker;
+    } catch (error) {
+      // The candidate is invalid because it lacks something that another part refers to.
+      if (error instanceof UserError) return false;
+      throw error;
+    }
+  };
+  const shrunk = await shrink(original, stillFails, {
+    runsMax,
+    keepsCluster: !(checker in checkers || internalFailures.has(checker)),
+    tried: (smallest, runs, failed) => {
+      if (failed) onSmaller?.(smallest, checker, runs);
+    },
+  });
+  return { ...shrunk, report: await run(shrunk.scenario) };
+}
