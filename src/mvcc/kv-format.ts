@@ -141,6 +141,7 @@ class RunCollector implements KvCollector<KvRuns> {
 
   #push(run: Uint8Array): void {
     this.#length += run.length;
-    if (this.#reserve(run.length)) this.#runs.push(run);
+    // A short list is always complete, because it is copied into its response instead of being counted.
+    if (this.#reserve(run.length) || this.#length <= runBytes) this.#runs.push(run);
   }
 }
