@@ -4,27 +4,45 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { stripVTControlCharacters } from 'node:util';
 
-/** Resolves with whether the tests passed, and with the output if it was held back. */
-async function vitest(args, { holdsOutput = false } = {}) {
-  const child = spawn('vitest', ['run', ...args], {
-    stdio: holdsOutput ? ['ignore', 'pipe', 'pipe'] : 'inherit',
-  });
+const reportCharactersMax = 8000;
+
+/** Resolves with whether the tests passed, and with the output, which is also printed if `isLive`. */
+async function vitest(args, { isLive }) {
+  const child = spawn('vitest', ['run', ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   const output = [];
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk) => output.push(chunk));
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on('data', (chunk) => {
+      output.push(chunk);
+      if (isLive) process.stdout.write(chunk);
+    });
+  }
   const [code] = await once(child, 'close');
-  return { passed: code === 0, output: Buffer.concat(output) };
+  return { passed: code === 0, output: Buffer.concat(output).toString() };
 }
 
-const split = ['--config', 'vitest.split.config.ts'];
+/** Returns the end of a run's output, from its first failure on. */
+function failuresOf(output) {
+  const plain = stripVTControlCharacters(output);
+  const start = plain.search(/^.*(Failed (Suites|Tests) \d|Unhandled Errors|FAIL: strict mode)/m);
+  return start < 0 ? plain.slice(-reportCharactersMax) : plain.slice(start, start + reportCharactersMax);
+}
+
 const args = process.argv.slice(2);
-const runs = await Promise.all(
-  args.length > 0
-    ? [vitest(args)]
-    : [vitest(split), vitest([...split, '--mode', 'compute'], { holdsOutput: true })],
-);
-for (const { output } of runs) process.stdout.write(output);
-if (!runs.every(({ passed }) => passed)) {
-  if (runs.length > 1) process.stderr.write('tests failed: see both summaries above\n');
-  process.exitCode = 1;
+if (args.length > 0) {
+  const [code] = await once(spawn('vitest', ['run', ...args], { stdio: 'inherit' }), 'close');
+  process.exitCode = code ?? 1;
+} else {
+  const split = ['--config', 'vitest.split.config.ts'];
+  const runs = await Promise.all([
+    vitest(split, { isLive: true }),
+    vitest([...split, '--mode', 'compute'], { isLive: false }),
+  ]);
+  process.stdout.write(runs[1].output);
+  // Failures are repeated at the end, because a CI log may show only its last lines.
+  for (const { output } of runs.filter(({ passed }) => !passed)) {
+    process.stdout.write(`\nTests failed:\n${failuresOf(output)}\n`);
+    process.exitCode = 1;
+  }
 }
