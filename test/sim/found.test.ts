@@ -15,6 +15,7 @@ const directory = 'test/sim/found';
 
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
+  'append-overtakes-after-snapshot.yaml': ['sync-slow', 'snapshot-installed'],
   'budget-ignores-scale.yaml': [],
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
   'endpoints-stay-stale.yaml': ['event-delayed'],

@@ -23,7 +23,11 @@ export class DiskQueue {
   readonly #options: DiskQueueOptions;
   #last: Promise<void> = Promise.resolve();
   #waiting = 0;
-  #installing = false;
+  #snapshots = 0;
+  /** Resolves when the newest snapshot is installed. */
+  #installed: Promise<void> = Promise.resolve();
+  /** The number of appends that wait for a snapshot. A later append must not reach the log before them. */
+  #blocked = 0;
   #truncating: Promise<void> | undefined;
   #closed = false;
 
@@ -33,7 +37,7 @@ export class DiskQueue {
 
   /** Whether a snapshot is queued or being installed, which will replace the log. */
   get installing(): boolean {
-    return this.#installing;
+    return this.#snapshots > 0;
   }
 
   write(ready: Ready, append: MsgStorageAppend): void {
@@ -48,14 +52,12 @@ export class DiskQueue {
     this.#waiting++;
     let write: Promise<void>;
     if (snapshot !== undefined) {
-      this.#installing = true;
+      this.#snapshots++;
       write = this.#last.then(() => install(snapshot, ready));
-    } else if (this.#installing) {
-      write = this.#last.then(() => log.append(entries, hardState, mustSync));
     } else if (this.#waiting === 1) {
-      write = log.append(entries, hardState, mustSync);
+      write = this.#append(ready);
     } else {
-      const durable = log.append(entries, hardState, mustSync);
+      const durable = this.#append(ready);
       // A failure is handled below, once the earlier writes have completed.
       durable.catch(() => {});
       write = this.#last.then(() => durable);
@@ -63,11 +65,23 @@ export class DiskQueue {
     this.#last = write.then(
       () => {
         this.#waiting--;
-        if (snapshot !== undefined) this.#installing = false;
+        if (snapshot !== undefined) this.#snapshots--;
         if (!this.#closed) written(ready, append);
       },
       (error: unknown) => this.#fail(error),
     );
+    if (snapshot !== undefined) this.#installed = this.#last;
+  }
+
+  /** Passes an append to the log, after all earlier appends and snapshots. */
+  #append({ entries, hardState, mustSync }: Ready): Promise<void> {
+    const { log } = this.#options;
+    if (!this.installing && this.#blocked === 0) return log.append(entries, hardState, mustSync);
+    this.#blocked++;
+    return this.#installed.then(() => {
+      this.#blocked--;
+      return log.append(entries, hardState, mustSync);
+    });
   }
 
   /** Runs `truncate` unless an earlier truncation is still in progress. */
