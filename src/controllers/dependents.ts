@@ -6,7 +6,7 @@ import { keyOf, type Lister, type ObjectKey } from '../client/informer.ts';
 import { listNamespace } from '../client/object-store.ts';
 import type { WorkQueue } from '../client/work-queue.ts';
 import type { ControllerContext } from './controller.ts';
-import { expectationExpiryMillis, Expectations } from './expectations.ts';
+import { Expectations } from './expectations.ts';
 import { claimsOf, controllerOf, controllerReference, ownersPatch } from './ownership.ts';
 import { forEachParallel } from './reconcile-loop.ts';
 import { enqueueFrom } from './triggers.ts';
@@ -71,7 +71,7 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
    */
   expectationsSatisfied(key: ObjectKey): boolean {
     if (this.expectations.satisfied(key)) return true;
-    this.#queue.addAfter(key, expectationExpiryMillis);
+    this.#queue.addAfter(key, this.expectations.remainingMillis(key));
     return false;
   }
 

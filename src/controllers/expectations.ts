@@ -55,9 +55,17 @@ export class Expectations {
 
   /** Reports whether all expectations have been met or have expired. */
   satisfied(key: string): boolean {
+    return this.remainingMillis(key) === 0;
+  }
+
+  /** Returns the time until the unmet expectations expire, or 0 if there are none. */
+  remainingMillis(key: string): number {
     const expected = this.#expected.get(key);
-    if (expected === undefined || (expected.creations === 0 && expected.deletions.size === 0)) return true;
-    return this.#clock.monotonicMillis() - expected.sinceMillis >= expectationExpiryMillis;
+    if (expected === undefined || (expected.creations === 0 && expected.deletions.size === 0)) return 0;
+    return Math.max(
+      0,
+      Math.ceil(expected.sinceMillis + expectationExpiryMillis - this.#clock.monotonicMillis()),
+    );
   }
 
   forget(key: string): void {

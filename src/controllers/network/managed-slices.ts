@@ -5,7 +5,7 @@ import { listNamespace } from '../../client/object-store.ts';
 import { endpointSlices } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller.ts';
-import { expectationExpiryMillis, Expectations } from '../expectations.ts';
+import { Expectations } from '../expectations.ts';
 import { managedByLabel, serviceNameLabel, type SliceChanges } from './slice-changes.ts';
 
 /** The EndpointSlices that one controller manages, by Service key. */
@@ -38,7 +38,7 @@ export class ManagedSlices {
    */
   of(key: ObjectKey): readonly EndpointSlice[] | undefined {
     if (!this.#expectations.satisfied(key)) {
-      this.#queue.addAfter(key, expectationExpiryMillis);
+      this.#queue.addAfter(key, this.#expectations.remainingMillis(key));
       return undefined;
     }
     const namespace = key.slice(0, key.indexOf('/'));
