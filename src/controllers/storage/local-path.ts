@@ -1,14 +1,17 @@
 import {
+  claimsOf,
   isBound,
   localPathProvisioner,
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
 import { isApiError } from '../../api/meta/status.ts';
+import { isPodActive } from '../../api/pods/state.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
 import type { Lister, ObjectKey } from '../../client/informer.ts';
+import { listNamespace } from '../../client/object-store.ts';
 import {
   nodes as nodeResource,
   persistentVolumeClaims,
@@ -56,7 +59,10 @@ class LocalPathProvisioner {
     this.#queue = queue;
     this.#claims = enqueueFrom(informers.get(persistentVolumeClaims), queue);
     this.#volumes = enqueueFrom(informers.get(persistentVolumes), queue);
-    this.#pods = enqueueFrom(informers.get(podResource), queue, volumesCleanedBy);
+    this.#pods = enqueueFrom(informers.get(podResource), queue, (pod) => [
+      ...volumesCleanedBy(pod),
+      ...claimsAwaitedBy(pod),
+    ]);
     this.#classes = informers.get(storageClasses).lister;
     this.#nodes = informers.get(nodeResource).lister;
   }
@@ -70,7 +76,7 @@ class LocalPathProvisioner {
     const problem = validateLocalClaim(claim, storageClass);
     if (problem !== undefined) return recorder.record(claim, 'Warning', 'ProvisioningFailed', problem);
     const nodeName = claim.metadata.annotations?.[selectedNodeAnnotation];
-    if (nodeName === undefined) return;
+    if (nodeName === undefined) return this.#selectNodeOfBoundPod(key, claim);
     const node = this.#nodes.get(nodeName) ?? (await this.#findNode(nodeName));
     if (node === undefined) {
       // Removing the annotation makes the scheduler select another node.
@@ -90,6 +96,28 @@ class LocalPathProvisioner {
     }
     const message = `Successfully provisioned volume ${volume.metadata.name}`;
     recorder.record(claim, 'Normal', 'ProvisioningSucceeded', message);
+  }
+
+  /**
+   * Selects the node of a pod that was bound without the claim. The pod names its node itself, or the
+   * scheduler's cache still had an earlier claim of the same name. It would otherwise wait forever.
+   */
+  async #selectNodeOfBoundPod(key: ObjectKey, claim: PersistentVolumeClaim): Promise<void> {
+    const { namespace = '', annotations } = claim.metadata;
+    const isWaiting = (pod: Pod): boolean => claimsAwaitedBy(pod).includes(key);
+    const cached = listNamespace(this.#pods, namespace).find(isWaiting);
+    if (cached === undefined) return;
+    // The cached pod may be a deleted one that used the earlier claim.
+    const { client } = this.#context;
+    const fieldSelector = `metadata.name=${cached.metadata.name}`;
+    const { items } = await client.resource(podResource).list({ namespace, fieldSelector });
+    const nodeName = items.find(isWaiting)?.spec.nodeName;
+    if (nodeName === undefined || (await this.#findNode(nodeName)) === undefined) return;
+    const metadata = {
+      ...claim.metadata,
+      annotations: { ...annotations, [selectedNodeAnnotation]: nodeName },
+    };
+    await client.resource(persistentVolumeClaims).update({ ...claim, metadata });
   }
 
   async reclaim(name: ObjectKey): Promise<void> {
@@ -130,6 +158,12 @@ class LocalPathProvisioner {
     const fieldSelector = `metadata.name=${name}`;
     return (await this.#context.client.resource(nodeResource).list({ fieldSelector })).items[0];
   }
+}
+
+/** Returns the keys of the claims of a pod that is bound to a node and has not started. */
+function claimsAwaitedBy(pod: Pod): readonly ObjectKey[] {
+  if ((pod.spec.nodeName ?? '') === '' || !isPodActive(pod) || pod.status?.phase === 'Running') return [];
+  return claimsOf(pod).map((name) => `${pod.metadata.namespace ?? ''}/${name}`);
 }
 
 function volumesCleanedBy({ metadata }: Pod): readonly ObjectKey[] {
