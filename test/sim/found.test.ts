@@ -7,7 +7,7 @@ import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';
 
 /**
- * Regression scenarios for past bugs, as reduced by `drydock sim shrink`. Each file's header describes the
+ * Reduced regression scenarios for past bugs. Each file's header describes the
  * bug and gives the seed to run, as in `seed 23.` The swarm now generates different scenarios from those
  * seeds.
  */
@@ -17,9 +17,11 @@ const directory = 'test/sim/found';
 const reaches: Readonly<Record<string, readonly string[]>> = {
   'append-overtakes-after-snapshot.yaml': ['sync-slow', 'snapshot-installed'],
   'budget-ignores-scale.yaml': [],
+  'claim-replaced.yaml': ['event-delayed'],
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
   'endpoints-stay-stale.yaml': ['event-delayed'],
   'ephemeral-claim-missing.yaml': ['write-delayed'],
+  'expectations-outlive-expiry.yaml': ['event-delayed'],
   'job-keeps-surplus-pod.yaml': ['write-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
@@ -30,6 +32,8 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'shared-claim.yaml': ['event-delayed'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
+  'statefulset-status-blocked.yaml': [],
+  'statefulset-status-loop.yaml': ['event-delayed'],
 };
 
 describe('regression scenarios', () => {

@@ -85,38 +85,45 @@ class DaemonSetReconciler {
     const nowMillis = this.#context.platform.clock.wallMillis();
     const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
-    if (expectationsSatisfied) {
-      const { create, remove } = nextSteps(set, nodes, pods, hash, nowMillis);
-      const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
-      if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
-      if (due.length > 0) await this.#podControl.delete(set, due);
-      const { template } = set.spec;
-      const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
-      const labels = {
-        ...template.metadata?.labels,
-        [revisionLabel]: hash,
-        ...(generation !== undefined && { 'pod-template-generation': generation }),
-      };
-      const newPods = create.map((node) => {
-        const pod = podFromTemplate(set, template, { generateName: `${set.metadata.name}-`, labels });
-        return { ...pod, spec: podSpecForNode(node, pod.spec) };
+    try {
+      if (expectationsSatisfied)
+        await this.#syncPods(key, set, nextSteps(set, nodes, pods, hash, nowMillis), hash, nowMillis);
+    } finally {
+      await writeStatus(this.#sets, set, (current) => {
+        // A stale copy of the set must not restore an older count.
+        const collisionCount = Math.max(templates.collisionCount, current.status?.collisionCount ?? 0);
+        const status = calculateStatus(set, nodes, pods, { hash, collisionCount }, nowMillis);
+        return equalJson(current.status, status) ? undefined : { ...current, status };
       });
-      if (newPods.length > 0) await this.#podControl.create(set, newPods);
     }
-    const status = calculateStatus(
-      set,
-      nodes,
-      pods,
-      { hash, collisionCount: templates.collisionCount },
-      nowMillis,
-    );
-    await writeStatus(this.#sets, set, (current) =>
-      equalJson(current.status, status) ? undefined : { ...current, status },
-    );
     const hashes = new Set(pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []));
     const inUse = templates.all.filter(({ metadata }) => hashes.has(metadata.labels?.[revisionLabel] ?? ''));
     const names = [templates.update, ...inUse].map(({ metadata }) => metadata.name);
     await this.#history.prune(set, templates, new Set(names));
+  }
+
+  async #syncPods(
+    key: ObjectKey,
+    set: DaemonSet,
+    { create, remove }: ReturnType<typeof nextSteps>,
+    hash: string,
+    nowMillis: number,
+  ): Promise<void> {
+    const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
+    if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
+    if (due.length > 0) await this.#podControl.delete(set, due);
+    const { template } = set.spec;
+    const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
+    const labels = {
+      ...template.metadata?.labels,
+      [revisionLabel]: hash,
+      ...(generation !== undefined && { 'pod-template-generation': generation }),
+    };
+    const newPods = create.map((node) => {
+      const pod = podFromTemplate(set, template, { generateName: `${set.metadata.name}-`, labels });
+      return { ...pod, spec: podSpecForNode(node, pod.spec) };
+    });
+    if (newPods.length > 0) await this.#podControl.create(set, newPods);
   }
 }
 

@@ -1,3 +1,4 @@
+import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Deployment, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
@@ -343,9 +344,12 @@ class DeploymentReconciler {
     if (deadline !== undefined) {
       this.#queue.addAfter(key, Math.max(1000, deadline + 1000 - this.#context.platform.clock.wallMillis()));
     }
-    await writeStatus(this.#deployments, deployment, (current) =>
-      isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status },
-    );
+    await writeStatus(this.#deployments, deployment, (current) => {
+      // Conditions carry over from the previous status, so a stale copy must not restore older ones. The event
+      // of the newer status causes another reconcile.
+      if (!equalJson(current.status?.conditions, deployment.status?.conditions)) return undefined;
+      return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
+    });
   }
 
   #classify(deployment: Deployment, owned: readonly ReplicaSet[]): DeploymentReplicaSets {

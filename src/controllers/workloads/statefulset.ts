@@ -73,30 +73,45 @@ class StatefulSetReconciler {
     const pods = await this.#pods.claim(set, (pod) => ordinalOf(set, pod) !== undefined);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const updateRevision = templates.update.metadata.name;
-    const known = templates.all.find(({ metadata }) => metadata.name === set.status?.currentRevision);
-    const currentRevision = (known ?? templates.update).metadata.name;
-    if (expectationsSatisfied) {
-      for (const pod of pods) await this.#syncClaimOwners(set, pod);
-      const { create, remove } = nextSteps(set, pods, updateRevision, nowMillis);
-      if (remove.length > 0) await this.#podControl.delete(set, remove);
-      const newPods: NewObject<Pod>[] = [];
-      for (const ordinal of create) {
-        if (await this.#createClaims(set, ordinal))
-          newPods.push(newPod(set, ordinal, templates, currentRevision));
-        else this.#queue.addAfter(key, claimRecheckMillis);
-      }
-      if (newPods.length > 0) await this.#podControl.create(set, newPods);
+    const currentRevision = currentRevisionOf(set, templates);
+    try {
+      if (expectationsSatisfied) await this.#syncPods(key, set, pods, templates, nowMillis);
+    } finally {
+      // The status is also written if a pod cannot be created, for example while a namesake terminates.
+      await writeStatus(this.#sets, set, (current) => {
+        // These values carry over from the previous status, so a stale copy must not restore older ones.
+        const revisions = {
+          currentRevision: currentRevisionOf(current, templates),
+          updateRevision,
+          collisionCount: Math.max(templates.collisionCount, current.status?.collisionCount ?? 0),
+        };
+        const status = calculateStatus(set, pods, revisions, nowMillis);
+        return equalJson(current.status, status) ? undefined : { ...current, status };
+      });
     }
-    const { collisionCount } = templates;
-    const revisions = { currentRevision, updateRevision, collisionCount };
-    const status = calculateStatus(set, pods, revisions, nowMillis);
-    await writeStatus(this.#sets, set, (current) =>
-      equalJson(current.status, status) ? undefined : { ...current, status },
-    );
     const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);
     await this.#history.prune(set, templates, new Set([currentRevision, updateRevision, ...inUse]));
     const waitMillis = nextAvailabilityMillis(set, pods, nowMillis);
     if (waitMillis !== undefined) this.#queue.addAfter(key, waitMillis);
+  }
+
+  async #syncPods(
+    key: ObjectKey,
+    set: StatefulSet,
+    pods: readonly Pod[],
+    templates: Templates,
+    nowMillis: number,
+  ): Promise<void> {
+    for (const pod of pods) await this.#syncClaimOwners(set, pod);
+    const { create, remove } = nextSteps(set, pods, templates.update.metadata.name, nowMillis);
+    if (remove.length > 0) await this.#podControl.delete(set, remove);
+    const newPods: NewObject<Pod>[] = [];
+    for (const ordinal of create) {
+      if (await this.#createClaims(set, ordinal))
+        newPods.push(newPod(set, ordinal, templates, currentRevisionOf(set, templates)));
+      else this.#queue.addAfter(key, claimRecheckMillis);
+    }
+    if (newPods.length > 0) await this.#podControl.create(set, newPods);
   }
 
   /**
@@ -154,6 +169,11 @@ class StatefulSetReconciler {
       });
     }
   }
+}
+
+/** Returns the name of the revision that the set's pods had before the update. */
+function currentRevisionOf({ status }: StatefulSet, { all, update }: Templates): string {
+  return (all.find(({ metadata }) => metadata.name === status?.currentRevision) ?? update).metadata.name;
 }
 
 /** Returns the pod for an ordinal, with its stable name, host name and volumes. */

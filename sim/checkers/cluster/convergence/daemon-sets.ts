@@ -72,7 +72,7 @@ function* setDiscrepancies(
   yield* ownershipDiscrepancies(set, selector, snapshot);
   yield* availabilityProgress(set, active, minReadySeconds, snapshot);
   // During a surge, a node has two pods and counts once.
-  if (mayBeBlocked || new Set(counted.map(nodeOf)).size < counted.length) return;
+  if (new Set(counted.map(nodeOf)).size < counted.length) return;
   yield* statusDiscrepancies(set, {
     observedGeneration: set.metadata.generation,
     desiredNumberScheduled: eligible.length,

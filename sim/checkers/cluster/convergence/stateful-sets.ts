@@ -26,8 +26,6 @@ export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepa
     const problem = nextStep(set, pods, isCurrent, snapshot);
     if (problem !== undefined) yield discrepancy(set, problem, afterExpectations);
     yield* availabilityProgress(set, pods, spec.minReadySeconds, snapshot);
-    // A reconcile that fails to create a pod or a claim does not reach the status.
-    if (pods.length < (spec.replicas ?? 1) && mayNotCreate(set, snapshot)) continue;
     yield* statusDiscrepancies(set, {
       observedGeneration: metadata.generation,
       replicas: pods.length,
