@@ -1,0 +1,71 @@
+import { describe, expect, it } from 'vitest';
+
+import { ObjectTracker } from '../../../sim/controller-test/run/object-tracker.ts';
+import { compareCheckpoint } from '../../../sim/controller-test/state/compare.ts';
+import { learnNoise } from '../../../sim/controller-test/state/noise.ts';
+import { referenceOf } from '../../../sim/controller-test/state/reference.ts';
+
+const object = (name: string, fields: object = {}, metadata: object = {}, kind = 'ConfigMap') => ({
+  apiVersion: 'v1',
+  kind,
+  metadata: { name, namespace: 'default', ...metadata },
+  ...fields,
+});
+
+/** Returns the symptoms of the last run, whose objects the controller has written. The others are fault-free. */
+function symptoms(runs: object[][], ignore: string[] = []): string[] {
+  const checkpoints = runs.map((objects) => {
+    const tracker = new ObjectTracker({ monotonicMillis: () => 0 }, ignore);
+    tracker.change = 1;
+    for (const [i, one] of objects.entries()) tracker.add(one, false, i + 1).event.isByController = true;
+    return [tracker.describe([1], 0)];
+  });
+  const faultFree = checkpoints.slice(0, -1);
+  return compareCheckpoint(checkpoints.at(-1), referenceOf(faultFree, learnNoise(faultFree))).map(({ message }) => message);
+}
+
+describe('the comparison with fault-free runs', () => {
+  it('ignores only the fields that differ between them', () => {
+    const run = (token: string, size: string) => [object('a', { data: { token, size } })];
+    expect(symptoms([run('x', '1'), run('y', '1'), run('z', '2')])).toEqual([
+      'data.size of ConfigMap default/a is "2", but "1" without faults',
+    ]);
+  });
+
+  it('recognizes generated names, and counts their objects', () => {
+    const run = (...words: string[]) => [object('db-main'), ...words.map((word) => object(`db-${word}`))];
+    expect(symptoms([run('1f'), run('9c'), run('77')])).toEqual([]);
+    expect(symptoms([run('1f'), run('9c'), run('77', 'e0')])).toEqual(['there are 2 of ConfigMap default/db-*, but 1 without faults']);
+    expect(symptoms([run('1f'), run('9c'), run('77').slice(1)])).toEqual(['ConfigMap default/db-main is missing']);
+  });
+
+  it('ignores generated keys of a map', () => {
+    const run = (key: string) => [object('a', { data: { [key]: 'on' } })];
+    expect(symptoms([run('k1'), run('k2'), run('k3')])).toEqual([]);
+  });
+
+  it('ignores times, addresses, order and the wording of conditions', () => {
+    const run = (second: number, members: string[], reason: string, status = 'True') => [
+      object('a', {
+        status: { note: `10.244.0.${second} at 2026-01-01T00:00:0${second}Z`, members, conditions: [{ type: 'Ready', status, reason }] },
+      }),
+    ];
+    const usual = run(1, ['a', 'b'], 'Created');
+    expect(symptoms([usual, run(2, ['b', 'a'], 'Updated')])).toEqual([]);
+    expect(symptoms([usual, run(1, ['a', 'b'], 'Created', 'False')])).toEqual([
+      'status.conditions[Ready] of ConfigMap default/a is unset, but "True" without faults',
+    ]);
+  });
+
+  it('does not print the data of a Secret', () => {
+    const run = (key: string) => [object('a', { data: { key } }, {}, 'Secret')];
+    expect(symptoms([run('b2xk'), run('bmV3')])).toEqual(['data.key of Secret default/a differs from its value without faults']);
+  });
+
+  it('follows the ignore rules', () => {
+    const runs = [[object('a', { data: { count: '1' } })], [object('a', { data: { count: '2' } }), object('tmp-1')]];
+    expect(symptoms(runs)).toHaveLength(2);
+    expect(symptoms(runs, ['configmap/tmp-*', '*:data.count'])).toEqual([]);
+    expect(symptoms(runs, ['ConfigMap:data.co'])).toHaveLength(2);
+  });
+});

@@ -1,0 +1,61 @@
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+
+import { defaultChanges, placeController } from '../../../sim/controller-test/assemble-test.ts';
+import { changeTitle } from '../../../sim/controller-test/explain.ts';
+import { parseChanges } from '../../../sim/controller-test/parse-changes.ts';
+import { faultText } from '../../../sim/controller-test/plan.ts';
+import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
+import { fileReader } from '../../../sim/node/manifest-files.ts';
+import { parsePlan } from '../../../src/cli/commands/sim/controller-options.ts';
+
+function catalogOf(): ObjectCatalog {
+  const readFile = fileReader(join(import.meta.dirname, '../../../examples/go-operator'));
+  const catalog = new ObjectCatalog({ readFile, directory: '' }, { hasControllers: true });
+  expect(catalog.add([{ item: { file: 'manifests' }, locate: () => '' }]).ok).toBe(true);
+  return catalog;
+}
+
+const parse = (text: string) => parseChanges(text, 'changes.yaml', catalogOf(), (path) => path, undefined);
+const without = (...kinds: string[]) => catalogOf().versions.filter(({ object }) => !kinds.includes(object.kind));
+
+describe('the input of a controller test', () => {
+  it("finds the controller's container, or else its account", () => {
+    const serviceAccount = 'database-system/database-operator';
+    expect(placeController(without(), {}).value).toMatchObject({ serviceAccount, image: 'example/database-operator' });
+    expect(placeController(without('Deployment'), {}).value).toEqual({ serviceAccount, objects: expect.anything() });
+    expect(placeController(without('RoleBinding', 'ClusterRoleBinding'), {}).value.notice).toContain('cluster-admin');
+    expect(placeController(without(), { serviceAccount: 'other' }).error).toContain('do not define it');
+  });
+
+  it('scales, deletes and creates again by default', () => {
+    const resources = without().filter(({ resource }) => resource.isCustom);
+    expect(defaultChanges(resources).map(changeTitle)).toEqual([
+      ...[3, 2, 3].map((replicas) => `patch database db merge {"spec":{"replicas":${replicas}}}`),
+      'delete database db',
+      'apply Database db',
+    ]);
+  });
+
+  it('reads operations, groups and manifests as changes', () => {
+    const text = '- delete: {database: db}\n- [{delete: {cm: a}}, {delete: {cm: b}}]\n---\n{apiVersion: v1, kind: Secret, metadata: {name: s}}';
+    expect(parse(text).value.map(changeTitle)).toEqual(['delete database db', 'delete cm a, delete cm b', 'apply Secret s']);
+  });
+
+  it.each([
+    ['- delete: {database: db}\n- crash: leader', /^changes.yaml:2: unknown key crash/],
+    ['- delete: {databse: db}', /^changes.yaml:1: .*unknown key databse/],
+    ['- apply: {file: absent.yaml}', /cannot read absent.yaml/],
+    ['- 3', /^changes.yaml:1: change is 3/],
+    ['# empty', /has no changes/],
+  ])('rejects the changes %j', (text, error) => {
+    expect(parse(text).error).toMatch(error);
+  });
+
+  it('reads a plan as it is printed, and rejects an invalid one', () => {
+    const fault = { fault: 'stale', change: 2, before: 'delete StatefulSet 1', restart: 3 };
+    expect(parsePlan({ plan: [faultText(fault)], onlyChanges: '3,2' }, 7, 4)).toEqual({ seed: 7, changes: [2, 3], faults: [fault] });
+    expect(() => parsePlan({ plan: [faultText(fault)] }, 1, 2)).toThrow('there is no change 3');
+    expect(() => parsePlan({ plan: ['{fault: crash, change: 1}'] }, 1, 2)).toThrow('missing the key after');
+  });
+});

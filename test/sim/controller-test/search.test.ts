@@ -1,0 +1,80 @@
+import { describe, expect, it } from 'vitest';
+
+import { searchJunit } from '../../../sim/controller-test/search-report.ts';
+import { requires } from '../../requirements.ts';
+import { account } from '../guests/scripted-guest.ts';
+import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
+
+const correct = operator(async (api) => syncParts(api, await api.get('app')));
+
+describe('the controller search', { timeout: 300_000 }, () => {
+  it('finds a write that a crash leaves undone, and drops the later changes', async () => {
+    const script = operator(async (api) => {
+      if (!api.cache.has('app') || api.cache.has('first')) return;
+      await api.create('first');
+      await api.create('second');
+    });
+    const report = await searchOf(script, [create, shrink], { strategies: ['crash'] }).run();
+    expect(report.findings).toMatchObject([
+      {
+        type: 'missing',
+        object: 'ConfigMap default/second',
+        explanation: ['in change 1, crash after creating ConfigMap first, before creating ConfigMap second'],
+        plan: { changes: [1], faults: [{ fault: 'crash', change: 1, after: 'create ConfigMap 2' }] },
+        isReproduced: true,
+      },
+    ]);
+    expect(searchJunit(report)).toContain('failures="1" errors="0"');
+  });
+
+  it('finds a deletion on a stale view, although the object is created again', async () => {
+    const script = operator((api) => syncParts(api, api.cache.get('app')));
+    const { findings } = await searchOf(script, [create, shrink, create], { strategies: ['stale'] }).run();
+    expect(findings).toMatchObject([{ type: 'wrongly-deleted', object: 'ConfigMap default/part-1' }]);
+  });
+
+  it('finds a leak when the informer misses a state', async () => {
+    const script = operator(async (api, event) => {
+      if (event?.object.metadata.name !== 'app') return;
+      if (event.type === 'ADDED') await api.create('scratch');
+      if (event.type === 'MODIFIED') await api.delete('scratch');
+    });
+    const plan = { seed: 1, changes: [1, 2, 3], faults: [{ fault: 'hide', change: 2 }] };
+    const { findings } = await searchOf(script, [create, shrink, remove]).replay(plan, () => {});
+    expect(findings).toMatchObject([{ type: 'leaked', object: 'ConfigMap default/scratch' }]);
+  });
+
+  it('reports a panic and a loop without faults', async () => {
+    const script = operator(async (api, event) => {
+      if (!api.cache.has('app')) return;
+      if (event?.object.metadata.name === 'app') api.environment.write('stderr', 'E1 "Observed a panic" panic="nil map"\n');
+      await api.environment.clock.sleep(500);
+      await (api.cache.has('flap') ? api.delete('flap') : api.create('flap'));
+    });
+    const { findings } = await searchOf(script, [create]).run();
+    expect(findings).toMatchObject([
+      {
+        message: 'the controller panicked: nil map',
+        otherSymptoms: [{ message: expect.stringContaining('never settles: ConfigMap flap still changes') }],
+      },
+    ]);
+  });
+
+  it('rejects a controller that does nothing', async () => {
+    const report = await searchOf(operator(async () => {}), [create]).run();
+    expect(report).toMatchObject({ verdict: 'error', error: expect.stringContaining('wrote nothing') });
+  });
+
+  it('names the permission that RBAC denies', async () => {
+    const rules = [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list', 'watch'] }];
+    const objects = account.map((object) => (object.kind === 'Role' ? { ...object, rules } : object));
+    const report = await searchOf(correct, [create], {}, objects).run();
+    expect(report).toMatchObject({ verdict: 'error', error: expect.stringContaining('cannot create resource "configmaps"') });
+  });
+
+  it('reports nothing on a correct controller', requires('thorough'), async () => {
+    const options = { strategies: ['crash', 'stale', 'hide', 'interrupt', 'random'], seeds: [1, 2, 3, 4, 5] };
+    const report = await searchOf(correct, [create, shrink, create], options).run();
+    expect(report).toMatchObject({ verdict: 'passed', skippedPlans: 0, runs: { crash: 4, random: 5 } });
+  });
+});
