@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
+import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { checkout, createRepository, globalInstallArguments, packTarball } from './install.ts';
 import { unprivilegedUser } from './unprivileged-user.ts';
@@ -149,6 +150,18 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
   it('runs the simulation example', async () => {
     const output = await user.run(copyProject('examples/simulation'), 'npm', 'start');
     expect(output).toMatch(/ pass 2\n. fail 0\n/);
+  });
+
+  // It runs as the current user, whose Go build cache is warm.
+  it('runs the Go operator example', { ...requires('go'), timeout: 900_000 }, () => {
+    const flags = '--faults random --seeds 1..1 --settle 2s --jobs 1'.split(' ');
+    const output = execFileSync('npm', ['start', '--', ...flags], {
+      cwd: join(checkout, 'examples/go-operator'),
+      env: { ...process.env, PATH: `${join(home, 'prefix/bin')}:${process.env['PATH']}` },
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+    expect(output).toContain('0 findings in 5 runs (4 fault-free, 1 random) on 1 node');
   });
 
   it('runs the scheduling example, whose policy uses fewer nodes', async () => {

@@ -21,7 +21,9 @@ function symptoms(runs: object[][], ignore: string[] = []): string[] {
     return [tracker.describe([1], 0)];
   });
   const faultFree = checkpoints.slice(0, -1);
-  return compareCheckpoint(checkpoints.at(-1), referenceOf(faultFree, learnNoise(faultFree))).map(({ message }) => message);
+  return compareCheckpoint(checkpoints.at(-1), referenceOf(faultFree, learnNoise(faultFree))).map(
+    ({ message }) => message,
+  );
 }
 
 describe('the comparison with fault-free runs', () => {
@@ -35,8 +37,12 @@ describe('the comparison with fault-free runs', () => {
   it('recognizes generated names, and counts their objects', () => {
     const run = (...words: string[]) => [object('db-main'), ...words.map((word) => object(`db-${word}`))];
     expect(symptoms([run('1f'), run('9c'), run('77')])).toEqual([]);
-    expect(symptoms([run('1f'), run('9c'), run('77', 'e0')])).toEqual(['there are 2 of ConfigMap default/db-*, but 1 without faults']);
-    expect(symptoms([run('1f'), run('9c'), run('77').slice(1)])).toEqual(['ConfigMap default/db-main is missing']);
+    expect(symptoms([run('1f'), run('9c'), run('77', 'e0')])).toEqual([
+      'there are 2 of ConfigMap default/db-*, but 1 without faults',
+    ]);
+    expect(symptoms([run('1f'), run('9c'), run('77').slice(1)])).toEqual([
+      'ConfigMap default/db-main is missing',
+    ]);
   });
 
   it('ignores generated keys of a map', () => {
@@ -47,7 +53,11 @@ describe('the comparison with fault-free runs', () => {
   it('ignores times, addresses, order and the wording of conditions', () => {
     const run = (second: number, members: string[], reason: string, status = 'True') => [
       object('a', {
-        status: { note: `10.244.0.${second} at 2026-01-01T00:00:0${second}Z`, members, conditions: [{ type: 'Ready', status, reason }] },
+        status: {
+          note: `10.244.0.${second} at 2026-01-01T00:00:0${second}Z`,
+          members,
+          conditions: [{ type: 'Ready', status, reason }],
+        },
       }),
     ];
     const usual = run(1, ['a', 'b'], 'Created');
@@ -59,11 +69,16 @@ describe('the comparison with fault-free runs', () => {
 
   it('does not print the data of a Secret', () => {
     const run = (key: string) => [object('a', { data: { key } }, {}, 'Secret')];
-    expect(symptoms([run('b2xk'), run('bmV3')])).toEqual(['data.key of Secret default/a differs from its value without faults']);
+    expect(symptoms([run('b2xk'), run('bmV3')])).toEqual([
+      'data.key of Secret default/a differs from its value without faults',
+    ]);
   });
 
   it('follows the ignore rules', () => {
-    const runs = [[object('a', { data: { count: '1' } })], [object('a', { data: { count: '2' } }), object('tmp-1')]];
+    const runs = [
+      [object('a', { data: { count: '1' } })],
+      [object('a', { data: { count: '2' } }), object('tmp-1')],
+    ];
     expect(symptoms(runs)).toHaveLength(2);
     expect(symptoms(runs, ['configmap/tmp-*', '*:data.count'])).toEqual([]);
     expect(symptoms(runs, ['ConfigMap:data.co'])).toHaveLength(2);

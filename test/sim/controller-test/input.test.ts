@@ -17,14 +17,23 @@ function catalogOf(): ObjectCatalog {
 }
 
 const parse = (text: string) => parseChanges(text, 'changes.yaml', catalogOf(), (path) => path, undefined);
-const without = (...kinds: string[]) => catalogOf().versions.filter(({ object }) => !kinds.includes(object.kind));
+const without = (...kinds: string[]) =>
+  catalogOf().versions.filter(({ object }) => !kinds.includes(object.kind));
 
 describe('the input of a controller test', () => {
   it("finds the controller's container, or else its account", () => {
     const serviceAccount = 'database-system/database-operator';
-    expect(placeController(without(), {}).value).toMatchObject({ serviceAccount, image: 'example/database-operator' });
-    expect(placeController(without('Deployment'), {}).value).toEqual({ serviceAccount, objects: expect.anything() });
-    expect(placeController(without('RoleBinding', 'ClusterRoleBinding'), {}).value.notice).toContain('cluster-admin');
+    expect(placeController(without(), {}).value).toMatchObject({
+      serviceAccount,
+      image: 'example/database-operator',
+    });
+    expect(placeController(without('Deployment'), {}).value).toEqual({
+      serviceAccount,
+      objects: expect.anything(),
+    });
+    expect(placeController(without('RoleBinding', 'ClusterRoleBinding'), {}).value.notice).toContain(
+      'cluster-admin',
+    );
     expect(placeController(without(), { serviceAccount: 'other' }).error).toContain('do not define it');
   });
 
@@ -38,8 +47,13 @@ describe('the input of a controller test', () => {
   });
 
   it('reads operations, groups and manifests as changes', () => {
-    const text = '- delete: {database: db}\n- [{delete: {cm: a}}, {delete: {cm: b}}]\n---\n{apiVersion: v1, kind: Secret, metadata: {name: s}}';
-    expect(parse(text).value.map(changeTitle)).toEqual(['delete database db', 'delete cm a, delete cm b', 'apply Secret s']);
+    const text =
+      '- delete: {database: db}\n- [{delete: {cm: a}}, {delete: {cm: b}}]\n---\n{apiVersion: v1, kind: Secret, metadata: {name: s}}';
+    expect(parse(text).value.map(changeTitle)).toEqual([
+      'delete database db',
+      'delete cm a, delete cm b',
+      'apply Secret s',
+    ]);
   });
 
   it.each([
@@ -54,7 +68,11 @@ describe('the input of a controller test', () => {
 
   it('reads a plan as it is printed, and rejects an invalid one', () => {
     const fault = { fault: 'stale', change: 2, before: 'delete StatefulSet 1', restart: 3 };
-    expect(parsePlan({ plan: [faultText(fault)], onlyChanges: '3,2' }, 7, 4)).toEqual({ seed: 7, changes: [2, 3], faults: [fault] });
+    expect(parsePlan({ plan: [faultText(fault)], onlyChanges: '3,2' }, 7, 4)).toEqual({
+      seed: 7,
+      changes: [2, 3],
+      faults: [fault],
+    });
     expect(() => parsePlan({ plan: [faultText(fault)] }, 1, 2)).toThrow('there is no change 3');
     expect(() => parsePlan({ plan: ['{fault: crash, change: 1}'] }, 1, 2)).toThrow('missing the key after');
   });

@@ -7,7 +7,12 @@ import type { GuestEnvironment } from '../../../sim/guests/guest.ts';
 import { simulateRequest } from '../../../sim/node/controller-simulation.ts';
 import { account, configMapsPath, parseScripted, send, type Script } from '../guests/scripted-guest.ts';
 
-const request = (size: string) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'app' }, data: { size } });
+const request = (size: string) => ({
+  apiVersion: 'v1',
+  kind: 'ConfigMap',
+  metadata: { name: 'app' },
+  data: { size },
+});
 export const [create, shrink, remove] = [
   [{ apply: request('2') }],
   [{ patch: { configmap: 'app', merge: { data: { size: '1' } } } }],
@@ -16,20 +21,22 @@ export const [create, shrink, remove] = [
 
 export interface Api {
   /** The informer's cache, by name. */
-  readonly cache: Map<string, any>;
+  readonly cache: Map<string, unknown>;
   readonly environment: GuestEnvironment;
   create(name: string, data?: object): Promise<unknown>;
   delete(name: string, preconditions?: object): Promise<unknown>;
-  get(name: string): Promise<any>;
+  get(name: string): Promise<unknown>;
 }
 
 /** Returns a guest with an informer of ConfigMaps. It calls `reconcile` after each list and each watch event. */
-export function operator(reconcile: (api: Api, event?: any) => Promise<unknown>): Script {
+export function operator(reconcile: (api: Api, event?: unknown) => Promise<unknown>): Script {
   return async (environment) => {
     const call = async (method: string, path: string, body?: object) => {
       const response = await send(environment, method, configMapsPath + path, body);
       if (response.status >= 500 || response.status === 403) throw new Error(`status ${response.status}`);
-      return response.status === 404 ? undefined : JSON.parse(decodeUtf8(await readAllBytes(response.body, Infinity)));
+      return response.status === 404
+        ? undefined
+        : JSON.parse(decodeUtf8(await readAllBytes(response.body, Infinity)));
     };
     const api: Api = {
       cache: new Map(),
@@ -43,9 +50,16 @@ export function operator(reconcile: (api: Api, event?: any) => Promise<unknown>)
       api.cache.clear();
       for (const item of items) api.cache.set(item.metadata.name, item);
       await reconcile(api);
-      const { body } = await send(environment, 'GET', `${configMapsPath}?watch=true&resourceVersion=${metadata.resourceVersion}`);
+      const { body } = await send(
+        environment,
+        'GET',
+        `${configMapsPath}?watch=true&resourceVersion=${metadata.resourceVersion}`,
+      );
       for await (const chunk of body instanceof Uint8Array ? [] : body) {
-        for (const event of decodeUtf8(chunk).trim().split('\n').map((line) => JSON.parse(line))) {
+        for (const event of decodeUtf8(chunk)
+          .trim()
+          .split('\n')
+          .map((line) => JSON.parse(line))) {
           if (event.type === 'ERROR') return;
           if (event.type === 'DELETED') api.cache.delete(event.object.metadata.name);
           else api.cache.set(event.object.metadata.name, event.object);
@@ -61,7 +75,7 @@ export function operator(reconcile: (api: Api, event?: any) => Promise<unknown>)
 }
 
 /** Keeps `size` ConfigMaps `part-N`. */
-export async function syncParts(api: Api, app: any): Promise<void> {
+export async function syncParts(api: Api, app: unknown): Promise<void> {
   for (const i of [0, 1]) {
     const [name, isWanted] = [`part-${i}`, i < Number(app?.data.size ?? 0)];
     if (isWanted && !api.cache.has(name)) await api.create(name);
@@ -69,12 +83,20 @@ export async function syncParts(api: Api, app: any): Promise<void> {
   }
 }
 
-export function searchOf(script: Script, changes: ControllerTest['changes'], options: Partial<SearchOptions> = {}, objects: object[] = account): Search {
+export function searchOf(
+  script: Script,
+  changes: ControllerTest['changes'],
+  options: Partial<SearchOptions> = {},
+  objects: object[] = account,
+): Search {
   const controller = { name: 'app', program: './app', args: [], env: {}, serviceAccount: 'default/app' };
   const test = { controller, objects, changes, behaviours: [] };
   const base = { seed: 1, nodes: 1, settleMillis: 2000, waitMillis: 5000, ignore: [] };
   const { seed, ...settings } = base;
-  const parsed = parseScripted(JSON.stringify(testScenario(test, { ...settings, plan: { seed, changes: [], faults: [] } })), script);
+  const parsed = parseScripted(
+    JSON.stringify(testScenario(test, { ...settings, plan: { seed, changes: [], faults: [] } })),
+    script,
+  );
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   // One thread simulates one run at a time.
   let last: Promise<unknown> = Promise.resolve();

@@ -47,7 +47,8 @@ describe('the controller search', { timeout: 300_000 }, () => {
   it('reports a panic and a loop without faults', async () => {
     const script = operator(async (api, event) => {
       if (!api.cache.has('app')) return;
-      if (event?.object.metadata.name === 'app') api.environment.write('stderr', 'E1 "Observed a panic" panic="nil map"\n');
+      if (event?.object.metadata.name === 'app')
+        api.environment.write('stderr', 'E1 "Observed a panic" panic="nil map"\n');
       await api.environment.clock.sleep(500);
       await (api.cache.has('flap') ? api.delete('flap') : api.create('flap'));
     });
@@ -61,7 +62,10 @@ describe('the controller search', { timeout: 300_000 }, () => {
   });
 
   it('rejects a controller that does nothing', async () => {
-    const report = await searchOf(operator(async () => {}), [create]).run();
+    const report = await searchOf(
+      operator(async () => {}),
+      [create],
+    ).run();
     expect(report).toMatchObject({ verdict: 'error', error: expect.stringContaining('wrote nothing') });
   });
 
@@ -69,7 +73,10 @@ describe('the controller search', { timeout: 300_000 }, () => {
     const rules = [{ apiGroups: [''], resources: ['configmaps'], verbs: ['get', 'list', 'watch'] }];
     const objects = account.map((object) => (object.kind === 'Role' ? { ...object, rules } : object));
     const report = await searchOf(correct, [create], {}, objects).run();
-    expect(report).toMatchObject({ verdict: 'error', error: expect.stringContaining('cannot create resource "configmaps"') });
+    expect(report).toMatchObject({
+      verdict: 'error',
+      error: expect.stringContaining('cannot create resource "configmaps"'),
+    });
   });
 
   it('reports nothing on a correct controller', requires('thorough'), async () => {
