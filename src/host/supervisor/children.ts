@@ -45,6 +45,7 @@ export class Children {
   start(name: string, args: readonly string[], program?: ForeignProgram): Child {
     const logFile = join(this.#logDirectory, `${name}.log`);
     const log = openSync(logFile, 'a', 0o600);
+    const logStart = fstatSync(log).size;
     const words = program === undefined ? [scriptPath('drydock'), ...args] : args;
     // Use a separate process group, so that Ctrl-C reaches only `up`, which then stops the children in order.
     const childProcess = spawn(program?.command ?? process.execPath, words, {
@@ -52,7 +53,6 @@ export class Children {
       detached: true,
       env: { ...process.env, NO_COLOR: '1', ...program?.environment },
     });
-    const logStart = fstatSync(log).size;
     closeSync(log);
     const exited = new Promise<string>((resolve) => {
       childProcess.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
