@@ -59,7 +59,7 @@ describe.each(nftMonitorPrograms)('the nftables monitor with %s', requires('test
 describe('a node', { ...requires('test-hosts'), timeout: 60_000 }, () => {
   const stop = new AbortController();
   const [tasks, children, pods] = [[], [], {}];
-  let machines, commands, bridge, monitor, services, policies, stateDirectory, inputs, intact;
+  let machines, commands, network, bridge, monitor, services, policies, stateDirectory, inputs, intact;
   let routeSyncs = 0;
   const shell = (script) => shellIn(commands.namespacePath, script.replaceAll('BRIDGE', bridge));
   /** The kernel's state, without the order of tables and the chains that check every packet. */
@@ -74,7 +74,7 @@ describe('a node', { ...requires('test-hosts'), timeout: 60_000 }, () => {
     [commands] = machines.hosts;
     bridge = `${machines.prefix}-b1`;
     stateDirectory = mkdtempSync(join(tmpdir(), 'drydock-repair-'));
-    const network = await BridgeNetwork.open({ commands, podCidrs: ['10.244.1.0/24'], bridge });
+    network = await BridgeNetwork.open({ commands, podCidrs: ['10.244.1.0/24'], bridge });
     const hostPorts = [{ protocol: 'TCP', hostPort: 8000, containerPort: 8080 }];
     for (const name of ['web', 'friend', 'stranger'])
       pods[name] = await network.attach(name, name === 'friend' ? hostPorts : []);
@@ -137,6 +137,15 @@ describe('a node', { ...requires('test-hosts'), timeout: 60_000 }, () => {
     await expect.poll(() => routeSyncs, patiently).toBeGreaterThan(syncs);
     expect(await fetchFrom(pods.friend.namespacePath, '10.96.0.10', 80)).toBe(`web ${pods.friend.ips[0]}`);
     expect(await fetchFrom(machines.hosts[1].namespacePath, machines.addressOf(0), 8000)).toMatch(/^friend /);
+  });
+
+  it("knows the pods' host ports while their links are detached from the bridge", async () => {
+    const hosts = await network.hostsWithPorts();
+    expect(hosts).toHaveLength(1);
+    shell(`ip link set BRIDGE-${hosts[0]} nomaster`);
+    const whileDetached = await network.hostsWithPorts();
+    shell(`ip link set BRIDGE-${hosts[0]} master BRIDGE`);
+    expect(whileDetached).toEqual(hosts);
   });
 
   it.each([

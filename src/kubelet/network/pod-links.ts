@@ -40,14 +40,18 @@ export function portName(bridge: Name, host: number): CommandText {
   return cmd`${bridge}-${host}`;
 }
 
+/** Lists the pods' links, including those that are detached because the bridge was deleted. */
 export async function listPorts(commands: NetworkCommands, bridge: Name): Promise<readonly BridgePort[]> {
-  const links = await commands.ipJson(cmd`link`, cmd`show`, cmd`master`, bridge);
-  return (links as readonly { ifname: string; ifalias?: string }[]).flatMap(({ ifname, ifalias = '' }) => {
-    if (!ifname.startsWith(`${bridge}-`)) return [];
-    const hasPorts = ifalias.endsWith(portsSuffix);
-    const uid = hasPorts ? ifalias.slice(0, -portsSuffix.length) : ifalias;
-    return [{ host: Number(ifname.slice(bridge.length + 1)), uid, hasPorts }];
-  });
+  const links = await commands.ipJson(cmd`link`, cmd`show`);
+  return (links as readonly { ifname: string; ifalias?: string; master?: string }[]).flatMap(
+    ({ ifname, ifalias = '', master }) => {
+      // A link that has neither is still being created.
+      if (!ifname.startsWith(`${bridge}-`) || (master !== bridge && ifalias === '')) return [];
+      const hasPorts = ifalias.endsWith(portsSuffix);
+      const uid = hasPorts ? ifalias.slice(0, -portsSuffix.length) : ifalias;
+      return [{ host: Number(ifname.slice(bridge.length + 1)), uid, hasPorts }];
+    },
+  );
 }
 
 /** Creates the namespaces and veth pairs of the new links. */
