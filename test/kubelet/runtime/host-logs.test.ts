@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from 'node:fs';
-import { rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -116,7 +116,9 @@ describe('the embedded runtime with /var/log', { timeout }, () => {
     await start(runtime, 'while :; do echo line; sleep 0.02; done');
     const hasRotated = () => expect(readdirSync(join(podDirectory, 'main')).join()).toMatch(/0\.log\.\d/);
     await vi.waitFor(hasRotated, timeout);
-    rmSync(podDirectory, { recursive: true, maxRetries: 10 });
+    // A rotation could create a file in the directory while it is being removed.
+    renameSync(podDirectory, `${podDirectory}.removed`);
+    rmSync(`${podDirectory}.removed`, { recursive: true, maxRetries: 10 });
     await vi.waitFor(hasRotated, timeout);
     await removePods(runtime);
     expect([links(), existsSync(podDirectory)]).toEqual([[], false]);
