@@ -23,6 +23,10 @@ const responseMillisMax = 5000;
 const retryMillis = 500;
 const attemptsMax = 120;
 const unknownMax = 10;
+const attemptsPerWarning = 20;
+const noPeerRemedy =
+  'check that the members in --initial-cluster are running. drydock cannot join members of etcd: migrate their ' +
+  'data with `drydock etcd snapshot restore`';
 /** How long peers have to list a new member at a URL where one of them lists a member that has started. */
 const replacementMillisMax = 2000;
 /**
@@ -82,6 +86,11 @@ export async function findCluster(
       if (now >= rejectAtMillis) break;
     }
     if (responded) unknown++;
+    else if (attempt % attemptsPerWarning === 1)
+      platform.logger.warn('no peer has returned the cluster membership, retrying', {
+        reason,
+        remedy: noPeerRemedy,
+      });
     await platform.clock.sleep(retryMillis);
   }
   throw (
