@@ -82,6 +82,7 @@ const slow = [
   'sim/checkers-workloads.test.ts',
   'sim/containers/containers.test.ts',
   'sim/found.test.ts',
+  'sim/guests/js-guest.test.ts',
   'sim/guests',
   'sim/operations.test.ts',
   'sim/outage-causes.test.ts',

@@ -103,9 +103,10 @@ export class LibraryScenario {
     let next = from;
     const work = async (run: (seed: number) => Promise<TimedReport>): Promise<void> => {
       try {
-        while (next <= to && !(failFast && totals.failed.length > 0)) {
+        while (next <= to) {
           const report = await run(next++);
           totals.runs++;
+          if (failFast && report.verdict === 'failed') next = Infinity;
           if (report.verdict === 'passed') totals.passed++;
           else
             totals.failed = [...totals.failed, report]

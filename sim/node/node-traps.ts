@@ -100,6 +100,8 @@ function catchTickExceptions(): void {
     const code = runningUserCode();
     if (code?.onUncaught === undefined || typeof callback !== 'function') return nextTick(callback, ...args);
     nextTick(() => {
+      // The watchdog has ended the event that this callback belongs to.
+      if (runningUserCode() === undefined) return;
       try {
         callback(...args);
       } catch (error) {

@@ -2,6 +2,7 @@ import { availableParallelism, loadavg } from 'node:os';
 import { createContext, Script, type Context } from 'node:vm';
 
 import type { Engine } from '../core/event-loop.ts';
+import { callAs } from '../core/user-code.ts';
 
 /** How long one watched call starts new events. Each call costs a thread, and its last event gets the whole limit. */
 const batchMillis = 100;
@@ -26,8 +27,24 @@ export const runWatched: NonNullable<Engine['runWatched']> = (limitMillis, run) 
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
+    clearAsyncContexts();
     return false;
   } finally {
     context['run'] = undefined;
   }
 };
+
+/**
+ * Code that is stopped inside `process.nextTick` leaves Node's stack of asynchronous contexts unbalanced, and
+ * Node then aborts. It clears that stack only when it handles an uncaught exception, so this reports one.
+ */
+function clearAsyncContexts(): void {
+  if (process.hasUncaughtExceptionCaptureCallback()) return;
+  const { _fatalException: handle } = process as { readonly _fatalException?: (error: Error) => void };
+  process.setUncaughtExceptionCaptureCallback(() => {});
+  try {
+    callAs(undefined, () => handle?.(new Error('the watchdog stopped a simulated event')));
+  } finally {
+    process.setUncaughtExceptionCaptureCallback(null);
+  }
+}

@@ -114,7 +114,7 @@ export class Lifecycle implements UserCode {
     if (this.hasExited) return;
     const { process } = this;
     if (origin === 'unhandledRejection' && process.listenerCount(origin) > 0)
-      return this.call(() => process.emit(origin, error, Promise.resolve()));
+      return this.call(() => process.emit(origin, error, new Promise(() => {})));
     let fatal = error;
     try {
       process.emit('uncaughtExceptionMonitor', error, origin);
@@ -123,8 +123,10 @@ export class Lifecycle implements UserCode {
       fatal = thrown;
     }
     if (this.hasExited) return;
-    const lines = inspect(fatal).split('\n');
-    const text = lines.filter((line) => !/^\s+at .*[^{]$/.test(line) || this.#isGuestFrame(line)).join('\n');
+    const lines = inspect(fatal)
+      .replace(/^(\s+at .*) \{$/gm, '$1\n{')
+      .split('\n');
+    const text = lines.filter((line) => !/^\s+at /.test(line) || this.#isGuestFrame(line)).join('\n');
     this.write('stderr', `${text}\n`);
     this.environment.panic(
       `${origin === 'uncaughtException' ? 'uncaught exception' : 'unhandled rejection'}: ${text}`,
@@ -133,6 +135,7 @@ export class Lifecycle implements UserCode {
   }
 
   #end(code: number): void {
+    if (this.hasExited) return;
     this.#state = 'exited';
     this.#exited.resolve(code);
   }

@@ -5,6 +5,7 @@
  */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { constants } from 'node:os';
 
 import { init as initLexer } from 'es-module-lexer';
 
@@ -67,9 +68,20 @@ function start(files: ProgramFiles, shared: object, environment: GuestEnvironmen
   builtIns.set('process', process).set('console', console);
   const { performance } = builtIn('perf_hooks') as { readonly performance: unknown };
   const { webcrypto: crypto } = builtIn('crypto') as { readonly webcrypto: unknown };
-  const context = createRealm(life, timers, { ...shared, process, console, fetch, performance, crypto });
-  const modules: ModuleSystem = new ModuleSystem(files, context, builtIn);
   const meter = new MemoryMeter(environment.memoryLimitBytes, (path) => files.has(path));
+  const checkMemory = (): void => {
+    if (meter.bytes() <= environment.memoryLimitBytes) return;
+    environment.exceedMemoryLimit();
+    life.signal('SIGKILL', constants.signals.SIGKILL);
+    life.exitAndUnwind(undefined);
+  };
+  const context = createRealm(
+    life,
+    timers,
+    { ...shared, process, console, fetch, performance, crypto },
+    checkMemory,
+  );
+  const modules: ModuleSystem = new ModuleSystem(files, context, builtIn);
   life.call(() => {
     const pending = modules.runEntry();
     life.isEntryPending = pending !== undefined;

@@ -22,13 +22,15 @@ const unsupportedGlobals = [
   'WebSocket',
 ];
 
+const additionsPerMemoryCheck = 16;
+
 /**
  * Replaces what the language itself provides of the clock, the time zone, randomness, threads and garbage
  * collection. Node's modules return objects of the outer realm, so `instanceof` accepts those too.
  */
 const prelude = new Script(
   `'use strict';
-({ now, random, escape, outer }) => {
+({ now, random, escape, checkMemory, outer }) => {
   for (const name of 'Object Function Array Promise Map Set RegExp Date Error TypeError RangeError SyntaxError'.split(' ')) {
     const type = globalThis[name];
     const isInstance = (constructor, value) => Function.prototype[Symbol.hasInstance].call(constructor, value);
@@ -38,7 +40,19 @@ const prelude = new Script(
       },
     });
   }
+  // Node's EventEmitter throws an unhandled error as it is only if it is an instance of the outer Error.
+  Object.setPrototypeOf(Error.prototype, outer.Error.prototype);
   Math.random = random;
+
+  // The core checks memory between events, which is too late for a loop that fills the heap in one.
+  let additions = 0;
+  for (const [{ prototype }, name] of [[Array, 'push'], [Map, 'set'], [Set, 'add']]) {
+    const real = prototype[name];
+    prototype[name] = function (...args) {
+      if (++additions % ${additionsPerMemoryCheck} === 0) checkMemory();
+      return Reflect.apply(real, this, args);
+    };
+  }
 
   const RealDate = Date;
   const realParse = Date.parse;
@@ -94,13 +108,20 @@ export function loadSharedGlobals(): Record<string, unknown> {
   return Object.fromEntries(sharedGlobals.map((name) => [name, Reflect.get(globalThis, name)]));
 }
 
-export function createRealm(life: Lifecycle, { promises: _, ...timers }: Timers, globals: object): Context {
+export function createRealm(
+  life: Lifecycle,
+  allTimers: Timers,
+  globals: object,
+  checkMemory: () => void,
+): Context {
+  const { promises: _, ...timers } = allTimers;
   const { clock, random } = life.environment;
   const context = createContext(constants.DONT_CONTEXTIFY);
   prelude.runInContext(context)({
     now: () => clock.wallMillis(),
     random: () => random.float(),
     escape: (attempt: string) => life.escapeAndThrow(attempt),
+    checkMemory,
     outer: globalThis,
   });
   const unsupported = (name: string) =>

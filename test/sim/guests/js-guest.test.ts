@@ -1,0 +1,145 @@
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+
+import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
+import { readScenario } from '../../../sim/node/source.ts';
+import { packageDirectory } from '../../../src/host/program.ts';
+import { scenarioWith } from './scripted-guest.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'drydock-js-guest-'));
+symlinkSync(join(packageDirectory, 'node_modules'), join(root, 'node_modules'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+/** Runs the first file as a guest. `output` has what it printed between angle brackets. */
+async function run(files: Record<string, string>, { controller = {}, others = {}, twice = false } = {}) {
+  const directory = mkdtempSync(join(root, 'program-'));
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text);
+  }
+  const text = scenarioWith({ program: Object.keys(files)[0], ...controller }, { duration: '3s', ...others });
+  const report = await runTimedSimulation(readScenario(text, 'guest.yaml', directory), {
+    seed: 1,
+    log: true,
+    twice,
+  });
+  return { ...report, output: report.log!.flatMap((line) => /<<(.*)>>/.exec(line)?.[1] ?? []) };
+}
+
+const stayAlive = 'setInterval(() => {}, 1000);';
+
+describe('a JavaScript guest', { timeout: 120_000 }, () => {
+  it('has the module semantics of Node', async () => {
+    const { violations, output } = await run({
+      'main.ts': `
+        import { createRequire } from 'node:module';
+        import twice, { count, increment, late, even } from './lib/index.js';
+        import common, { named } from './common.cjs';
+        const require = createRequire(import.meta.url);
+        enum Color { Red }
+        class Box { doubled = this.size * 2; constructor(private size: number) {} }
+        increment();
+        const { odd } = await import('./lib/odd.mjs');
+        const values = [twice(2), count, late, even(4), odd(4), common.named, named, require('./data.json').a];
+        console.log('<<%s>>', [...values, Color[0], new Box(3).doubled].join());
+        ${stayAlive}`,
+      'lib/index.ts': `
+        export * from './even.mjs';
+        export let count: number = 0, late = await (new Promise((done) => setTimeout(done, 5, 'late')));
+        export function increment() { count++; }
+        export default function (n: number) { return 2 * n; }
+        export {};`,
+      'lib/even.mjs': `import { odd } from './odd.mjs'; export function even(n) { return n === 0 || odd(n - 1); }`,
+      'lib/odd.mjs': `import { even } from './even.mjs'; even(0); export const odd = (n) => n !== 0 && even(n - 1);`,
+      'common.cjs': `exports.named = require.main === module ? 'main' : 'cjs';`,
+      'data.json': '{"a": 7}',
+    });
+    expect(violations).toEqual([]);
+    expect(output).toEqual(['4,1,late,true,false,cjs,cjs,7,Red,6']);
+  });
+
+  it('starts afresh with simulated time and randomness, and never runs after its exit', async () => {
+    const program = {
+      'main.cjs': `
+        globalThis.starts = Array.prototype.starts = ([].starts ?? globalThis.starts ?? 0) + 1;
+        const order = [];
+        setTimeout(() => order.push('timeout'), 1);
+        setImmediate(() => order.push('immediate'));
+        process.nextTick(() => order.push('tick'));
+        require('http').createServer().listen(8080, () => order.push('listening'));
+        setTimeout(() => console.log('<<too late>>'), 600);
+        AbortSignal.timeout(500).onabort = () => {
+          console.log('<<%s>>', [starts, order, new Date().getFullYear(), Math.round(performance.now() / 100)].join());
+          console.log('<<%s>>', [Math.random(), crypto.randomUUID(), require('crypto').randomInt(1e9), Date.now()].join());
+          try { process.exit(3); } catch { console.log('<<caught>>'); }
+        };`,
+    };
+    const options = { others: { duration: '15s' } };
+    const { violations, output } = await run(program, options);
+    expect(violations).toEqual([]);
+    expect(output[0]).toMatch(/^1,tick,immediate,listening,timeout,2026,\d+$/);
+    expect(output[2]).toMatch(/^1,tick/);
+    expect(output[3]).not.toBe(output[1]);
+    expect(output.join()).not.toMatch(/too late|caught/);
+    expect((await run(program, options)).output).toEqual(output);
+  });
+
+  it('uses the API with fetch and node:https, and the in-cluster files', async () => {
+    const { violations, output } = await run(
+      {
+        'main.mjs': `
+          import { readFile } from 'node:fs/promises';
+          import https from 'node:https';
+          import { fetch as undiciFetch } from 'undici';
+          const namespace = await readFile('/var/run/secrets/kubernetes.io/serviceaccount/namespace', 'utf8');
+          const url = 'https://' + process.env.KUBERNETES_SERVICE_HOST + '/api/v1/namespaces/' + namespace + '/configmaps';
+          https.get(url + '?watch=1&fieldSelector=metadata.name=a', (response) =>
+            response.on('data', (chunk) => console.log('<<%s>>', JSON.parse(chunk).type)));
+          const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"metadata":{"name":"a"}}' };
+          await fetch(url, init);
+          const { reason } = await (await undiciFetch(url, init)).json();
+          setTimeout(() => console.log('<<%s>>', reason), 500);`,
+      },
+      { twice: true },
+    );
+    expect(violations).toEqual([]);
+    expect(output).toEqual(['ADDED', 'AlreadyExists']);
+  });
+
+  it.each([
+    ['escape', `try { require('fs').readFileSync('/etc/hosts'); } catch {}`, 'read the file /etc/hosts'],
+    ['escape', `require('fs').writeFileSync(__dirname + '/out', '')`, 'write the file /'],
+    ['escape', `require('child_process').execSync('true')`, 'start a child process'],
+    ['escape', `require('net').connect(21500, '127.0.0.1')`, 'use the real network'],
+    ['escape', `require('http').get('http://127.0.0.1:21500/')`, 'send a request to http://127.0.0.1:21500/'],
+    ['panic', `Promise.reject(new Error('lost'))`, 'unhandled rejection: Error: lost'],
+    [
+      'panic',
+      `new (require('stream').PassThrough)().destroy(new Error('broken'))`,
+      'exception: Error: broken',
+    ],
+    ['memory', `const kept = []; for (;;) kept.push(new Array(1e5).fill(1))`, 'memory'],
+  ])('fails the run as controller-%s with: %s', async (kind, code, message) => {
+    const { violations } = await run({ 'main.cjs': code }, { controller: { memoryLimit: '32Mi' } });
+    expect(violations).toMatchObject([
+      { checker: `controller-${kind}`, message: expect.stringContaining(message) },
+    ]);
+  });
+
+  it.each(['for (;;) await null;', 'const spin = () => process.nextTick(spin); spin();'])(
+    'fails the run as controller-spin with: %s',
+    async (code) => {
+      const { violations } = await run({ 'main.mjs': code }, { controller: { spinLimit: '500ms' } });
+      expect(violations).toMatchObject([{ checker: 'controller-spin' }]);
+    },
+  );
+
+  it('is rejected with the place of a syntax error or a missing package', async () => {
+    await expect(run({ 'main.mjs': '\nconst = 1;' })).rejects.toThrow(/syntax error in \S+main.mjs:2/);
+    await expect(run({ 'main.mjs': `import 'not-installed';` })).rejects.toThrow(
+      /'not-installed'.*npm install/,
+    );
+  });
+});
