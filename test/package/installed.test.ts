@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
@@ -164,6 +165,16 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     expect(output).toContain('0 findings in 5 runs (4 fault-free, 1 random) on 1 node');
   });
 
+  it('runs the tests of the TypeScript operator', { timeout: 300_000 }, async () => {
+    const project = copyProject('examples/typescript-operator');
+    // The checkout has the same dependencies. Only the current user is sure to be able to read them.
+    for (const name of ['@kubernetes', 'fast-check', 'vitest', '.bin'])
+      symlinkSync(join(checkout, 'node_modules', name), join(project, 'node_modules', name));
+    const env = { PATH: process.env['PATH'], NO_COLOR: '1' };
+    const { stdout } = await promisify(execFile)('npm', ['start'], { cwd: project, env });
+    expect(stdout).toMatch(/Tests +2 passed \(2\)/);
+  });
+
   it('runs the scheduling example, whose policy uses fewer nodes', async () => {
     const output = await user.run(copyProject('examples/scheduling-policy'), 'npm', 'start');
     const nodesOf = (policy: string) =>
@@ -174,6 +185,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
   it('has declarations that a strict project accepts without any other package', () => {
     const project = copyProject('examples/scheduling-policy');
     writeFileSync(join(project, 'consumer.ts'), consumer);
+    cpSync(join(checkout, 'examples/typescript-operator/checks.ts'), join(project, 'checks.ts'));
     cpSync(join(installation, 'examples/policies'), project, { recursive: true });
     const compilerOptions = { strict: true, noEmit: true, module: 'nodenext', checkJs: true, types: [] };
     writeFileSync(join(project, 'tsconfig.json'), JSON.stringify({ compilerOptions }));
