@@ -13,9 +13,10 @@ import type {
   WatchRequest,
 } from './client.ts';
 import { fromMvccError } from '../errors.ts';
+import type { StoreRead } from '../member/etcd-server.ts';
 import type { Member } from '../member/member.ts';
 import type { Applied, Request } from '../member/request.ts';
-import { awaitRead, type StoreRead } from '../member/sliced-reads.ts';
+import { awaitRead } from '../member/sliced-reads.ts';
 
 /** The minimum lease TTL: 1.5 election timeouts, rounded up (etcd's minTTL with default settings). */
 const ttlSecondsMin = 2;

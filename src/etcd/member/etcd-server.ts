@@ -1,5 +1,6 @@
 import type { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
+import type { Budget, Sliced } from '../../mvcc/slices.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Lease } from '../../mvcc/lessor.ts';
 import type { KvFormat } from '../../mvcc/kv-format.ts';
@@ -10,7 +11,6 @@ import type { Alarm } from '../storage/alarms.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import type { Applied, Request, RequestAuth } from './request.ts';
-import type { Cancellable, StoreRead } from './sliced-reads.ts';
 
 /**
  * The interface that the services use to reach a member (etcd's EtcdServer). All state read through it is
@@ -118,6 +118,17 @@ export interface ProposeOptions {
   readonly encoded?: Uint8Array;
   /** The form of the lists of kvs in a large response. By default, and in a small one, they are decoded. */
   readonly format?: KvFormat<KvList> | undefined;
+}
+
+/**
+ * Starts a read of the local store. It may be abandoned and called again, so it must have no side effects
+ * outside the operation that it returns.
+ */
+export type StoreRead<T> = (store: Store, budget: Budget) => Sliced<T>;
+
+/** The client's call. A read stops before its next slice once this is cancelled. */
+export interface Cancellable {
+  readonly cancelled: boolean;
 }
 
 export interface Done<T> {

@@ -3,8 +3,7 @@ import type { Revision } from '../../mvcc/types.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { fromMvccError } from '../errors.ts';
 import type { StateMachine } from '../storage/state-machine.ts';
-import type { EtcdServer } from './etcd-server.ts';
-import type { StoreRead } from './sliced-reads.ts';
+import type { EtcdServer, StoreRead } from './etcd-server.ts';
 
 /** The number of records processed before yielding to other work. */
 const recordsPerScrub = 2000;

@@ -42,7 +42,7 @@ import { openMember, type StartupState } from './bootstrap.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { Lifecycle, type MemberContext } from './context.ts';
 import { CorruptionCheck } from './corruption-check.ts';
-import type { Done, EtcdServer, ProposeOptions } from './etcd-server.ts';
+import type { Cancellable, Done, EtcdServer, ProposeOptions, StoreRead } from './etcd-server.ts';
 import { hashKvRead } from './history-tasks.ts';
 import { MemberMetrics } from './member-metrics.ts';
 import { MemberLeases } from './leases.ts';
@@ -53,7 +53,7 @@ import { PendingRevocations } from './pending-revocations.ts';
 import { purgeCompactedData } from './purge.ts';
 import { RaftDriver, type ReadyHandler } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
-import { awaitRead, type Cancellable, type StoreRead } from './sliced-reads.ts';
+import { awaitRead } from './sliced-reads.ts';
 import { Transport, type TransportHandler } from './transport.ts';
 import { VersionMonitor } from './version-monitor.ts';
 

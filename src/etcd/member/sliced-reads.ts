@@ -1,26 +1,15 @@
-import type { Budget, Sliced } from '../../mvcc/slices.ts';
+import type { Sliced } from '../../mvcc/slices.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { canceledError, stoppedError, tooManyRequestsError } from '../errors.ts';
-import type { Done } from './etcd-server.ts';
+import type { Cancellable, Done, StoreRead } from './etcd-server.ts';
 import { SlicePacer, sliceUnits } from './slice-pacer.ts';
 
 /** The number of reads longer than one slice that run at a time. Each holds its partial result in memory. */
 export const largeReadsMax = 4;
 /** The number of reads that may wait to start. They hold no results. Further reads are rejected. */
 export const waitingReadsMax = 10_000;
-
-/**
- * Starts a read of the local store. It may be abandoned and called again, so it must have no side effects
- * outside the operation that it returns.
- */
-export type StoreRead<T> = (store: Store, budget: Budget) => Sliced<T>;
-
-/** The client's call. A read stops before its next slice once this is cancelled. */
-export interface Cancellable {
-  readonly cancelled: boolean;
-}
 
 interface Read {
   readonly start: StoreRead<unknown>;

@@ -5,9 +5,8 @@ import { EncodedKvs } from '../../mvcc/kv-format.ts';
 import { checkDeleteRange, checkPut, checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
 import type { KvList } from '../../mvcc/types.ts';
 import { canceledError, fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
-import type { Done } from '../member/etcd-server.ts';
+import type { Done, StoreRead } from '../member/etcd-server.ts';
 import type { Applied, Request } from '../member/request.ts';
-import type { StoreRead } from '../member/sliced-reads.ts';
 import {
   decodeCompactionRequest,
   decodeDeleteRangeRequest,

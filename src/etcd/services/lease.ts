@@ -5,10 +5,10 @@ import { RunWriter } from '../../mvcc/kv-format.ts';
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { fromAuthError, tooManyRequestsError } from '../errors.ts';
-import type { EtcdServer } from '../member/etcd-server.ts';
+import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
 import type { RequestAuth } from '../member/request.ts';
-import { awaitRead, type StoreRead } from '../member/sliced-reads.ts';
+import { awaitRead } from '../member/sliced-reads.ts';
 import {
   type MethodResult,
   tableMethod,
