@@ -92,7 +92,7 @@ function* staleCandidates({ events, watched }: RunRecord, changes: readonly numb
       const point = event.isByController ? { before: event.point } : { event: event.point };
       yield {
         fault: { fault: 'stale', change, ...point, restart },
-        rank: 0.5,
+        rank: 0,
         group: `${change} ${event.kind}`,
       };
     }
