@@ -1,18 +1,8 @@
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
-import { Format, unchanged } from '../../base/format.ts';
 import { ProtoWriter } from '../../base/protobuf.ts';
 import type { BackendReader } from '../../mvcc/backend.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
-import type { SnapshotEntry } from './snapshot-parser.ts';
-
-/** drydock's own snapshot format. Earlier releases also sent it to `etcdctl snapshot save`. */
-export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot format', 1, [
-  // Version 2 adds `started` to member records.
-  unchanged,
-  // Version 3 adds the trailer.
-  unchanged,
-]);
 
 /**
  * The first line of the file that `drydock snapshot save` writes. The file consists of:

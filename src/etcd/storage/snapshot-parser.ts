@@ -1,10 +1,11 @@
 /** Reads the file format of snapshot-file.ts in chunks, so that a snapshot need not fit in memory. */
 
 import { concatBytes, emptyBytes } from '../../base/bytes.ts';
+import { Format, unchanged } from '../../base/format.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import type { Backend } from '../../mvcc/backend.ts';
 import { decodeKey } from '../../mvcc/key-value-codec.ts';
-import { headBytes, readMagic, recordField, snapshotFormat, valueField } from './snapshot-file.ts';
+import { headBytes, readMagic, recordField, valueField } from './snapshot-file.ts';
 
 /** Reports a file that is not a valid snapshot. */
 export class SnapshotFileError extends Error {
@@ -20,6 +21,14 @@ export interface SnapshotRecord {
 
 /** A record, or one of the backend's named values. */
 export type SnapshotEntry = SnapshotRecord | { readonly name: string; readonly content: Uint8Array };
+
+/** drydock's own snapshot format. Earlier releases also sent it to `etcdctl snapshot save`. */
+export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot format', 1, [
+  // Version 2 adds `started` to member records.
+  unchanged,
+  // Version 3 adds the trailer.
+  unchanged,
+]);
 
 /** The length of an entry is a varint of at most 32 bits. */
 const lengthBytesMax = 5;

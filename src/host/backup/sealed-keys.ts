@@ -20,10 +20,10 @@ import { listOf, mapOf } from '../../api/formats/json.ts';
 import { must } from '../../base/assert.ts';
 import { bearerOf, type JoinToken } from '../../cluster/join/join-token.ts';
 import type { ServerSettings } from '../../cluster/settings.ts';
-import { snapshotFormat } from '../../etcd/storage/snapshot-file.ts';
 import {
   checkSnapshotVersion,
   SnapshotFileError,
+  snapshotFormat,
   type SnapshotRecord,
 } from '../../etcd/storage/snapshot-parser.ts';
 
