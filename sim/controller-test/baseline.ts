@@ -10,6 +10,8 @@ export interface RunSettings extends Omit<RunRequest, 'plan' | 'reference' | 'no
   readonly nodes: number | undefined;
 }
 
+/** The reference decides when a run proceeds, so a search and the replay of any seed must have the same one. */
+export const firstSeed = 1;
 const nodeCounts = [1, 3, 6];
 /** The number of fault-free runs before the search, and before the first difference is reported. */
 const seedCounts = { simulated: [4, 8], real: [2, 3] } as const;
@@ -50,11 +52,11 @@ export class Baseline {
 
   /** Performs the first run, on the smallest cluster that serves. */
   async runFirst(): Promise<RunRecord> {
-    const { nodes, seed } = this.#settings;
+    const { nodes } = this.#settings;
     let record: RunRecord | undefined;
     for (const count of nodes === undefined ? nodeCounts : [nodes]) {
       this.#nodes = count;
-      record = await this.#run(this.planOf([]));
+      record = await this.#run(this.planOf([], firstSeed));
       if (
         !record.unschedulable.some((reason) =>
           /affinity rules|topology spread|free ports|Too many pods/.test(reason),
@@ -62,7 +64,7 @@ export class Baseline {
       )
         break;
     }
-    this.#records.set(seed, record!);
+    this.#records.set(firstSeed, record!);
     return record!;
   }
 
@@ -82,7 +84,7 @@ export class Baseline {
   /** Returns the reference for some of the changes, or undefined if they do not work on their own. */
   async referenceFor(changes: readonly number[]): Promise<Reference | undefined> {
     if (changes.every((change, i) => change === i + 1)) return this.#reference;
-    const record = await this.#run({ ...this.planOf([]), changes });
+    const record = await this.#run({ ...this.planOf([], firstSeed), changes });
     const isComplete = record.checkpoints.length === changes.length;
     return isComplete ? referenceOf([record.checkpoints], this.#reference!.noise) : undefined;
   }
@@ -92,7 +94,7 @@ export class Baseline {
   }
 
   #firstSeeds(count: number): readonly number[] {
-    return Array.from({ length: count }, (_, i) => this.#settings.seed + i);
+    return Array.from({ length: count }, (_, i) => firstSeed + i);
   }
 
   async #addSeeds(seeds: readonly number[]): Promise<void> {

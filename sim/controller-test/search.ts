@@ -1,5 +1,5 @@
 import { UserError } from '../../src/base/user-error.ts';
-import { Baseline, type RunSettings } from './baseline.ts';
+import { Baseline, firstSeed, type RunSettings } from './baseline.ts';
 import type { ControllerTest } from './controller-test.ts';
 import type { Executor } from './executor.ts';
 import { changeTitle, explainFault } from './explain.ts';
@@ -138,8 +138,16 @@ export class Search {
       this.#notices.push(`RBAC denies events: the controller ${first.denials[0]}`);
     if (first.unschedulable.length > 0)
       this.#notices.push(`even without faults, no node can take ${first.unschedulable[0]}`);
+    const stuck = first.checkpoints
+      .flatMap(({ objects }) => objects)
+      .find(({ fields }) => 'metadata.deletionTimestamp' in fields);
+    if (stuck !== undefined) this.#notices.push(`even without faults, ${stuck.key} stays terminating`);
     if (first.symptoms.length > 0)
-      this.#addFinding({ plan: this.#baseline.planOf([]), record: first, symptoms: first.symptoms });
+      this.#addFinding({
+        plan: this.#baseline.planOf([], firstSeed),
+        record: first,
+        symptoms: first.symptoms,
+      });
     if (first.checkpoints.length < this.#test.changes.length) return undefined;
     await this.#baseline.calibrate();
     return first;
@@ -233,7 +241,7 @@ export class Search {
   }
 }
 
-/** Returns why the fault-free run is no basis for a search. A panic or a loop is a finding instead. */
+/** Returns why the fault-free run cannot serve as the reference. A panic or a loop is a finding instead. */
 function errorOf(
   first: RunRecord,
   denials: readonly string[],
