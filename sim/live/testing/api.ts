@@ -9,10 +9,10 @@ import { ControlPlaneProcess } from './control-plane-process.ts';
 
 export interface ControlPlaneOptions {
   /**
-   * Objects to apply before the promise resolves: paths of YAML or JSON files or of directories, or the objects
+   * Objects to apply before the promise resolves: paths or `file:` URLs of YAML or JSON files or of directories, or the objects
    * themselves. CRDs are established first, and missing namespaces are created.
    */
-  readonly manifests?: readonly (string | URL | object)[];
+  readonly manifests?: readonly (string | object)[];
   /**
    * Also runs the controllers, the scheduler and fake nodes, on which pods become ready and claims bind. Defaults to
    * false, or to true if `nodes` is set.
