@@ -129,9 +129,7 @@ export class Compaction {
       if (main > this.#previous) hash?.add(main, sub, record);
       return hashCost(record);
     });
-    const superseded = changes.flatMap(([key, { main, sub }]) =>
-      this.#index.compactBefore(key, main, this.#revision, sub),
-    );
+    const superseded = changes.flatMap(([key, change]) => this.#compactKey(key, change, end));
     // Deletes in the backend's order, so that it reads each block once instead of alternating between distant
     // ones.
     for (const { main, sub } of superseded.toSorted((a, b) => a.main - b.main || a.sub - b.sub))
@@ -143,6 +141,21 @@ export class Compaction {
     if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax);
     this.#hash = undefined;
     return false;
+  }
+
+  /**
+   * Removes and returns the changes before a visited one, and that change too if a revision before `end`
+   * supersedes it. Records are then deleted in the order of the scan. If each waited for its successor, deleting
+   * a prefix whose keys were put in random order would make the backend repack a block for every key.
+   */
+  #compactKey(key: Key, { main, sub }: Change, end: number): readonly Change[] {
+    const earlier = this.#index.compactBefore(key, main, this.#revision, sub);
+    const history = this.#index.get(key);
+    if (history === undefined || history.length < 2) return earlier;
+    const successor = history.change(1);
+    if (history.mainAt(0) !== main || successor.main === main || successor.main >= end) return earlier;
+    // The successor stays even if it is a tombstone, because it has not been hashed yet.
+    return [...earlier, ...this.#index.compactBefore(key, successor.main, -1, successor.sub)];
   }
 
   /**

@@ -89,3 +89,21 @@ describe('a compaction after one revision has deleted many keys', () => {
     expect(new Set(hashes).size).toBe(1);
   });
 });
+
+it('deletes the records of a deleted prefix in revision order, whatever the order of their keys', () => {
+  const deleted: number[] = [];
+  const store = new Store(
+    new (class extends MemoryBackend {
+      override delete(main: number, sub: number): void {
+        deleted.push(main);
+        super.delete(main, sub);
+      }
+    })(),
+  );
+  for (let i = 0; i < 500; i++) store.put({ key: `k${(i * 37) % 500}`, value: new Uint8Array(1) });
+  store.deleteRange({ key: 'k', rangeEnd: 'l' });
+  store.compact(store.revision);
+  while (store.scrub(20));
+  expect(deleted).toEqual(Array.from({ length: 500 }, (_, i) => i + 2));
+  store.checkInvariants();
+});
