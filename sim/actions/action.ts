@@ -4,7 +4,7 @@ import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { FactSink } from '../cluster/observations.ts';
 import { selectorKeys, type Role } from '../cluster/roles.ts';
-import type { Guests } from '../guests/guests.ts';
+import type { GuestLookup } from '../guests/scenario-guest.ts';
 import type { Task } from '../operator/task.ts';
 import type { Host } from '../core/host.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
@@ -46,7 +46,7 @@ export interface SimulationContext extends OperatorContext<Host> {
   readonly facts: FactSink;
   /** False in a store-only cluster, where `api` has no server. */
   readonly hasApi: boolean;
-  readonly guests: Guests;
+  readonly guests: GuestLookup;
 }
 
 /** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */

@@ -12,7 +12,7 @@ import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { Host, HostMain } from '../core/host.ts';
 import type { World } from '../core/world.ts';
-import type { Guests } from '../guests/guests.ts';
+import type { GuestLookup } from '../guests/scenario-guest.ts';
 import { AgentHost } from './agent-host.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
@@ -37,7 +37,7 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   readonly nodes?: readonly NodeTemplate[];
   readonly behaviours?: readonly Behaviour[];
   /** The scenario's controllers, some of which run in containers. */
-  readonly guests?: Guests;
+  readonly guests?: GuestLookup;
   /** Receives the changes of containers. */
   readonly facts?: FactSink;
   /** Defaults to `differences.failover`. */

@@ -18,7 +18,7 @@ import { namespaceOf } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
 import type { Report } from '../scenario/read-timeline.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
-import type { GuestProgram } from './guest.ts';
+import type { GuestSpec } from './guest.ts';
 
 /** A schema-valid item of `controllers`. */
 export interface RawGuest {
@@ -30,21 +30,6 @@ export interface RawGuest {
   readonly serviceAccount?: string;
   readonly memoryLimit?: string;
   readonly spinLimit?: string;
-}
-
-export interface GuestSpec {
-  readonly name: string;
-  /** Resolves with the same program on every call. Rejects with a UserError. */
-  readonly load: () => Promise<GuestProgram>;
-  readonly args: readonly string[];
-  readonly env: Readonly<Record<string, string>>;
-  /** The pattern of the image whose containers it runs in. If undefined, it has a host of its own. */
-  readonly image: string | undefined;
-  /** Applies on a host of its own. */
-  readonly serviceAccount: { readonly namespace: string; readonly name: string };
-  readonly memoryLimitBytes: number;
-  /** The real time for which it may compute without waiting. */
-  readonly spinLimitMillis: number;
 }
 
 /** Finds or builds the program at a path, and returns its `GuestSpec.load`. @throws UserError */

@@ -8,6 +8,22 @@ import type { HttpRequest } from '../../src/platform/http.ts';
 import type { OutputStream } from '../../src/platform/processes.ts';
 import type { Random } from '../../src/platform/random.ts';
 
+/** One of a scenario's controllers. */
+export interface GuestSpec {
+  readonly name: string;
+  /** Resolves with the same program on every call. Rejects with a UserError. */
+  readonly load: () => Promise<GuestProgram>;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** The pattern of the image whose containers it runs in. If undefined, it has a host of its own. */
+  readonly image: string | undefined;
+  /** Applies on a host of its own. */
+  readonly serviceAccount: { readonly namespace: string; readonly name: string };
+  readonly memoryLimitBytes: number;
+  /** The real time for which it may compute without waiting. */
+  readonly spinLimitMillis: number;
+}
+
 /**
  * A loaded program. A loader in sim/node/ creates it outside the simulation, once per thread, and any number
  * of runs then start it. Two starts must share no state that the program can observe.

@@ -11,9 +11,8 @@ import type { World } from '../core/world.ts';
 import { GuestError } from './guest-error.ts';
 import { GuestHost } from './guest-host.ts';
 import type { GuestReport } from './guest-report.ts';
-import type { GuestSpec } from './guest-spec.ts';
-import type { GuestProgram } from './guest.ts';
-import { Guest } from './scenario-guest.ts';
+import type { GuestProgram, GuestSpec } from './guest.ts';
+import { Guest, type GuestLookup } from './scenario-guest.ts';
 
 export interface LoadedGuest {
   readonly spec: GuestSpec;
@@ -26,7 +25,7 @@ export function loadGuests(specs: readonly GuestSpec[]): Promise<readonly Loaded
 }
 
 /** The controllers of one run. */
-export class Guests {
+export class Guests implements GuestLookup {
   readonly #world: World;
   readonly #cluster: () => Cluster;
   readonly #all: readonly Guest[];
@@ -67,7 +66,6 @@ export class Guests {
     return this.#all.find(({ spec }) => spec.name === name);
   }
 
-  /** Returns the guest that runs in a container. Init containers run none. */
   ofContainer({ spec }: Pod, container: Container): Guest | undefined {
     if (!spec.containers.includes(container)) return undefined;
     return this.#all.find(

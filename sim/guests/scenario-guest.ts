@@ -1,3 +1,4 @@
+import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { decodeUtf8, emptyBytes } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
 import { withoutQuery, type HttpRequest, type HttpResponse } from '../../src/platform/http.ts';
@@ -12,8 +13,7 @@ import { accountDirectory, apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironme
 import { GuestError } from './guest-error.ts';
 import { GuestOutput } from './guest-output.ts';
 import { GuestTally, type GuestReport } from './guest-report.ts';
-import type { GuestSpec } from './guest-spec.ts';
-import type { GuestEnvironment, GuestProgram, GuestRequest, GuestResponse } from './guest.ts';
+import type { GuestEnvironment, GuestProgram, GuestRequest, GuestResponse, GuestSpec } from './guest.ts';
 
 /** The simulated process in which a guest runs: a container, or the main process of its own host. */
 export interface GuestPlace {
@@ -45,6 +45,13 @@ export interface GuestObserver {
   panicked?(message: string): void;
   /** A process has exited by itself. */
   exited(code: number): void;
+}
+
+/** Finds the controllers of a run. */
+export interface GuestLookup {
+  get(name: string): Guest | undefined;
+  /** Returns the guest that runs in a container. Init containers run none. */
+  ofContainer(pod: Pod, container: Container): Guest | undefined;
 }
 
 const memoryPollMillis = 1000;

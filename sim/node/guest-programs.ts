@@ -5,8 +5,7 @@ import { resolve } from 'node:path';
 import { getEnvironmentData, setEnvironmentData } from 'node:worker_threads';
 
 import { UserError } from '../../src/base/user-error.ts';
-import type { GuestSpec } from '../guests/guest-spec.ts';
-import type { GuestProgram } from '../guests/guest.ts';
+import type { GuestProgram, GuestSpec } from '../guests/guest.ts';
 import { buildGoPackage } from './go-build.ts';
 import { loadGoGuest } from './go-guest.ts';
 

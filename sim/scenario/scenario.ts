@@ -7,7 +7,7 @@ import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
-import type { GuestSpec } from '../guests/guest-spec.ts';
+import type { GuestSpec } from '../guests/guest.ts';
 import type { Checker } from '../cluster/observations.ts';
 import type { Extensions } from '../extensions/extensions.ts';
 import type { Manifest } from '../manifests/manifest.ts';

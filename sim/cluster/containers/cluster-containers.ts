@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
-import type { Guests } from '../../guests/guests.ts';
+import type { GuestLookup } from '../../guests/scenario-guest.ts';
 import type { ContainerProcess } from '../cluster-state.ts';
 import type { FactSink } from '../observations.ts';
 import type { Behaviour, UsageStep } from './behaviour.ts';
@@ -19,13 +19,13 @@ export interface RunningContainer {
 /** The containers of all nodes. It reports their changes, and holds the state that behaviours share. */
 export class ClusterContainers {
   readonly behaviours: readonly Behaviour[];
-  readonly guests: Guests | undefined;
+  readonly guests: GuestLookup | undefined;
   readonly #sink: FactSink | undefined;
   readonly #running = new Set<RunningContainer>();
   /** The number of exits that behaviours have caused, by `exitKey`. */
   readonly #exits = new Map<string, number>();
 
-  constructor(behaviours: readonly Behaviour[], sink: FactSink | undefined, guests?: Guests) {
+  constructor(behaviours: readonly Behaviour[], sink: FactSink | undefined, guests?: GuestLookup) {
     this.guests = guests;
     this.behaviours = behaviours;
     this.#sink = sink;
