@@ -164,3 +164,13 @@ export const downgradeInProgressError = errorFactory(
   'etcdserver: cluster has a downgrade job in progress',
 );
 export const noDowngradeError = errorFactory('failed-precondition', 'etcdserver: no inflight downgrade job');
+
+/** Starts with etcd's message for the NOSPACE alarm, so that tools that search for it still match. */
+export function noMemoryError(member: string, usedBytes: number, quotaBytes: number): EtcdError {
+  const [used, quota] = [usedBytes, quotaBytes].map((bytes) => Math.round(bytes / 2 ** 20));
+  const { code, message } = noSpaceError();
+  return new EtcdError(
+    code,
+    `${message}: keys, revisions and leases take ${used} MiB of memory on member ${member}, whose memory quota is ${quota} MiB; delete keys, compact and disarm the alarm, or give the member more memory`,
+  );
+}

@@ -49,7 +49,7 @@ export interface StoreOptions {
   readonly loaded?: LoadedIndex;
 }
 
-const cacheBytesDefault = 64 * 1024 * 1024;
+export const cacheBytesDefault = 64 * 1024 * 1024;
 
 /**
  * etcd's data model: a multi-version map of byte strings.

@@ -9,6 +9,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { Index, MemberId, Term } from '../../raft/types.ts';
 import type { Alarm } from '../storage/alarms.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
+import type { EtcdError } from '../errors.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import type { Applied, Request, RequestAuth } from './request.ts';
 
@@ -96,6 +97,8 @@ export interface EtcdServer {
   readonly quotaBytes: number;
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
+  /** If the request needs memory beyond the quota, raises NOSPACE and resolves with the error. */
+  checkMemory(request: Request): Promise<EtcdError> | undefined;
 
   /** Resolves once the latest compaction has been physically applied locally (Compact with `physical`). */
   compacted(): Promise<void>;
@@ -109,7 +112,7 @@ export interface EtcdServer {
   ): Promise<{ readonly hash: number; readonly compactRevision: number; readonly hashRevision: Revision }>;
   /** Returns a consistent view of the applied state, for the Snapshot RPC. The caller closes it. */
   view(): BackendView;
-  /** Releases free pages, where the backend supports it. */
+  /** Returns free pages to the file system, where the backend has any. */
   defragment(): Promise<void>;
 }
 

@@ -1,7 +1,7 @@
 import type { Backend, BackendView } from '../../mvcc/backend.ts';
 import type { ConfState, Index, SnapshotMetadata } from '../../raft/types.ts';
 import type { DurableLog } from '../storage/durable-log.ts';
-import { StateMachine } from '../storage/state-machine.ts';
+import type { StateMachine } from '../storage/state-machine.ts';
 import { AlarmLog } from './alarm-log.ts';
 import type { MemberContext } from './context.ts';
 import { HistoryTasks } from './history-tasks.ts';
@@ -25,11 +25,11 @@ export class LocalState {
   readonly #alarmLog: AlarmLog;
   #machine: StateMachine;
 
-  constructor(context: MemberContext, log: DurableLog, backend: Backend) {
+  constructor(context: MemberContext, log: DurableLog, machine: StateMachine) {
     this.#context = context;
     this.log = log;
-    this.#machine = new StateMachine(backend);
-    this.#monitor(backend);
+    this.#machine = machine;
+    this.#monitor(machine.backend);
     this.#alarmLog = new AlarmLog(context.platform.logger);
     this.#logAlarms();
     this.snapshotIndex = (log.storage.firstIndex() - 1) as Index;
@@ -66,9 +66,9 @@ export class LocalState {
     return this.#machine.backend.close();
   }
 
-  /** Switches to the backend of an installed snapshot. Watches resume from their current revisions. */
-  replace(backend: Backend, metadata: SnapshotMetadata): void {
-    this.#machine = new StateMachine(backend);
+  /** Switches to the state of an installed snapshot. Watches resume from their current revisions. */
+  replace(machine: StateMachine, metadata: SnapshotMetadata): void {
+    this.#machine = machine;
     this.confState = metadata.confState;
     this.snapshotIndex = metadata.index;
     this.watches.move(this.#machine.store);

@@ -15,7 +15,10 @@ import { apply } from './applier.ts';
 import type { MemberContext } from './context.ts';
 import type { CorruptionCheck } from './corruption-check.ts';
 import type { LeaseTracker } from './lease-tracker.ts';
+import { loadState } from './load-state.ts';
 import type { LocalState } from './local-state.ts';
+import type { MemoryQuota } from './memory-quota.ts';
+import { logBytesMaxOf } from './options.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
@@ -33,6 +36,7 @@ export interface LogApplierParts {
   readonly confChanges: ConfChanges;
   readonly version: VersionMonitor;
   readonly corruption: CorruptionCheck;
+  readonly memory: MemoryQuota;
 }
 
 /**
@@ -43,6 +47,8 @@ export interface LogApplierParts {
 export class LogApplier {
   readonly #context: MemberContext;
   readonly #parts: LogApplierParts;
+  /** The size of the entries that were applied since the log was last truncated. */
+  #appliedBytes = 0;
   /** All batches share its slices, so that a backlog of small entries also pauses. */
   readonly #pacer = new SlicePacer();
   /** The batches that are not fully applied, oldest first. Raft limits their size (committedBytesMax). */
@@ -126,6 +132,7 @@ export class LogApplier {
       }
       state.machine.advance(entry, state.confState);
       this.#uncommitted = entry;
+      this.#appliedBytes += entry.data.length;
       options.observer?.applied(id, entry, state.machine.store, state.confState);
     }
     this.#commit();
@@ -146,7 +153,8 @@ export class LogApplier {
     raft.reads.applied(last.index);
     state.watches.progress();
     const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
-    if (sinceSnapshot >= options.snapshotEntries || faults.rare('log.truncate-early'))
+    const isLarge = this.#appliedBytes >= logBytesMaxOf(options);
+    if (sinceSnapshot >= options.snapshotEntries || isLarge || faults.rare('log.truncate-early'))
       this.#startTruncation(options.catchUpEntries);
   }
 
@@ -160,14 +168,20 @@ export class LogApplier {
       if (lifecycle.stopped) return;
     }
     assert(metadata.index > state.appliedIndex, 'snapshot must be ahead of the applied index');
-    const backend = transport.snapshots.take(metadata.index);
+    // The old state serves reads while the new one is loaded.
+    const loading = loadState(
+      platform.clock,
+      transport.snapshots.take(metadata.index),
+      options.memoryQuotaBytes,
+    );
+    const machine = loading instanceof Promise ? await loading : loading;
     await state.closeForReplacement();
     platform.faults.reach('snapshot.install.before-log');
     await state.log.install(metadata, ready.hardState);
     if (ready.entries.length > 0) await state.log.append(ready.entries, undefined, true);
     if (lifecycle.stopped) return;
     platform.faults.reach('snapshot.installed');
-    state.replace(backend, metadata);
+    state.replace(machine, metadata);
     transport.updatePeers();
     version.checkRelease();
     options.observer?.installed(id, snapshot, state.machine.store);
@@ -201,7 +215,8 @@ export class LogApplier {
 
   #afterSuccess(request: Request): void {
     const { metrics } = this.#context;
-    const { transport, leases, version } = this.#parts;
+    const { transport, leases, version, memory } = this.#parts;
+    memory.applied(request);
     switch (request.type) {
       case 'lease-grant':
         leases.granted(request.id, request.ttlSeconds);
@@ -274,18 +289,20 @@ export class LogApplier {
 
   /** Flushes the backend, then drops the applied entries, apart from those retained for slow followers. */
   #startTruncation(entriesKept: number): void {
-    const { lifecycle } = this.#context;
+    const { lifecycle, options } = this.#context;
     const { state, raft } = this.#parts;
     const { disk } = raft;
     if (disk.truncating) return;
     const { machine } = state;
     const { applied } = machine;
     state.snapshotIndex = applied.index;
+    this.#appliedBytes = 0;
     disk.truncate(async () => {
       await machine.backend.flush();
       // A leader's snapshot may have replaced the state during the flush, or be about to.
       if (lifecycle.stopped || state.machine !== machine || disk.installing) return;
-      await state.log.compact(applied, entriesKept);
+      const fitting = state.log.countFitting(applied.index, entriesKept, logBytesMaxOf(options));
+      await state.log.compact(applied, fitting);
     });
   }
 }

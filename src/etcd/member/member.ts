@@ -28,26 +28,28 @@ import type { BackendView } from '../../mvcc/backend.ts';
 import type { Lease } from '../../mvcc/lessor.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
-import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { Index, MemberId, Term } from '../../raft/types.ts';
-import { WalError } from '../../wal/errors.ts';
 import type { MemberStatus, ResponseHeader, Watch, WatchEvents, WatchRequest } from '../client/client.ts';
 import { EtcdError, stoppedError } from '../errors.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import { publish } from '../membership/publication.ts';
 import type { Alarm } from '../storage/alarms.ts';
+import type { StateMachine } from '../storage/state-machine.ts';
 import { AutoCompactor, type AutoCompaction } from './auto-compaction.ts';
 import { openMember, type StartupState } from './bootstrap.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { Lifecycle, type MemberContext } from './context.ts';
 import { CorruptionCheck } from './corruption-check.ts';
+import { defragmentBackend } from './defragment.ts';
 import type { Cancellable, Done, EtcdServer, ProposeOptions, StoreRead } from './etcd-server.ts';
 import { hashKvRead } from './history-tasks.ts';
 import { MemberMetrics } from './member-metrics.ts';
 import { MemberLeases } from './leases.ts';
+import { loadState } from './load-state.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';
+import { MemoryQuota } from './memory-quota.ts';
 import { withDefaults, type MemberOptions, type ResolvedOptions } from './options.ts';
 import { PendingRevocations } from './pending-revocations.ts';
 import { purgeCompactedData } from './purge.ts';
@@ -80,6 +82,7 @@ export class Member implements EtcdServer {
   readonly #admin: ClusterAdmin;
   readonly #version: VersionMonitor;
   readonly #corruption: CorruptionCheck;
+  readonly #memory: MemoryQuota;
   readonly #applier: LogApplier;
   readonly #autoCompactor: AutoCompactor | undefined;
 
@@ -92,7 +95,8 @@ export class Member implements EtcdServer {
   static async start(platform: Platform, options: MemberOptions): Promise<Member> {
     const startup = await openMember(platform, options);
     const resolved = withDefaults(options);
-    const member = new Member(platform, resolved, startup);
+    const state = loadState(platform.clock, startup.backend, resolved.memoryQuotaBytes);
+    const member = new Member(platform, resolved, startup, state instanceof Promise ? await state : state);
     try {
       await member.#transport.peers.start();
     } catch (error) {
@@ -123,7 +127,12 @@ export class Member implements EtcdServer {
     return member;
   }
 
-  private constructor(platform: Platform, options: ResolvedOptions, startup: StartupState) {
+  private constructor(
+    platform: Platform,
+    options: ResolvedOptions,
+    startup: StartupState,
+    machine: StateMachine,
+  ) {
     const { memberId: id, clusterId } = startup.identity;
     const metrics = new MemberMetrics(platform.clock, options.slowApplyMillis);
     const lifecycle = new Lifecycle((reason) => this.#abort(reason));
@@ -139,7 +148,7 @@ export class Member implements EtcdServer {
     this.failed = lifecycle.failed;
     this.#lifecycle = lifecycle;
 
-    this.#state = new LocalState(context, startup.log, startup.backend);
+    this.#state = new LocalState(context, startup.log, machine);
     this.#raft = new RaftDriver(context, this.#state, this.#readyHandler());
     this.#transport = new Transport(context, this.#state, this.#raft, startup, this.#transportHandler());
     this.#leases = new MemberLeases(
@@ -152,6 +161,7 @@ export class Member implements EtcdServer {
     this.#admin = new ClusterAdmin(context, this, this.#state, this.#raft, this.#transport);
     this.#version = new VersionMonitor(context, this, this.#state, this.#transport.peers);
     this.#corruption = this.#createCorruptionCheck(options);
+    this.#memory = new MemoryQuota(this, options.memoryQuotaBytes);
     this.#applier = new LogApplier(context, {
       state: this.#state,
       raft: this.#raft,
@@ -160,6 +170,7 @@ export class Member implements EtcdServer {
       confChanges: this.#admin.confChanges,
       version: this.#version,
       corruption: this.#corruption,
+      memory: this.#memory,
     });
     this.#autoCompactor = options.autoCompaction && this.#createAutoCompactor(options.autoCompaction);
   }
@@ -345,6 +356,10 @@ export class Member implements EtcdServer {
     this.#raft.submit(request, options, done);
   }
 
+  checkMemory(request: Request): Promise<EtcdError> | undefined {
+    return this.#memory.check(request);
+  }
+
   linearizableRead(): Promise<void> {
     return new Promise((resolve, reject) => {
       this.whenReadable({ ok: resolve, failed: reject });
@@ -425,18 +440,13 @@ export class Member implements EtcdServer {
     return this.#state.view();
   }
 
-  /**
-   * Only flushes the backend. It reuses freed pages, so there is no need to block the member for a rewrite.
-   */
   async defragment(): Promise<void> {
     this.metrics.defragmenting++;
     try {
-      await this.metrics.time(this.metrics.defragSeconds, () => this.#state.machine.backend.flush());
+      await this.metrics.time(this.metrics.defragSeconds, () =>
+        defragmentBackend(this.#lifecycle, this.#state),
+      );
       this.platform.faults.reach('backend.defragmented');
-    } catch (error) {
-      // A disk failure also stops the member.
-      if (error instanceof WalError || error instanceof DiskError) throw stoppedError();
-      throw error;
     } finally {
       this.metrics.defragmenting--;
     }

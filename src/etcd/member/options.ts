@@ -46,6 +46,11 @@ export interface MemberOptions {
   readonly requestBytesMax?: number;
   /** The size of live data that raises the NOSPACE alarm. 0 means no limit. Defaults to 2 GiB. */
   readonly quotaBytes?: number;
+  /**
+   * The memory of the key index and the leases that raises the NOSPACE alarm. It also limits the record cache
+   * and the retained log. Defaults to no limit.
+   */
+  readonly memoryQuotaBytes?: number;
   /** The maximum number of learners in the cluster. Defaults to 1. */
   readonly learnersMax?: number;
   /** Rejects membership changes that would lose the quorum. Defaults to true. */
@@ -97,6 +102,7 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     requestTimeoutMillis: 7000,
     requestBytesMax: 1.5 * 1024 * 1024,
     quotaBytes: 2 * 1024 * 1024 * 1024,
+    memoryQuotaBytes: Infinity,
     learnersMax: 1,
     strictReconfigCheck: true,
     healthyLinkMillis: 5000,
@@ -117,6 +123,14 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
 export function roundTicksMaxOf(options: ResolvedOptions): number {
   const { electionTicks, requestTimeoutMillis, tickMillis } = options;
   return Math.max(electionTicks, Math.ceil(requestTimeoutMillis / 3 / tickMillis));
+}
+
+/**
+ * Returns the size of applied entries after which the log is truncated, and the most that a truncation
+ * retains. The log is in memory, so its limits on the number of entries do not suffice for large values.
+ */
+export function logBytesMaxOf({ memoryQuotaBytes }: ResolvedOptions): number {
+  return memoryQuotaBytes / 8;
 }
 
 /**

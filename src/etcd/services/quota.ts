@@ -8,12 +8,13 @@ const putOverheadBytes = 256;
 const leaseBytes = 64;
 
 /**
- * Checks the quota before a request is proposed, as etcd does. Returns undefined if the request fits.
+ * Checks the memory and space quotas before a request is proposed. Returns undefined if the request fits.
  * Otherwise raises the cluster's NOSPACE alarm, and resolves with the error once the alarm is in the log, so
  * that the rejected client is sure to find it.
  */
 export function checkQuota(member: EtcdServer, request: Request): Promise<EtcdError> | undefined {
-  if (member.quotaBytes === 0) return undefined;
+  const shortage = member.checkMemory(request);
+  if (shortage !== undefined || member.quotaBytes === 0) return shortage;
   const cost = costOf(request);
   if (cost === 0 || member.dbSizeInUseBytes + cost < member.quotaBytes) return undefined;
   return raiseNoSpace(member);

@@ -222,6 +222,15 @@ export class DurableLog {
     return must(read.ok ? read.value : undefined, 'storage must be able to read its own range');
   }
 
+  /** Returns `countMax`, or less if that many entries up to index `last` are larger than `bytesMax`. */
+  countFitting(last: number, countMax: number, bytesMax: number): number {
+    let bytes = 0;
+    const excess = this.entries(last - countMax + 1).findLast(
+      ({ index, data }) => index <= last && (bytes += data.length) > bytesMax,
+    );
+    return excess === undefined ? countMax : last - excess.index;
+  }
+
   /**
    * Makes entries and hard state durable atomically, and then visible to Raft. Calls may overlap, and take
    * effect in order. Without `mustSync`, as for a change of only the commit index, this does not wait for the

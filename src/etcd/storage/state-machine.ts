@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { Backend } from '../../mvcc/backend.ts';
-import { Store } from '../../mvcc/store.ts';
+import { Store, type StoreOptions } from '../../mvcc/store.ts';
 import type { ConfState, Entry, SnapshotMetadata } from '../../raft/types.ts';
 import { Alarms } from './alarms.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
@@ -21,9 +21,9 @@ export class StateMachine {
   #applied: SnapshotMetadata;
 
   /** Loads the state from `backend`. */
-  constructor(backend: Backend) {
+  constructor(backend: Backend, storeOptions: StoreOptions = {}) {
     this.backend = backend;
-    this.store = new Store(backend);
+    this.store = new Store(backend, storeOptions);
     this.auth = new AuthStore(backend);
     this.membership = new Membership(backend);
     this.alarms = new Alarms(backend);

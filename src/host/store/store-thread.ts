@@ -11,6 +11,7 @@ import { serverCommitMillis, type MemberOptions } from '../../etcd/member/option
 import type { LinkEvents } from '../../platform/links.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
+import { storeMemoryQuotaBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { linkOverPort } from '../../platform/os/net/port-links.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -38,6 +39,7 @@ async function main(): Promise<void> {
   const options: MemberOptions = {
     ...data.member,
     backends: new LmdbBackends({ commitMillis: serverCommitMillis }),
+    memoryQuotaBytes: storeMemoryQuotaBytes(),
   };
   // Not the platform's registry, because the main thread already reports the metrics of the process.
   const metrics = new Metrics();

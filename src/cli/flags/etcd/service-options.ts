@@ -1,6 +1,7 @@
 import type { ClusterConfig, ConfiguredMember } from '../../../etcd/membership/cluster.ts';
 import type { EtcdServiceOptions, ListenAddress } from '../../../etcd/server/etcd-service.ts';
 import { LmdbBackends } from '../../../platform/os/disk/lmdb-backend.ts';
+import { storeMemoryQuotaBytes } from '../../../platform/os/memory-limits.ts';
 import { createBcrypt } from '../../../platform/os/crypto/bcrypt.ts';
 import { openTokenSigner } from '../../../platform/os/crypto/token-signer.ts';
 import { readProcessMetrics } from '../../../platform/os/process/own-metrics.ts';
@@ -59,6 +60,7 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       snapshotEntries: count('snapshot-count', 1, 10_000_000),
       catchUpEntries: count('snapshot-catchup-entries', 0, 10_000_000),
       quotaBytes: quota(count('quota-backend-bytes', -1, Number.MAX_SAFE_INTEGER)),
+      memoryQuotaBytes: storeMemoryQuotaBytes(),
       requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
       learnersMax: count('max-learners', 1, 100),
       strictReconfigCheck: flags['strict-reconfig-check'] === true,

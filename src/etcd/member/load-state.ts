@@ -1,0 +1,34 @@
+import type { Backend } from '../../mvcc/backend.ts';
+import { type LoadedIndex, loadIndex } from '../../mvcc/index-loader.ts';
+import { Budget } from '../../mvcc/slices.ts';
+import { cacheBytesDefault } from '../../mvcc/store.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { StateMachine } from '../storage/state-machine.ts';
+
+/** The number of ordinary records that are added to the index between two iterations of the event loop. */
+const unitsPerSlice = 5000;
+
+/**
+ * Loads the state in `backend`, which must not change meanwhile. A large store is loaded in slices. A small
+ * one is returned at once, without a promise.
+ */
+export function loadState(
+  clock: Clock,
+  backend: Backend,
+  memoryQuotaBytes: number,
+): StateMachine | Promise<StateMachine> {
+  const cacheBytesMax = Math.min(cacheBytesDefault, memoryQuotaBytes / 2);
+  const open = (loaded: LoadedIndex): StateMachine => new StateMachine(backend, { loaded, cacheBytesMax });
+  const budget = new Budget(unitsPerSlice);
+  const loading = loadIndex(backend, budget);
+  const resume = async (): Promise<StateMachine> => {
+    for (;;) {
+      await clock.sleep(0);
+      budget.refill(unitsPerSlice);
+      const step = loading.next();
+      if (step.done === true) return open(step.value);
+    }
+  };
+  const first = loading.next();
+  return first.done === true ? open(first.value) : resume();
+}
