@@ -1,5 +1,5 @@
 import { deferred, type Deferred } from '../../base/deferred.ts';
-import type { LeaseId } from '../../mvcc/types.ts';
+import type { KeyValue, LeaseId, RangeResponse } from '../../mvcc/types.ts';
 import type { Link, LinkEvents, Links } from '../../platform/links.ts';
 import type { Address } from '../../platform/network.ts';
 import type { EtcdClient, Event, MemberStatus, Watch, WatchEvents, WatchRequest } from './client.ts';
@@ -22,6 +22,7 @@ export class LinkEtcdClient implements EtcdClient {
   readonly #watches = new Map<number, WatchEvents>();
   /** The parts of a large revision that have arrived, by watch. */
   readonly #parts = new Map<number, (readonly Event[])[]>();
+  readonly #rangeParts = new Map<number, (readonly KeyValue[])[]>();
   readonly #closed = deferred<string>();
   #broken: string | undefined;
   #nextId = 1;
@@ -129,8 +130,15 @@ export class LinkEtcdClient implements EtcdClient {
 
   #receive(message: ServerMessage): void {
     switch (message.type) {
+      case 'range-part': {
+        const parts = this.#rangeParts.get(message.id) ?? [];
+        this.#rangeParts.set(message.id, parts);
+        parts.push(message.kvs);
+        this.#send({ type: 'range-next', id: message.id });
+        return;
+      }
       case 'result':
-        this.#take(message.id)?.resolve(message.value);
+        this.#take(message.id)?.resolve(this.#withRangeParts(message.id, message.value));
         return;
       case 'error':
         this.#take(message.id)?.reject(new EtcdError(message.code, message.message));
@@ -177,11 +185,21 @@ export class LinkEtcdClient implements EtcdClient {
     return call;
   }
 
+  /** Prepends the kvs that arrived before a result, if there are any. */
+  #withRangeParts(id: number, result: unknown): unknown {
+    const parts = this.#rangeParts.get(id);
+    if (parts === undefined) return result;
+    this.#rangeParts.delete(id);
+    const response = result as RangeResponse;
+    return { ...response, kvs: [...parts, response.kvs].flat() };
+  }
+
   #close(reason: string): void {
     this.#broken = `etcd client: link to member closed: ${reason}`;
     const calls = [...this.#calls.values()];
     const watches = [...this.#watches.values()];
     this.#calls.clear();
+    this.#rangeParts.clear();
     this.#watches.clear();
     this.#parts.clear();
     for (const call of calls) call.reject(new EtcdError('unavailable', this.#broken));

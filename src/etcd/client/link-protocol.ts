@@ -1,4 +1,4 @@
-import type { Event, Revision } from '../../mvcc/types.ts';
+import type { Event, KeyValue, Revision } from '../../mvcc/types.ts';
 import type { WatchRequest } from './client.ts';
 import type { GrpcCode } from '../errors.ts';
 
@@ -15,6 +15,8 @@ export type ClientMessage =
       readonly arguments: readonly unknown[];
     }
   | { readonly type: 'watch'; readonly id: number; readonly request: WatchRequest }
+  /** Asks for what follows a `range-part`. */
+  | { readonly type: 'range-next'; readonly id: number }
   | { readonly type: 'watch-progress'; readonly id: number }
   | { readonly type: 'watch-pause'; readonly id: number }
   | { readonly type: 'watch-resume'; readonly id: number }
@@ -22,6 +24,8 @@ export type ClientMessage =
 
 export type ServerMessage =
   | { readonly type: 'result'; readonly id: number; readonly value: unknown }
+  /** Some of the kvs of a large range. Its `result` has the remaining ones. */
+  | { readonly type: 'range-part'; readonly id: number; readonly kvs: readonly KeyValue[] }
   | { readonly type: 'error'; readonly id: number; readonly code: GrpcCode; readonly message: string }
   | { readonly type: 'watch-created'; readonly id: number; readonly revision: Revision }
   | {

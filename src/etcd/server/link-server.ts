@@ -1,5 +1,6 @@
 import type { Metrics } from '../../base/metrics.ts';
 import { grpcCode } from '../../grpc/status.ts';
+import type { RangeResponse } from '../../mvcc/types.ts';
 import { noContainment } from '../../platform/containment.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { EtcdClient, Event, Watch } from '../client/client.ts';
@@ -26,6 +27,10 @@ const callLabels: Readonly<Record<CallMethod, readonly string[]>> = {
 };
 const watchLabels = ['Watch', 'etcdserverpb.Watch', 'bidi_stream'];
 
+/** The limits on one message of a range's response. */
+const partKvsMax = 2000;
+const partBytesMax = 4 * 1024 * 1024;
+
 function toPlainEvent({ type, kv, prevKv }: Event): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
 }
@@ -49,12 +54,31 @@ export function serveEtcdLink(
     if (watches.delete(id)) watchCounters?.handled(grpcCode.ok);
   };
 
+  /** How to continue each range whose client has not asked for the next part yet. */
+  const unsentRanges = new Map<number, () => void>();
+
+  /** Sends a range in parts, each when the client asks, because copying all to its thread would block this one. */
+  function sendRange(id: number, response: RangeResponse, from: number): void {
+    const { kvs } = response;
+    let to = from;
+    for (let bytes = 0; to < kvs.length && to - from < partKvsMax && bytes < partBytesMax; to++)
+      bytes += kvs[to]!.key.length + kvs[to]!.value.length;
+    if (to === kvs.length) {
+      send({ type: 'result', id, value: from === 0 ? response : { ...response, kvs: kvs.slice(from) } });
+      return;
+    }
+    unsentRanges.set(id, () => sendRange(id, response, to));
+    send({ type: 'range-part', id, kvs: kvs.slice(from, to) });
+  }
+
   async function call(id: number, method: CallMethod, args: readonly unknown[]): Promise<void> {
     const run = client[method].bind(client) as (...rest: readonly unknown[]) => Promise<unknown>;
     const counted = callCounters.get(method);
     counted?.started.add();
     try {
-      send({ type: 'result', id, value: (await run(...args)) ?? null });
+      const value = (await run(...args)) ?? null;
+      if (method === 'range') sendRange(id, value as RangeResponse, 0);
+      else send({ type: 'result', id, value });
       counted?.handled(grpcCode.ok);
     } catch (error) {
       counted?.handled(error instanceof EtcdError ? grpcCodes.indexOf(error.code) : grpcCode.unknown);
@@ -72,6 +96,12 @@ export function serveEtcdLink(
         case 'call':
           if (callMethods.includes(message.method)) void call(message.id, message.method, message.arguments);
           return;
+        case 'range-next': {
+          const sendNext = unsentRanges.get(message.id);
+          unsentRanges.delete(message.id);
+          sendNext?.();
+          return;
+        }
         case 'watch': {
           const { id } = message;
           watchCounters?.started.add();
