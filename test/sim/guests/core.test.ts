@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { actorOf, electedComponentOf } from '../../../sim/cluster/api-request.ts';
 import { apiPathOf } from '../../../sim/guests/api-route.ts';
 import { GuestOutput } from '../../../sim/guests/guest-output.ts';
 import {
@@ -95,6 +96,9 @@ describe('a controller on its own host', () => {
       ({ status } = await send(guest, 'DELETE', `${configMapsPath}/a`));
     });
     expect([status, report.violations]).toEqual([200, []]);
+    expect(report.writes.map((write) => [actorOf(write), electedComponentOf(write)])).toEqual([
+      ['app', undefined],
+    ]);
   });
 });
 

@@ -2,6 +2,7 @@
 import { stringify } from 'yaml';
 
 import { decodeUtf8, emptyBytes, encodeUtf8, readAllBytes } from '../../../src/base/bytes.ts';
+import type { ApiRequest } from '../../../sim/cluster/api-request.ts';
 import type { GuestEnvironment } from '../../../sim/guests/guest.ts';
 import { nodeEngine } from '../../../sim/node/node-engine.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
@@ -77,17 +78,21 @@ export function parseScripted(text: string, script: Script = async () => {}, mem
   );
 }
 
-/** Runs a scenario, and returns its report with the log of the run. A script that returns nothing keeps running. */
+/** Runs a scenario, and returns its report with the log and the guest's writes. A script that returns nothing keeps running. */
 export async function runScripted(text: string, script: Script, memoryBytes?: () => number) {
   const parsed = parseScripted(text, script, memoryBytes);
   if (!parsed.ok) throw new Error(parsed.error.join('\n'));
   const log: string[] = [];
+  const writes: ApiRequest[] = [];
+  const observe = ({ request }) => void (request?.guest !== undefined && writes.push(request));
+  const recorders = [{ name: 'writes', factTypes: ['object-changed'], observe, finish: () => undefined }];
   const report = await simulate(parsed.value, {
     seed: 1,
+    recorders,
     engine: nodeEngine,
     onLog: (line) => log.push(line),
   });
-  return { ...report, log };
+  return { ...report, log, writes };
 }
 
 export function send(
