@@ -1,6 +1,7 @@
 import type { Container, Pod } from '../../src/api/types/pod.ts';
 import { decodeUtf8, emptyBytes } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
 import { withoutQuery, type HttpRequest, type HttpResponse } from '../../src/platform/http.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
@@ -55,6 +56,9 @@ export interface GuestLookup {
 }
 
 const memoryPollMillis = 1000;
+/** A URL with the DNS name of a Service, or of one of its pods. */
+const serviceUrl = /^https?:\/\/([^/?#@]*@)?[^/?#:@]+\.svc(\.cluster\.local\.?)?(:\d+)?([/?#]|$)/;
+const refusalMillis = 1;
 const homeDefault = '/home/guest';
 /** client-go logs this at every start, because the simulated cluster has no CA. */
 const missingCaMessage = 'Expected to load root CA config from';
@@ -166,6 +170,7 @@ export class Guest {
       request: (request) => {
         const path = apiPathOf(request.url, env.KUBERNETES_SERVICE_HOST);
         if (path !== undefined && incarnation.alive) return send(request, path);
+        if (serviceUrl.test(request.url)) return this.#refuse(place, request);
         escape(`send a request to ${withoutQuery(request.url)}`);
         return deferred<never>().promise;
       },
@@ -184,6 +189,16 @@ export class Guest {
           `exceeded its memory limit of ${Math.round(memoryLimitBytes / 2 ** 20)} MiB; look for a leak, or raise \`memoryLimit\``,
         ),
     };
+  }
+
+  /** Operators often query their application. A simulated container cannot answer in its protocol. */
+  async #refuse({ platform, hostname }: GuestPlace, { url }: GuestRequest): Promise<never> {
+    await platform.clock.sleep(refusalMillis);
+    this.#log(hostname, 'warn', 'request to a Service refused', { url: withoutQuery(url) });
+    throw new NetworkError(
+      'ECONNREFUSED',
+      'connection refused: Services do not answer simulated controllers',
+    );
   }
 
   /** Returns the function that sends the requests of one process. */

@@ -61,6 +61,18 @@ describe('a controller on its own host', () => {
     expect(report.notices).toContain('controller app exited with code 3: no luck');
   });
 
+  it('is refused by a Service, and goes on', async () => {
+    const codes: string[] = [];
+    const report = await runScripted(scenarioWith({}), async (guest) => {
+      for (const url of ['http://db.default.svc:15672/api', 'https://db-0.db.default.svc.cluster.local'])
+        await guest
+          .request({ url, method: 'GET', headers: {}, body: emptyBytes })
+          .catch(({ code }) => codes.push(code));
+    });
+    expect(report.violations).toEqual([]);
+    expect(codes).toEqual(['ECONNREFUSED', 'ECONNREFUSED']);
+  });
+
   it('moves to another API server when its own has failed', async () => {
     const timeline = [1, 2, 3].flatMap((n) => [
       { at: `${1 + 3 * n}s`, kill: `server-${n}` },
