@@ -146,7 +146,7 @@ export const simulatorBenchmark = {
   platform: 'node',
   external,
   plugins: [sharedShapes],
-  output: { file: 'dist/program/bench/sim.js', minify: false },
+  output: { file: 'dist/program/bench/sim.js', minify: false, codeSplitting: false },
 };
 
 /** @type {Map<string, string>} */
