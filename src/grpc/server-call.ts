@@ -12,9 +12,7 @@ import type { Metadata } from './metadata.ts';
 import type { RequestHead } from './request-head.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from './service.ts';
 import { encodeStatusMessage, grpcCode, okStatus, unexpectedStatus, type GrpcStatus } from './status.ts';
-
-/** The bytes that a call may queue beyond the client's window before `send` returns false. */
-const sendQueueBytesMax = 1_048_576;
+import { queueBytesMaxDefault } from './unread-responses.ts';
 
 /** The longest possible timer, about 24 days. No client waits longer. */
 const timerMillisMax = 2 ** 31 - 1;
@@ -104,7 +102,7 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
   send(message: Message): boolean {
     if (this.#finished) return true;
     if (this.#writeMessage(message)) return true;
-    return this.#stream.queuedBytes < sendQueueBytesMax && this.#stream.connection.unread?.isCrowded !== true;
+    return this.#stream.queuedBytes < (this.#stream.connection.unread?.queueBytesMax ?? queueBytesMaxDefault);
   }
 
   whenSendable(respond: () => void): void {

@@ -15,6 +15,11 @@ const slabPieceBytesMax = 16_384;
 /** A piece up to this size is not worth sharing. */
 const tinyPieceBytesMax = 64;
 
+/** The bytes that a stream may queue before it signals backpressure. */
+export const queueBytesMaxDefault = 1_048_576;
+/** The same while many bytes are unread. It is not 0, so that one large response pauses no unrelated watch. */
+const crowdedQueueBytesMax = 65_536;
+
 /** A response stream with a queue. */
 export interface ResponseQueue {
   /** A count of bytes that changes while the client reads the stream, or other streams that are ahead of it. */
@@ -41,7 +46,7 @@ interface Waiter {
  * Accounts for the responses of one server that are queued because clients have not read them yet. A buffer
  * that many streams share, such as the events of one put, counts once.
  *
- * - Above a quarter of the limit, a stream signals backpressure as soon as it has a queue.
+ * - Above a quarter of the limit, a stream signals backpressure at a shorter queue.
  * - Above the limit, `whenRoom` delays the reads of connections that have a queue.
  * - While the streams whose clients have stopped reading hold more than the limit, the largest is evicted. A
  *   client that reads is never evicted.
@@ -70,7 +75,12 @@ export class UnreadResponses {
     return this.#bytes;
   }
 
-  get isCrowded(): boolean {
+  /** The bytes that a stream may queue now. */
+  get queueBytesMax(): number {
+    return this.#isCrowded ? crowdedQueueBytesMax : queueBytesMaxDefault;
+  }
+
+  get #isCrowded(): boolean {
     return this.#bytes > this.#bytesMax / 4;
   }
 
@@ -132,7 +142,7 @@ export class UnreadResponses {
   }
 
   #scheduleCheck(): void {
-    if (this.#checkTimer !== undefined || !this.isCrowded) return;
+    if (this.#checkTimer !== undefined || !this.#isCrowded) return;
     this.#checkTimer = this.#clock.setTimer(checkMillis, () => {
       this.#checkTimer = undefined;
       this.#check();

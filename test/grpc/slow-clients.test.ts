@@ -143,3 +143,10 @@ it('a burst of requests is read in several iterations of the event loop', () => 
   server.tick(0);
   expect(client.wire.paused).toBe(false);
 });
+
+it('a large unread response shortens the queues of other streams, but leaves room for small messages', () => {
+  const server = serve(() => new Uint8Array(bytesMax / 2));
+  expect(server.unread.queueBytesMax).toBe(mebibyte);
+  server.connect().read();
+  expect(server.unread.queueBytesMax).toBe(65_536);
+});

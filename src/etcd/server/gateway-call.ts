@@ -11,8 +11,6 @@ import type { Identity } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { HeldMessages } from './held-messages.ts';
 
-/** `send` returns false once more than this many bytes are queued. */
-const sendQueueBytesMax = 1024 * 1024;
 /** The longest delay that a timer supports, about 24 days. Longer timeouts are clamped to it. */
 const timerMillisMax = 2 ** 31 - 1;
 export const deadlineExceeded: GrpcStatus = {
@@ -94,7 +92,7 @@ export class GatewayCall implements ServerCall {
     if (this.ended) return true;
     this.#queue.push(this.held.add(message));
     this.#queuedBytes += message.length;
-    if (this.#queuedBytes > sendQueueBytesMax || this.held.isCrowded) this.#full = true;
+    if (this.#queuedBytes > this.held.queueBytesMax) this.#full = true;
     this.#wake();
     return !this.#full;
   }

@@ -1,5 +1,9 @@
 import type { Message } from '../../grpc/message.ts';
-import type { ResponseQueue, UnreadResponses } from '../../grpc/unread-responses.ts';
+import {
+  queueBytesMaxDefault,
+  type ResponseQueue,
+  type UnreadResponses,
+} from '../../grpc/unread-responses.ts';
 
 /** Accounts for the messages of a gateway call from when they are sent until their JSON has been read. */
 export class HeldMessages implements ResponseQueue {
@@ -15,8 +19,8 @@ export class HeldMessages implements ResponseQueue {
     this.#unread = unread;
   }
 
-  get isCrowded(): boolean {
-    return this.#unread?.isCrowded === true;
+  get queueBytesMax(): number {
+    return this.#unread?.queueBytesMax ?? queueBytesMaxDefault;
   }
 
   /** Returns the message to queue in place of `message`. */
