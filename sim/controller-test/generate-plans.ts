@@ -24,8 +24,8 @@ export function systematicFaults(record: RunRecord): readonly Fault[] {
   const turns = new Map<string, number>();
   return [
     ...staleCandidates(record, changes),
-    ...writeCandidates(record, changes),
     ...hideCandidates(record, changes),
+    ...writeCandidates(record, changes),
   ]
     .toSorted((a, b) => a.rank - b.rank)
     .map(({ fault, rank, group }) => {
@@ -108,7 +108,7 @@ function* hideCandidates({ events, watched }: RunRecord, changes: readonly numbe
       const isIntermediate = next?.isByController === false;
       // A controller that does not see the object that it has created may create another.
       if (!isIntermediate && !(event.isByController && event.verb === 'create')) continue;
-      const rank = event.verb === 'delete' ? 0 : event.verb === 'status' ? 3 : 2;
+      const rank = event.verb === 'delete' ? Number(event.isByController) : event.verb === 'status' ? 3 : 2;
       yield { fault: { fault: 'hide', change, event: event.point }, rank, group: typeOf(event) };
     }
   }

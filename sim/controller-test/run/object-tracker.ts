@@ -229,6 +229,9 @@ function isWritten({ events }: Entry): boolean {
 
 function isDerived(entry: Entry): boolean {
   const { object } = entry;
+  // The controller manager creates the account of a built-in controller when that first has work.
+  if (typeOf(object) === '/ServiceAccount' && object.metadata.namespace === 'kube-system')
+    return !isWritten(entry);
   const owner = object.metadata.ownerReferences?.find(({ controller }) => controller === true);
   return (
     (derivedKinds.has(typeOf(object)) || (owner !== undefined && builtinNames.has(typeOf(owner)))) &&
