@@ -305,6 +305,6 @@ export class GoProcess implements GuestProcess {
 function dialAttempt(address: string, { env }: GuestEnvironment): string {
   if (address.endsWith(':53')) return 'look up a name in DNS';
   return address.startsWith(`${env['KUBERNETES_SERVICE_HOST']}:`)
-    ? "open its own connection to the API server (for custom dialers and TLS settings, name the program's package instead of a .wasm file)"
+    ? 'open its own connection to the API server (exec and port forwarding do, and so do custom dialers and TLS settings in a .wasm file)'
     : `connect to ${address}`;
 }
