@@ -145,7 +145,13 @@ export class Guest {
     };
     const fail = (checker: GuestError['checker'], text: string): void => {
       if (incarnation.alive)
-        this.#world.loop.fail(incarnation, new GuestError(checker, `controller ${name} ${text}`));
+        this.#world.loop.fail(
+          incarnation,
+          new GuestError(
+            checker,
+            `${name === 'controller' ? 'the controller' : `controller ${name}`} ${text}`,
+          ),
+        );
     };
     const escape = (attempt: string): void =>
       fail(

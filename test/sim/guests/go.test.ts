@@ -59,7 +59,7 @@ describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
     ['get', 'escape', 'tried to send a request to http://example.invalid/a,'],
     ['dial', 'escape', 'tried to connect to example.invalid:5432,'],
     ['lookup', 'escape', 'tried to look up a name in DNS,'],
-    ['dialer', 'escape', "name the program's package instead of a .wasm file"],
+    ['dialer', 'escape', 'custom dialers and TLS settings in a .wasm file'],
     ['read', 'escape', 'tried to read the file /opt/example/settings,'],
     ['write', 'escape', 'tried to write the file /opt/example/state,'],
     ['exec', 'escape', 'tried to start the program example-tool,'],
