@@ -104,7 +104,8 @@ export async function runControlPlane(
   };
   if (signal.aborted) requestStop(undefined);
   else signal.addEventListener('abort', () => requestStop(undefined), { once: true });
-  void store.failed.then(requestStop);
+  let storeFailure: string | undefined;
+  void store.failed.then((failure) => requestStop((storeFailure = failure)));
 
   if (settings.hasJoined === true) {
     // A member that fails while it catches up, for example because it has lost data, never becomes a voter.
@@ -119,6 +120,8 @@ export async function runControlPlane(
   const { apiServer, encryption, trust } = await startApiServer(platform, server, adapters, metrics).catch(
     async (error: unknown) => {
       await store.stop();
+      // A store that has failed rejects the first request, possibly before it reports the cause.
+      if (storeFailure !== undefined) await closeStore(server, storeFailure);
       throw error instanceof NetworkError ? new UserError(error.message, { cause: error }) : error;
     },
   );
