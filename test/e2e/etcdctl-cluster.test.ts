@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -284,14 +284,11 @@ describe(
         'snapshot status',
       );
       for (const side of pair.sides) expect(existsSync(must(side.names.get('file')))).toBe(true);
-      // An etcd snapshot is a bbolt file, and a drydock snapshot has its own header. Neither side restores
-      // the other's.
+      // Both sides write etcd's format, and each restores the other's file.
       const file = must(pair.drydock.names.get('file'));
       const theirs = must(pair.etcd.names.get('file'));
-      const { code, stderr } = await pair.drydock.run({ run: 'snapshot status $file' });
-      expect(code).not.toBe(0);
-      expect(stderr).toMatch(/invalid database|snapshot file integrity check failed|Error/);
-      const rejected = await runDrydock([
+      expect((await pair.drydock.run({ run: 'snapshot status $file' })).code).toBe(0);
+      const imported = await runDrydock([
         'etcd',
         'snapshot',
         'restore',
@@ -299,14 +296,11 @@ describe(
         '--data-dir',
         join(directory, 'theirs'),
       ]);
-      expect(rejected.code).toBe(1);
-      expect(rejected.output).toMatch(/^drydock: .*\n$/);
-      expect(existsSync(join(directory, 'theirs'))).toBe(false);
-      expect(readFileSync(file).length).toBeGreaterThan(0);
+      expect(imported.code, imported.output).toBe(0);
       const restored = await pair.etcd.run({
         run: `snapshot restore ${file} --data-dir ${join(directory, 'ours')}`,
       });
-      expect(restored.code).not.toBe(0);
+      expect(restored.code, restored.stderr).toBe(0);
     });
 
     it('check datascale', async () => {
