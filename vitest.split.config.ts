@@ -5,7 +5,7 @@
  * idle. With more workers, too many clusters would run at once and miss their deadlines. Instead, one additional
  * worker runs the tests that only compute: `--mode compute` selects those, and any other mode selects the rest.
  */
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { defineConfig } from 'vitest/config';
 
 import config from './vitest.config.ts';
@@ -39,6 +39,11 @@ const realTime = [
   'sim/live/',
 ];
 
+/** Slow files that would take CI past its time limit. `npm run test:thorough` runs them. */
+const thoroughFiles = JSON.parse(
+  readFileSync(new URL('test/thorough-files.json', import.meta.url), 'utf8'),
+) as string[];
+
 const computeFiles = readdirSync(new URL('test', import.meta.url), { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.test.ts'))
   .filter((path) => compute.some((prefix) => path.startsWith(prefix)))
@@ -51,11 +56,12 @@ export default defineConfig(({ mode }) => ({
       ? {
           ...config.test,
           include: computeFiles,
+          exclude: thoroughFiles,
           maxWorkers: 1,
           // The workers of the other process use the port ranges from 1 upwards.
           env: { ...config.test?.env, DRYDOCK_TEST_PORT_RANGE: '0' },
           // This worker has no core of its own.
           testTimeout: 120_000,
         }
-      : { ...config.test, exclude: computeFiles },
+      : { ...config.test, exclude: [...computeFiles, ...thoroughFiles] },
 }));

@@ -40,6 +40,9 @@ if (args.length > 0) {
     vitest([...split, '--mode', 'compute'], { isLive: false }),
   ]);
   process.stdout.write(runs[1].output);
+  process.stdout.write(
+    'Not run: the files in test/thorough-files.json. To run them: npm run test:thorough.\n',
+  );
   // Failures are repeated at the end, because a CI log may show only its last lines.
   for (const { output } of runs.filter(({ passed }) => !passed)) {
     process.stdout.write(`\nTests failed:\n${failuresOf(output)}\n`);

@@ -1,6 +1,6 @@
 /** Runs the commands of the manual as they are written, with the installed package. */
 import { execFile, execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -52,7 +52,7 @@ const shellArguments = (script) => ['-c', `${setPath}mkdir -p ~ && cd\n${script}
 const runOn = async (host, script) => expectSuccess(await host.run('bash', shellArguments(script)));
 
 describe('the manual', { timeout }, () => {
-  it('finds, shrinks and fixes a failing scenario', async () => {
+  it('finds, shrinks and fixes a failing scenario', requires('thorough'), async () => {
     const { stdout, read } = await runLocally('failure-scenarios');
     expect(stdout).toContain('write-gap');
     expect(stdout).toContain('the only replica of web was on agent-');
@@ -68,12 +68,17 @@ describe('the manual', { timeout }, () => {
   it('runs the examples of the library reference', () => {
     const examples = [...readPage('docs/reference/library.md').matchAll(/^```js\n([^]*?)^```$/gm)];
     // The package is in lib/node_modules, so scripts in lib can import it.
+    symlinkSync(realpathSync('node_modules/fast-check'), join(directory, 'lib/node_modules/fast-check'));
     const options = { cwd: join(directory, 'lib'), encoding: 'utf8' } as const;
     expect(
       examples.map(([, input]) =>
         execFileSync(process.execPath, ['--input-type=module'], { ...options, input }),
       ),
-    ).toEqual([expect.stringMatching(/^passed \w{16}\n$/), expect.stringMatching(/^\S*[\d.]+\S* \w{64}\n$/)]);
+    ).toEqual([
+      expect.stringMatching(/^passed \w{16}\n$/),
+      '',
+      expect.stringMatching(/^\S*[\d.]+\S* \w{64}\n$/),
+    ]);
   });
 
   it('builds and operates a cluster on three hosts', requires('systemd-hosts', 'kubectl'), async () => {
