@@ -100,3 +100,12 @@ export function isZero(bytes: Uint8Array, from = 0): boolean {
   for (let i = aligned + words.length * 8; i < bytes.length; i++) if (bytes[i] !== 0) return false;
   return true;
 }
+
+/** Writes a non-negative safe integer as eight big-endian bytes. */
+export function putUint64(bytes: Uint8Array, at: number, value: number): void {
+  const high = Math.floor(value / 2 ** 32);
+  for (let i = 0; i < 4; i++) {
+    bytes[at + i] = high >>> (24 - 8 * i);
+    bytes[at + 4 + i] = value >>> (24 - 8 * i);
+  }
+}

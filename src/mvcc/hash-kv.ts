@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { emptyBytes, encodeUtf8 } from '../base/bytes.ts';
+import { emptyBytes, encodeUtf8, putUint64 } from '../base/bytes.ts';
 import { crc32c } from '../base/crc32c.ts';
 import type { BackendView } from './backend.ts';
 import type { Change, KeyIndex } from './key-index.ts';
@@ -193,12 +193,4 @@ function isCurrentAt(index: KeyIndex, record: Uint8Array, main: number, revision
   const history = index.get(decodeKey(record));
   const at = history === undefined ? -1 : history.at(revision);
   return at >= 0 && history!.mainAt(at) === main;
-}
-
-function putUint64(bytes: Uint8Array, at: number, value: number): void {
-  const high = Math.floor(value / 2 ** 32);
-  for (let i = 0; i < 4; i++) {
-    bytes[at + i] = high >>> (24 - 8 * i);
-    bytes[at + 4 + i] = value >>> (24 - 8 * i);
-  }
 }

@@ -3,6 +3,7 @@
  * and its write-ahead log. This file has the layout of the database (etcd's server/storage/schema).
  */
 
+import { putUint64 } from '../../base/bytes.ts';
 import { viewOf } from '../bbolt/layout.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { revisionMarks } from '../../mvcc/revision-marks.ts';
@@ -68,8 +69,4 @@ function uint64At(bytes: Uint8Array, at: number): number {
   let value = 0;
   for (let i = at; i < at + 8; i++) value = value * 256 + bytes[i]!;
   return value;
-}
-
-function putUint64(bytes: Uint8Array, at: number, value: number): void {
-  for (let i = at + 7, rest = value; rest > 0; i--, rest = Math.floor(rest / 256)) bytes[i] = rest % 256;
 }
