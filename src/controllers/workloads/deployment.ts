@@ -346,7 +346,7 @@ class DeploymentReconciler {
     }
     await writeStatus(this.#deployments, deployment, (current) => {
       // Conditions carry over from the previous status, so a stale copy must not restore older ones. The event
-      // of the newer status causes another reconcile.
+      // of the newer status requeues the Deployment.
       if (!equalJson(current.status?.conditions, deployment.status?.conditions)) return undefined;
       return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
     });

@@ -52,7 +52,7 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
           ending.add(peerOf(socket));
           socket.destroy();
         }
-        // The peers of a Unix socket have no addresses by which to tell them apart, and are never reset.
+        // Peers of a Unix socket cannot be distinguished by address, and are never reset.
         for (const socket of sockets)
           if (isUnixSocket(address) || !ending.has(peerOf(socket))) breakSocket(socket);
       });
