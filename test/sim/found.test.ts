@@ -26,6 +26,8 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'new-member-unknown-leader.yaml': [],
+  'orphaned-revision.yaml': ['event-delayed'],
+  'parallel-namesake.yaml': [],
   'quota-stalls-replicaset.yaml': [],
   'recreate-stalls.yaml': [],
   'restarted-node.yaml': ['crash'],

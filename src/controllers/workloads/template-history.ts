@@ -90,8 +90,9 @@ export class TemplateHistory<O extends RevisionedOwner> {
       const onCreateError = async (error: unknown): Promise<ControllerRevision | undefined> => {
         if (!isApiError(error, 'AlreadyExists') || collisionCount >= firstCount + namesMax) throw error;
         const found = await this.#client.get(`${name}-${hash}`, namespace);
-        // The existing revision may be this owner's own, not yet in the cache.
-        return controllerOf(found)?.uid === uid && hasTemplate(found, template) ? found : undefined;
+        // The cache may lag behind a revision of this owner, or behind an orphan that it is about to adopt.
+        const isUsable = (controllerOf(found)?.uid ?? uid) === uid && hasTemplate(found, template);
+        return isUsable ? found : undefined;
       };
       const update = await this.#client
         .create({

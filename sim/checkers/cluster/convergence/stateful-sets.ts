@@ -17,7 +17,7 @@ export function* statefulSetDiscrepancies(snapshot: Snapshot): Iterable<Discrepa
     if (isTerminating(set)) continue;
     const { metadata, spec } = set;
     const pods = snapshot.controlledBy(set);
-    const isCurrent = currentPodTest(set, snapshot);
+    const isCurrent = currentPodTest(set, snapshot, set.status?.updateRevision);
     if (isCurrent === undefined) {
       if (!mayBeRejected(metadata.namespace, 'ControllerRevision', snapshot))
         yield discrepancy(set, 'has no revision for its template');
@@ -52,9 +52,14 @@ function nextStep(
   const isHealthy = (pod: Pod | undefined): boolean =>
     pod !== undefined && isPodActive(pod) && snapshot.availableCount([pod], minReadySeconds) === 1;
   const isOrdered = podManagementPolicy !== 'Parallel';
+  // Pods are created in batches, and a failed batch cancels the later ones.
+  let isCreationBlocked = false;
   for (const name of names) {
     const pod = byName.get(name);
-    if (pod === undefined && canCreate(set, name, snapshot)) return `has not created the pod ${name}`;
+    if (pod === undefined) {
+      isCreationBlocked ||= snapshot.state.get(podResource, set.metadata.namespace, name) !== undefined;
+      if (!isCreationBlocked && canCreate(set, name, snapshot)) return `has not created the pod ${name}`;
+    }
     if (pod !== undefined && isPodTerminal(pod) && !isTerminating(pod))
       return `has not replaced the finished pod ${name}`;
     if (isOrdered && !isHealthy(pod)) return undefined;
@@ -84,13 +89,12 @@ function mayNotCreate(set: StatefulSet, snapshot: Snapshot): boolean {
   );
 }
 
-/** A pod must wait for a namesake, and for its claims if they are being deleted. */
+/** A pod must wait for its claims if they are being deleted. */
 function canCreate(set: StatefulSet, name: string, snapshot: Snapshot): boolean {
   const { state } = snapshot;
   const { namespace } = set.metadata;
-  const namesake = state.get(podResource, namespace, name);
   const claims = (set.spec.volumeClaimTemplates ?? []).flatMap(
     ({ metadata }) => state.get(persistentVolumeClaims, namespace, `${metadata.name}-${name}`) ?? [],
   );
-  return namesake === undefined && !claims.some(isTerminating) && !mayNotCreate(set, snapshot);
+  return !claims.some(isTerminating) && !mayNotCreate(set, snapshot);
 }

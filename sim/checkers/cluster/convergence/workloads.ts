@@ -44,18 +44,23 @@ export function* availabilityProgress(
     yield discrepancy(owner, 'waits for minReadySeconds', { isProgress: true });
 }
 
-/** Returns a test for whether a pod was created from the owner's current template, if that has a revision. */
+/**
+ * Returns a test for whether a pod was created from the owner's current template, if that has a revision.
+ * Adoption can leave several revisions with that template. If `chosen` is one of them, only it counts.
+ */
 export function currentPodTest(
   owner: RevisionedOwner,
   snapshot: Snapshot,
+  chosen?: string,
 ): ((pod: Pod) => boolean) | undefined {
-  const names = snapshot
+  const matching = snapshot
     .controlledBy<ControllerRevision>(owner, 'ControllerRevision')
     .filter(({ data }) =>
       equalJson(mapOf(mapOf(data)['spec'])['template'], { ...owner.spec.template, $patch: 'replace' }),
     )
     .map(({ metadata }) => metadata.name);
-  if (names.length === 0) return undefined;
+  if (matching.length === 0) return undefined;
+  const names = chosen !== undefined && matching.includes(chosen) ? [chosen] : matching;
   // The label is the revision's name for a StatefulSet, and its last part for a DaemonSet.
   return ({ metadata }) =>
     names.some((name) => name.endsWith(metadata.labels?.['controller-revision-hash'] ?? ' '));
