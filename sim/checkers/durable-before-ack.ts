@@ -22,6 +22,7 @@ type DiskRead = Observation & { readonly type: 'disk-read' };
  * - replace its vote only in a later term;
  * - remove entries from the end of its log only if they conflict with the leader's;
  * - replace entries by a snapshot only once the snapshot's state is durable;
+ * - remove log segments only if the others hold its term, its vote, a snapshot and the entries after that;
  * - restart only with the term, the vote and the log that are durable.
  */
 export class DurableBeforeAck implements Checker {
@@ -31,6 +32,7 @@ export class DurableBeforeAck implements Checker {
     'message-sent',
     'entry-applied',
     'log-compacted',
+    'segments-removed',
     'disk-read',
   ];
   exercised = false;
@@ -85,7 +87,14 @@ export class DurableBeforeAck implements Checker {
       }
       case 'disk-read':
         this.#diskRead = observation;
-        return this.#checkRetained(observation);
+        return this.#checkRetained(observation.member, observation.hardState, 'after a restart');
+      case 'segments-removed': {
+        const { member, hardState, completeIndex } = observation;
+        const { lastIndex } = this.#logs.of(member);
+        if (completeIndex < lastIndex)
+          return `${member} removed log segments, so that its disk lacks entry ${completeIndex + 1} of ${lastIndex} and a snapshot of it`;
+        return this.#checkRetained(member, hardState, 'after removing log segments');
+      }
       case 'log-opened':
         this.#currentConf ??= observation.snapshot.confState;
         return this.#checkRecovered(observation.member);
@@ -139,12 +148,12 @@ export class DurableBeforeAck implements Checker {
     return `${voter} voted for ${candidate} in term ${term}, but its disk has ${hardStateText(durable)}`;
   }
 
-  /** Checks that the term and the vote that were durable before a restart are still on the disk. */
-  #checkRetained({ member, hardState }: DiskRead): string | undefined {
+  /** Checks that the term and the vote that were durable are still on the disk. */
+  #checkRetained(member: MemberId, hardState: HardState | undefined, occasion: string): string | undefined {
     const before = this.#logs.hardStateOf(member);
     if (before === undefined || before.term === 0) return undefined;
     if (hardState !== undefined && retainsVote(hardState, before.term, before.vote)) return undefined;
-    return `${member} had synced ${hardStateText(before)}, but after a restart its disk has ${hardStateText(hardState)}`;
+    return `${member} had synced ${hardStateText(before)}, but ${occasion} its disk has ${hardStateText(hardState)}`;
   }
 
   #checkRecovered(member: MemberId): string | undefined {

@@ -47,14 +47,15 @@ class DiskReader {
   readonly #member: MemberId;
   readonly #options: DiskObserverOptions;
   readonly #fileSystem: FileSystem;
-  readonly #log: DurableRecords;
+  /** Replaced after segments are removed, by a reader that has read the remaining ones. */
+  #log: DurableRecords;
   #backend: { readonly index: number; readonly journal: DurableRecords; applied: number } | undefined;
 
   constructor(member: MemberId, options: DiskObserverOptions) {
     this.#member = member;
     this.#options = options;
     this.#fileSystem = options.host.disk.fileSystem;
-    this.#log = new DurableRecords(this.#fileSystem, `${options.directory}/wal`);
+    this.#log = this.#openLog();
   }
 
   readAtStartup(): void {
@@ -69,12 +70,10 @@ class DiskReader {
         if (record.type === recordTypes.installedSnapshot || mark.index > last.index) last = mark;
       }
     }
-    const newest = records.findLast(({ type }) => type === recordTypes.hardState);
-    const hardState = newest && decode<HardState>(newest.payload);
     facts.emit({
       type: 'disk-read',
       member: this.#member,
-      hardState,
+      hardState: newestHardState(records),
       lastIndex: last.index,
       lastTerm: last.term,
     });
@@ -101,6 +100,29 @@ class DiskReader {
         facts.emit({ type: 'hard-state-saved', member, hardState: decode<HardState>(record.payload) });
     }
     emitEntries();
+    if (this.#log.isFirstSegmentRemoved) this.#readRemaining();
+  }
+
+  #openLog(): DurableRecords {
+    return new DurableRecords(this.#fileSystem, `${this.#options.directory}/wal`);
+  }
+
+  #readRemaining(): void {
+    const { facts, isIntact } = this.#options;
+    this.#log = this.#openLog();
+    const records = this.#log.read();
+    if (!isIntact(this.#member)) return;
+    // The index up to which the newest snapshot and the entries after it leave no gap.
+    let completeIndex = records
+      .filter(isMark)
+      .reduce((newest, { payload }) => Math.max(newest, decode<Mark>(payload).index), 0);
+    for (const record of records) if (isEntry(record) && record.index === completeIndex + 1) completeIndex++;
+    facts.emit({
+      type: 'segments-removed',
+      member: this.#member,
+      hardState: newestHardState(records),
+      completeIndex: completeIndex as Index,
+    });
   }
 
   #readMark({ type, payload }: WalRecord): void {
@@ -129,6 +151,11 @@ class DiskReader {
     }
     return backend.applied;
   }
+}
+
+function newestHardState(records: readonly WalRecord[]): HardState | undefined {
+  const newest = records.findLast(({ type }) => type === recordTypes.hardState);
+  return newest && decode<HardState>(newest.payload);
 }
 
 function isEntry({ type }: WalRecord): boolean {

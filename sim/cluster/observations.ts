@@ -79,6 +79,13 @@ export type MemberFact =
       readonly lastIndex: Index;
       readonly lastTerm: Term;
     }
+  /** What an undamaged disk holds after log segments were removed. The log has no gap up to `completeIndex`. */
+  | {
+      readonly type: 'segments-removed';
+      readonly member: MemberId;
+      readonly hardState: HardState | undefined;
+      readonly completeIndex: Index;
+    }
   /** A member sent a Raft message. */
   | { readonly type: 'message-sent'; readonly member: MemberId; readonly message: Message }
   /** An entry was applied. `revision` and `confState` are the store revision and configuration after it. */

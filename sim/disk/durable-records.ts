@@ -15,6 +15,7 @@ export class DurableRecords {
   readonly #fileSystem: FileSystem;
   readonly #directory: DirectoryInode | undefined;
   #segment: { readonly inode: FileInode; readonly name: string; readonly nextName: string } | undefined;
+  #firstName: string | undefined;
   #number = 0;
   #offset = 0;
 
@@ -30,6 +31,11 @@ export class DurableRecords {
     do while (this.#readFrame(records));
     while (this.#openNextSegment());
     return records;
+  }
+
+  /** Whether the first segment that was read has been removed since. */
+  get isFirstSegmentRemoved(): boolean {
+    return this.#firstName !== undefined && this.#directory?.entries.has(this.#firstName) === false;
   }
 
   #readFrame(records: WalRecord[]): boolean {
@@ -63,6 +69,7 @@ export class DurableRecords {
     const inode = entries.get(name);
     if (inode?.type !== 'file' || !this.#fileSystem.isNameDurable(directory, name)) return false;
     this.#segment = { inode, name, nextName: segmentName(number + 1) };
+    this.#firstName ??= name;
     this.#number = number;
     this.#offset = 0;
     return true;

@@ -80,6 +80,15 @@ describe('durable-before-ack', () => {
     expect(durable({ ...compacts, durableApplied: 8 })).toContain('the state on its disk ends at entry 8');
   });
 
+  it('requires the remaining segments to hold the vote and the log', () => {
+    const voted = syncs('b', 2, 'a');
+    const before = [voted, saves('b', entry(1, 1), entry(2, 1))];
+    const removes = { type: 'segments-removed', member: 'b', hardState: voted.hardState, completeIndex: 2 };
+    expect(durable(...before, removes)).toBeUndefined();
+    expect(durable(...before, { ...removes, completeIndex: 1 })).toContain('lacks entry 2 of 2');
+    expect(durable(...before, { ...removes, hardState: undefined })).toContain('its disk has no hard state');
+  });
+
   it('requires a restart to recover what was durable', () => {
     const voted = syncs('b', 2, 'a');
     const { hardState } = voted;
