@@ -69,9 +69,14 @@ export interface BackendReader {
    */
   scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub?: number): void;
   value(name: string): Uint8Array | undefined;
-  /** Returns the named values whose names start with `prefix`, in code-unit order of their names. */
-  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[];
+  /**
+   * Returns the named values whose names start with `prefix`, in code-unit order of their names. They may be
+   * read as the caller iterates, so it must iterate only once, and no value may change until it has finished.
+   */
+  values(prefix: string): Iterable<NamedValue>;
 }
+
+export type NamedValue = readonly [name: string, value: Uint8Array];
 
 export type VisitRecord = (main: number, sub: number, record: Uint8Array) => boolean | void;
 

@@ -32,7 +32,7 @@ export function* loadIndex(backend: Backend, budget: Budget): Sliced<LoadedIndex
   let next: Change | undefined = startOf(0);
   while ((next = scanSlice(backend, next, Number.MAX_SAFE_INTEGER, Math.max(1, budget.left), visit))) yield;
 
-  const lessor = new Lessor(backend);
+  const lessor = yield* Lessor.load(backend, budget);
   if (lessor.size === 0) return { index, lessor, lastMain };
   // The cursor stays valid between slices, because nothing else has the index yet.
   for (const cursor = index.existing('', unboundedEnd); cursor.next();) {

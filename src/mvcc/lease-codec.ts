@@ -24,10 +24,17 @@ export function encodeLease({ ttlSeconds, remainingTtlSeconds }: Lease): Uint8Ar
   return writer.finish();
 }
 
+export function decodeLeaseId(name: string): LeaseId {
+  return BigInt.asIntN(64, BigInt(`0x${name.slice(leasePrefix.length)}`)) as LeaseId;
+}
+
+export function compareLeaseIds(a: LeaseId, b: LeaseId): number {
+  return a < b ? -1 : a > b ? 1 : 0;
+}
+
 export function decodeLease(name: string, value: Uint8Array): Lease {
-  const id = BigInt.asIntN(64, BigInt(`0x${name.slice(leasePrefix.length)}`)) as LeaseId;
   const reader = new ProtoReader(value);
-  const lease = { id, ttlSeconds: 0, remainingTtlSeconds: 0 };
+  const lease = { id: decodeLeaseId(name), ttlSeconds: 0, remainingTtlSeconds: 0 };
   for (let field = reader.tag(); field !== 0; field = reader.tag()) {
     if (field === 1) lease.ttlSeconds = reader.int64();
     else if (field === 2) lease.remainingTtlSeconds = reader.int64();

@@ -44,6 +44,8 @@ export const costs = {
   key: 0.25,
   /** Writing a put or a tombstone to the index and the backend. */
   change: 2,
+  /** Reading, encoding or tracking one lease. */
+  lease: 2,
   /** Comparing and moving one element in a sort. */
   comparison: 0.0625,
   /** Copying, comparing or hashing one byte. */

@@ -138,3 +138,19 @@ export class SortTable {
     return this.#pages[row >>> pageBits]![(row & (pageRows - 1)) * columnCount + offset]!;
   }
 }
+
+/** Returns `items`, which must not change meanwhile, in the order of their keys. */
+export function* sortByBytes<T>(
+  items: readonly T[],
+  keyOf: (item: T) => Uint8Array,
+  budget: Budget,
+): Sliced<T[]> {
+  const table = new SortTable(1);
+  for (const item of items) {
+    if (budget.isSpent) yield;
+    const key = keyOf(item);
+    budget.spend(1 + key.length * costs.byte);
+    table.add(0, 0, 0, key);
+  }
+  return Array.from(yield* table.sort(budget), (row) => items[row]!);
+}

@@ -9,7 +9,9 @@ import type { KeyIndex } from './key-index.ts';
 import { unboundedEnd } from './key-range.ts';
 import { Keyspace } from './keyspace.ts';
 import { decodedKvs, EncodedKvs, type KvFormat, recordKvs } from './kv-format.ts';
+import { compareLeaseIds } from './lease-codec.ts';
 import { visitLeaseKeys } from './lease-keys.ts';
+import { type ExpiryOf, visitLeases } from './lease-list.ts';
 import type { Lease, Lessor } from './lessor.ts';
 import { MemoryBackend } from './memory-backend.ts';
 import { readRange } from './range-read.ts';
@@ -297,9 +299,24 @@ export class Store {
     return this.#lessor.get(id);
   }
 
-  /** Returns all leases, ordered by ID. */
+  /** Returns all leases at once, ordered by ID. A member that serves requests uses the next two methods. */
   leases(): readonly Lease[] {
+    return [...this.eachLease()].toSorted((a, b) => compareLeaseIds(a.id, b.id));
+  }
+
+  /** Iterates over the leases in no particular order. They may be granted and revoked meanwhile. */
+  eachLease(): Iterable<Lease> {
     return this.#lessor.leases();
+  }
+
+  /** Visits the leases of the last commit before the first slice, by expiry. This is a sliced read. */
+  *visitLeases(expiryOf: ExpiryOf, budget: Budget, visit: (id: LeaseId) => void): Sliced<void> {
+    const view = this.#backend.view();
+    try {
+      yield* visitLeases(view, expiryOf, budget, visit);
+    } finally {
+      view.close();
+    }
   }
 
   /**

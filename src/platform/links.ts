@@ -23,6 +23,12 @@ export interface Link {
    * backpressure.
    */
   bufferedBytes(): number;
+  /**
+   * Stops reading until `resume`, so that the peer's queue fills. Messages that were already read still arrive.
+   * Only a link over a socket has these methods.
+   */
+  pause?(): void;
+  resume?(): void;
   /** Closes the link immediately. `closed` is still called. Idempotent. */
   close(): void;
 }

@@ -104,7 +104,7 @@ export function expectSame(reader: BackendReader, model: NaiveBackend): void {
   for (const name of names) expect(reader.value(name)).toEqual(model.named.get(name));
   for (const prefix of ['', 'lease', 'lease/', 'lease/1', 'x']) {
     const wanted = names.filter((name) => name.startsWith(prefix) && model.named.has(name));
-    expect(reader.values(prefix)).toEqual(wanted.map((name) => [name, model.named.get(name)]));
+    expect([...reader.values(prefix)]).toEqual(wanted.map((name) => [name, model.named.get(name)]));
   }
 }
 

@@ -2,7 +2,6 @@ import type { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
 import type { Budget, Sliced } from '../../mvcc/slices.ts';
 import type { Store } from '../../mvcc/store.ts';
-import type { Lease } from '../../mvcc/lessor.ts';
 import type { KvFormat } from '../../mvcc/kv-format.ts';
 import type { KvList, LeaseId, Revision } from '../../mvcc/types.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -73,8 +72,8 @@ export interface EtcdServer {
   leaseTimeToLive(
     id: LeaseId,
   ): Promise<{ readonly grantedTtl: number; readonly remainingTtl: number } | undefined>;
-  /** Returns the leases known to this member. On the leader they are ordered by expiry. */
-  leases(): readonly Lease[];
+  /** Returns the time of a lease's expiry on the monotonic clock. Only the leader knows it. */
+  leaseExpiryMillis(id: LeaseId): number | undefined;
   /** Returns an unused lease ID, a positive int63. */
   newLeaseId(): LeaseId;
 

@@ -1,9 +1,10 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { FaultPoints } from '../../platform/fault-points.ts';
-import { LeaseExpiry, type Lease } from '../../mvcc/lessor.ts';
+import { LeaseExpiry, type LeaseSource } from '../../mvcc/lease-expiry.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import { noLeaderError } from '../errors.ts';
 import type { LeaseCheckpoint } from './request.ts';
+import { SlicePacer } from './slice-pacer.ts';
 
 /**
  * The maximum number of revocations in flight. They share Raft batches and fsyncs, and the next batch follows
@@ -48,6 +49,7 @@ export class LeaseTracker {
   #revoking = false;
   #checkpointing = false;
   #check: Timer | undefined;
+  #nextSlice: Timer | undefined;
 
   constructor(options: LeaseTrackerOptions) {
     this.#options = options;
@@ -55,17 +57,25 @@ export class LeaseTracker {
 
   /**
    * Starts tracking all `leases` when this member becomes the leader. Each is extended by `extendMillis`, an
-   * election timeout.
+   * election timeout. Many leases are taken over in slices, between which all requests are served.
    */
-  promote(leases: readonly Lease[], extendMillis: number): void {
+  promote(leases: LeaseSource, extendMillis: number): void {
+    this.demote();
     this.#leading = true;
-    this.#expiry.promote(leases, this.#now(), extendMillis);
+    const pacer = new SlicePacer();
+    const takeover = this.#expiry.promote(leases, this.#now(), extendMillis, pacer.budget);
+    const runSlice = (): void => {
+      pacer.startSlice();
+      if (takeover.next().done !== true) this.#nextSlice = this.#options.clock.setTimer(0, runSlice);
+    };
+    runSlice();
     this.#scheduleCheck();
   }
 
   demote(): void {
     this.#leading = false;
     this.#expiry.demote();
+    this.#nextSlice?.cancel();
     this.#check?.cancel();
   }
 
@@ -132,8 +142,9 @@ export class LeaseTracker {
     return millis === undefined || millis <= 0 ? -1 : Math.floor(millis / 1000);
   }
 
-  soonestFirst(leases: readonly Lease[]): readonly Lease[] {
-    return this.#expiry.soonestFirst(leases);
+  /** Returns the time of a lease's expiry on the monotonic clock, if this member leads. */
+  expiryMillis(id: LeaseId): number | undefined {
+    return this.#expiry.expiryMillis(id);
   }
 
   stop(): void {

@@ -1,4 +1,3 @@
-import type { Lease } from '../../mvcc/lessor.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import { leaderChangedError, stoppedError } from '../errors.ts';
 import { isOlder, leaseCheckpointsSince } from '../membership/cluster-version.ts';
@@ -75,10 +74,6 @@ export class MemberLeases {
       id &= 0x7fff_ffff_ffff_ffffn;
       if (id !== 0n && this.#server.store.lease(id as LeaseId) === undefined) return id as LeaseId;
     }
-  }
-
-  list(): readonly Lease[] {
-    return this.tracker.soonestFirst(this.#server.store.leases());
   }
 
   /** Serves a renewal or a TTL query on the leader. Resolves with the TTL in seconds. */

@@ -255,7 +255,7 @@ export class LogApplier {
     const { tickMillis, electionTicks } = this.#context.options;
     const { state, raft, leases, corruption, version } = this.#parts;
     if (!raft.leading || raft.node.term !== entry.term) return;
-    leases.promote(state.machine.store.leases(), tickMillis * electionTicks);
+    leases.promote(state.machine.store, tickMillis * electionTicks);
     corruption.start();
     version.reconcile();
   }

@@ -25,7 +25,6 @@ import { assert } from '../../base/assert.ts';
 import type { Metrics } from '../../base/metrics.ts';
 import type { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
-import type { Lease } from '../../mvcc/lessor.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { LeaseId } from '../../mvcc/types.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -392,8 +391,8 @@ export class Member implements EtcdServer {
     return this.#leases.newId();
   }
 
-  leases(): readonly Lease[] {
-    return this.#leases.list();
+  leaseExpiryMillis(id: LeaseId): number | undefined {
+    return this.#leases.tracker.expiryMillis(id);
   }
 
   // ── Membership ──────────────────────────────────────────────────────────────────────────────────

@@ -9,7 +9,6 @@ import { EmptyLogGuard, withPendingPublications } from '../membership/lost-data.
 import type { ClusterMember } from '../membership/membership.ts';
 import { MovedPeers } from '../membership/moved-peers.ts';
 import { PeerDiscovery } from '../membership/peer-discovery.ts';
-import { isReplaced } from '../membership/replaced-clusters.ts';
 import { Peers } from '../peer/peers.ts';
 import type { MembersResponse, Peer, PeerMessage } from '../peer/protocol.ts';
 import { PeerRequests, type PeerRequestsOptions } from '../peer/requests.ts';
@@ -214,7 +213,7 @@ export class Transport {
       peerUrl: options.announcedPeerUrl,
       peer: (member) => this.#peer(member),
       isRemoved: (member) => state.machine.membership.isRemoved(member),
-      hasReplaced: (other) => isReplaced(state.machine.backend, other),
+      hasReplaced: (other) => state.machine.replacedClusters.has(other),
       receive: (from, message) => this.#receive(from, message),
       receiveSnapshot: (_from, link) => this.snapshots.receive(link),
       listMembers: (): MembersResponse => ({

@@ -8,8 +8,6 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Backend, BackendReader } from '../../mvcc/backend.ts';
 
 const prefix = 'replaced/';
-/** Cluster IDs are 64-bit hex numbers. A peer may send any text. */
-const clusterIdPattern = /^[0-9a-f]{1,16}$/;
 
 /** The reason that such a member receives. It includes the remedy, because earlier releases only print it. */
 export const clusterReplacedReason =
@@ -20,6 +18,6 @@ export function markReplaced(backend: Backend, clusterId: string): void {
   backend.setValue(prefix + clusterId, encodeUtf8('1'));
 }
 
-export function isReplaced(backend: BackendReader, clusterId: string): boolean {
-  return clusterIdPattern.test(clusterId) && backend.value(prefix + clusterId) !== undefined;
+export function readReplaced(backend: BackendReader): ReadonlySet<string> {
+  return new Set(Array.from(backend.values(prefix), ([name]) => name.slice(prefix.length)));
 }

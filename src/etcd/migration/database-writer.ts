@@ -1,7 +1,7 @@
 /** Writes a member's state as a database of etcd, which is the content of `etcdctl snapshot save`. */
 
-import { compareBytes, concatBytes, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
-import { ProtoWriter } from '../../base/protobuf.ts';
+import { concatBytes, emptyBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { ProtoReader, ProtoWriter } from '../../base/protobuf.ts';
 import {
   authStateName,
   decodeAuthState,
@@ -13,9 +13,12 @@ import {
 import type { BackendReader } from '../../mvcc/backend.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { isTombstone } from '../../mvcc/key-value-codec.ts';
+import { RunWriter } from '../../mvcc/kv-format.ts';
 import { decodeLease, leasePrefix } from '../../mvcc/lease-codec.ts';
 import { readMark, revisionMarks } from '../../mvcc/revision-marks.ts';
 import { scanSlice, startOf } from '../../mvcc/sliced-scan.ts';
+import { Budget, costs, type Sliced } from '../../mvcc/slices.ts';
+import { sortByBytes } from '../../mvcc/sort-table.ts';
 import type { BoltEntry } from '../bbolt/reader.ts';
 import { BoltWriter } from '../bbolt/writer.ts';
 import { readApplied } from '../storage/applied-state.ts';
@@ -38,7 +41,15 @@ export interface DatabaseSlice {
  * because the file starts with its size. Members and alarms are left out, because a restore creates a new cluster.
  */
 export function* writeDatabase(view: BackendReader, sliceBytes: number): Generator<DatabaseSlice, void> {
-  const values = valueBuckets(view);
+  const unitsPerSlice = sliceBytes / entryCostBytes;
+  const budget = new Budget(unitsPerSlice);
+  const preparing = valueBuckets(view, budget);
+  let step = preparing.next();
+  for (; step.done !== true; step = preparing.next()) {
+    yield { bytes: emptyBytes, remainingBytes: Infinity };
+    budget.refill(unitsPerSlice);
+  }
+  const values = step.value;
   const measuring = new BoltWriter();
   for (const _ of writeBuckets(measuring, view, values, sliceBytes)) {
     measuring.take();
@@ -99,16 +110,21 @@ function* writeRecords(writer: BoltWriter, view: BackendReader, sliceBytes: numb
   addBumpBefore(Infinity);
 }
 
-function valueBuckets(view: BackendReader): ValueBuckets {
+/** Reads the named values, and sorts them as etcd does. */
+function* valueBuckets(view: BackendReader, budget: Budget): Sliced<ValueBuckets> {
   const { enabled, revision } = decodeAuthState(view.value(authStateName));
-  const byName = (prefix: string, decode: (value: Uint8Array) => { readonly name: string }): BoltEntry[] =>
-    view
-      .values(prefix)
-      .map(([, value]) => entry(decode(value).name, value))
-      .toSorted((a, b) => compareBytes(a.key, b.key));
-  const roles = byName(rolePrefix, decodeRole);
-  const users = byName(userPrefix, decodeUser);
-  const leases = view.values(leasePrefix);
+  function* byName(prefix: string, decode: (value: Uint8Array) => { name: string }): Sliced<BoltEntry[]> {
+    const entries: BoltEntry[] = [];
+    for (const [, value] of view.values(prefix)) {
+      entries.push(entry(decode(value).name, value));
+      budget.spend(costs.change + value.length / entryCostBytes);
+      if (budget.isSpent) yield;
+    }
+    return yield* sortByBytes(entries, ({ key }) => key, budget);
+  }
+  const roles = yield* byName(rolePrefix, decodeRole);
+  const users = yield* byName(userPrefix, decodeUser);
+  const leases = yield* encodeLeases(view, budget);
   return {
     auth: () => [
       entry('authEnabled', Uint8Array.of(enabled ? 1 : 0)),
@@ -121,17 +137,37 @@ function valueBuckets(view: BackendReader): ValueBuckets {
   };
 }
 
-/** The names of leases are hex numbers without leading zeros, so the shorter ones come first in etcd's order. */
-function* leaseEntries(leases: ReturnType<BackendReader['values']>): Generator<BoltEntry> {
-  const writer = new ProtoWriter();
-  for (let digits = 1; digits <= leaseDigitsMax; digits++) {
-    for (const [name, value] of leases) {
-      if (name.length !== leasePrefix.length + digits) continue;
-      const { id, ttlSeconds, remainingTtlSeconds } = decodeLease(name, value);
-      writer.big(1, id);
-      writer.int(2, ttlSeconds);
-      writer.int(3, remainingTtlSeconds);
-      yield { key: encodeUint64(id), value: writer.finish() };
+/**
+ * Returns the leases in etcd's encoding and order, as runs of a repeated field, which take no object per lease.
+ * Their names are hex numbers without leading zeros, so that order is by the length of the name, then by name.
+ */
+function* encodeLeases(view: BackendReader, budget: Budget): Sliced<Uint8Array[]> {
+  const byLength = Array.from({ length: leaseDigitsMax + 1 }, () => {
+    const runs: Uint8Array[] = [];
+    return { runs, writer: new RunWriter(1, (run) => void runs.push(run)) };
+  });
+  const lease = new ProtoWriter();
+  for (const [name, value] of view.values(leasePrefix)) {
+    const { id, ttlSeconds, remainingTtlSeconds } = decodeLease(name, value);
+    lease.big(1, id);
+    lease.int(2, ttlSeconds);
+    lease.int(3, remainingTtlSeconds);
+    byLength[name.length - leasePrefix.length]!.writer.add(lease.finish());
+    budget.spend(costs.lease);
+    if (budget.isSpent) yield;
+  }
+  for (const { writer } of byLength) writer.flush();
+  return byLength.flatMap(({ runs }) => runs);
+}
+
+function* leaseEntries(runs: readonly Uint8Array[]): Generator<BoltEntry> {
+  for (const run of runs) {
+    for (const reader = new ProtoReader(run); reader.tag() !== 0;) {
+      const value = reader.bytes();
+      // The ID is the first field, and is never 0.
+      const lease = new ProtoReader(value);
+      lease.tag();
+      yield { key: encodeUint64(lease.int64Big()), value };
     }
   }
 }

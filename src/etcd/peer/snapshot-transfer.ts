@@ -1,6 +1,6 @@
 import { must } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
-import type { Backend, BackendView, VisitRecord } from '../../mvcc/backend.ts';
+import type { Backend, BackendView, NamedValue, VisitRecord } from '../../mvcc/backend.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -15,9 +15,13 @@ type TransferResponse = { readonly type: 'received' } | Rejection;
 const chunkBytes = 1024 * 1024;
 /** Limits a chunk of small records or values, whose cost does not depend on their size. */
 const chunkItemsMax = 4096;
+/** A named value costs as much to read and store as this many records. */
+const valueItems = 4;
 /** The sender waits while more than this many bytes are buffered. */
 const bufferedBytesMax = 8 * 1024 * 1024;
 const drainPollMillis = 5;
+/** The receiver stops reading while this many parts wait to be stored. */
+const waitingPartsMax = 2;
 
 export interface SendSnapshotOptions {
   readonly clusterId: string;
@@ -79,11 +83,18 @@ export async function sendSnapshot(
       platform.faults.reach('snapshot.send.between-chunks');
       next = chunk.next;
     }
-    const values = view.values('');
-    for (let start = 0; start < values.length && connection.open; start += chunkItemsMax) {
-      if (start > 0) await platform.clock.sleep(0);
-      await send({ type: 'values', values: values.slice(start, start + chunkItemsMax) });
+    let values: NamedValue[] = [];
+    let bytes = 0;
+    for (const value of view.values('')) {
+      values.push(value);
+      bytes += value[1].length;
+      if (bytes < chunkBytes && values.length * valueItems < chunkItemsMax) continue;
+      await send({ type: 'values', values });
+      await platform.clock.sleep(0);
+      if (!connection.open) return false;
+      [values, bytes] = [[], 0];
     }
+    if (values.length > 0) await send({ type: 'values', values });
     await send({ type: 'end', count, crc });
     return await received;
   } catch (error) {
@@ -143,6 +154,19 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
   let finished = false;
   /** Parts are processed in sequence, because opening and flushing the backend are asynchronous. */
   let work: Promise<void> = Promise.resolve();
+  /** The parts that have arrived and are not processed yet. */
+  let waitingParts = 0;
+  /** What has been stored since other work last ran. */
+  let stored = { items: 0, bytes: 0 };
+
+  const isSliceFull = (): boolean => stored.items >= chunkItemsMax || stored.bytes >= chunkBytes;
+
+  /** Lets other work run and the disk catch up, because many parts may have arrived at once. */
+  async function endSlice(): Promise<void> {
+    stored = { items: 0, bytes: 0 };
+    await must(backend).drained();
+    await platform.clock.sleep(0);
+  }
 
   function reject(reason: string): void {
     platform.logger.warn('rejected snapshot', { reason });
@@ -177,13 +201,21 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
           must(backend).put(part.records[i] as number, part.records[i + 1] as number, record);
           crc = crc32c(record, crc);
           count++;
+          stored.items++;
+          stored.bytes += record.length;
         }
         must(backend).commit();
         platform.faults.reach('snapshot.receive.between-chunks');
+        if (isSliceFull()) await endSlice();
         return;
       case 'values':
-        for (const [name, value] of part.values) must(backend).setValue(name, value);
+        for (const [name, value] of part.values) {
+          must(backend).setValue(name, value);
+          stored.items += valueItems;
+          stored.bytes += value.length;
+        }
         must(backend).commit();
+        if (isSliceFull()) await endSlice();
         return;
       case 'end':
         if (part.count !== count || part.crc !== crc) {
@@ -202,8 +234,12 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
 
   return {
     message: (part) => {
+      if (++waitingParts === waitingPartsMax) link.pause?.();
       work = work
         .then(() => handlePart(part))
+        .finally(() => {
+          if (waitingParts-- === waitingPartsMax) link.resume?.();
+        })
         .catch((error: unknown) => {
           // Only disk errors are expected here. Anything else is a bug.
           if (!(error instanceof DiskError || error instanceof WalError)) throw error;

@@ -1,7 +1,6 @@
-import { bytesOfByteString } from '../../base/protobuf.ts';
+import { bytesOfByteString, ProtoWriter } from '../../base/protobuf.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts';
-import { RunWriter } from '../../mvcc/kv-format.ts';
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { fromAuthError, tooManyRequestsError } from '../errors.ts';
@@ -12,6 +11,7 @@ import { awaitRead } from '../member/sliced-reads.ts';
 import {
   type MethodResult,
   tableMethod,
+  encodeList,
   encodeResult,
   currentHeader,
   requireServing,
@@ -21,8 +21,10 @@ import { type ServiceContext, streamStatusOf, unary } from './service.ts';
 
 /** The maximum number of queued renewals per stream. */
 const keepAlivesWaitingMax = 10_000;
-/** The field number of LeaseTimeToLiveResponse.keys. */
+/** The field numbers of LeaseTimeToLiveResponse.keys, LeaseLeasesResponse.leases and LeaseStatus.ID. */
 const leaseKeysField = 5;
+const leasesField = 2;
+const leaseIdField = 1;
 
 /**
  * Returns the minimum lease TTL. It is 1.5 election timeouts, so that a lease survives a normal leader
@@ -89,23 +91,31 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     const body = { ID, TTL: Math.trunc(found.remainingTtl), grantedTTL: found.grantedTtl };
     if (!keys) return encodeResult(context, pb.LeaseTimeToLiveResponse, { body });
     const auth = requireNamed(call);
-    const read: StoreRead<Message> = function* (store, budget) {
-      const pieces = [encodeResult(context, pb.LeaseTimeToLiveResponse, { body })];
-      const writer = new RunWriter(leaseKeysField, (run) => void pieces.push(run));
-      yield* store.visitLeaseKeys(id, budget, (key) => {
-        // Permissions are checked after the wait, against the keys that are attached now.
-        throwIfDenied(member.auth.checkRead({ key }, auth));
-        writer.add(bytesOfByteString(key));
-      });
-      writer.flush();
-      return { pieces, length: pieces.reduce((sum, piece) => sum + piece.length, 0) };
-    };
+    const read: StoreRead<Message> = (store, budget) =>
+      encodeList(encodeResult(context, pb.LeaseTimeToLiveResponse, { body }), leaseKeysField, (add) =>
+        store.visitLeaseKeys(id, budget, (key) => {
+          // Permissions are checked after the wait, against the keys that are attached now.
+          throwIfDenied(member.auth.checkRead({ key }, auth));
+          add(bytesOfByteString(key));
+        }),
+      );
     return await awaitRead(member, read, call);
   });
 
-  const leases = tableMethod(context, pb.LeaseLeasesRequest, pb.LeaseLeasesResponse, async (_, call) => {
+  const leases = unary((bytes, call) => {
+    pb.LeaseLeasesRequest.decode(bytes);
+    requireServing(context, call);
     requireNamed(call);
-    return { body: { leases: member.leases().map(({ id }) => ({ ID: id })) } };
+    const status = new ProtoWriter();
+    const expiryOf = (id: LeaseId): number | undefined => member.leaseExpiryMillis(id);
+    const read: StoreRead<Message> = (store, budget) =>
+      encodeList(encodeResult(context, pb.LeaseLeasesResponse, {}), leasesField, (add) =>
+        store.visitLeases(expiryOf, budget, (id) => {
+          status.big(leaseIdField, id);
+          add(status.finish());
+        }),
+      );
+    return awaitRead(member, read, call);
   });
 
   return new Map([

@@ -1,6 +1,9 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { GrpcMethod, ServerCall } from '../../grpc/service.ts';
+import type { Message } from '../../grpc/message.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
+import { RunWriter } from '../../mvcc/kv-format.ts';
+import type { Sliced } from '../../mvcc/slices.ts';
 import { notSupportedForLearnerError } from '../errors.ts';
 import type { HeaderFields } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
@@ -45,6 +48,19 @@ export function encodeResult<S extends object>(
 ): Uint8Array {
   const { revision, raftTerm } = fields ?? currentHeader(member);
   return concatBytes([header.headerOnly(revision, raftTerm), response.encode(body ?? {})]);
+}
+
+/** Returns a response that consists of `head` and the repeated field `field`, whose elements `list` adds. */
+export function* encodeList(
+  head: Uint8Array,
+  field: number,
+  list: (add: (element: Uint8Array) => void) => Sliced<void>,
+): Sliced<Message> {
+  const pieces = [head];
+  const writer = new RunWriter(field, (run) => void pieces.push(run));
+  yield* list((element) => writer.add(element));
+  writer.flush();
+  return { pieces, length: pieces.reduce((sum, piece) => sum + piece.length, 0) };
 }
 
 export function currentHeader(member: ServiceContext['member']): HeaderFields {

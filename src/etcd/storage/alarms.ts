@@ -22,7 +22,7 @@ export class Alarms {
 
   constructor(backend: Backend) {
     this.#backend = backend;
-    this.#raised = backend.values(prefix).map(([name, value]) => ({
+    this.#raised = [...backend.values(prefix)].map(([name, value]) => ({
       memberId: memberOf(name.slice(prefix.length).split('/')[1]!),
       alarm: decodeUtf8(value) as AlarmType,
     }));

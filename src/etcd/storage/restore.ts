@@ -89,7 +89,8 @@ export async function restoreDataDirectory(
     for (const { request, auth } of source.requests ?? [])
       if (!oldClusterRequests.has(request.type)) apply(state, request, auth, applied);
     // Alarms are dropped only now, because they decide whether the log's writes take effect.
-    for (const [alarm] of backend.values(alarmPrefix)) backend.setValue(alarm, undefined);
+    const alarms = [...backend.values(alarmPrefix)];
+    for (const [alarm] of alarms) backend.setValue(alarm, undefined);
     source.edit?.(state.store);
     for (const clusterId of source.replacedClusters ?? []) markReplaced(backend, clusterId);
     if (options.bump !== undefined) {

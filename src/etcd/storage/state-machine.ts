@@ -7,6 +7,7 @@ import { Alarms } from './alarms.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
 import { must } from '../../base/assert.ts';
 import { Membership } from '../membership/membership.ts';
+import { readReplaced } from '../membership/replaced-clusters.ts';
 
 /**
  * The replicated state: keys, users, members and alarms, all in one backend. It is a function of the applied
@@ -18,6 +19,8 @@ export class StateMachine {
   readonly auth: AuthStore;
   readonly membership: Membership;
   readonly alarms: Alarms;
+  /** The IDs of the clusters that this one has replaced. They change only while the member is stopped. */
+  readonly replacedClusters: ReadonlySet<string>;
   #applied: SnapshotMetadata;
 
   /** Loads the state from `backend`. */
@@ -27,6 +30,7 @@ export class StateMachine {
     this.auth = new AuthStore(backend);
     this.membership = new Membership(backend);
     this.alarms = new Alarms(backend);
+    this.replacedClusters = readReplaced(backend);
     this.#applied = must(readApplied(backend), 'backend must have an applied index');
   }
 

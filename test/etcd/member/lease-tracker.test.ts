@@ -4,6 +4,7 @@ import { LeaseTracker } from '../../../src/etcd/member/lease-tracker.ts';
 import type { LeaseCheckpoint } from '../../../src/etcd/member/request.ts';
 import type { LeaseId } from '../../../src/mvcc/types.ts';
 import { FakeClock } from '../../client/fake-platform.ts';
+import { leaseSource } from '../../mvcc/lease-source.ts';
 
 const id = 7n as LeaseId;
 
@@ -27,7 +28,7 @@ function setUp() {
 describe('a lease with a checkpoint', () => {
   it('has its checkpoint cleared once, before its renewal is acknowledged', async () => {
     const { checkpointed, tracker } = setUp();
-    tracker.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
+    tracker.promote(leaseSource([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }]), 0);
     expect(await tracker.renew(id)).toBe(600);
     expect(checkpointed).toEqual([{ id, remainingTtlSeconds: 0 }]);
     expect(await tracker.renew(id)).toBe(600);
@@ -37,7 +38,7 @@ describe('a lease with a checkpoint', () => {
 
   it('is not renewed if clearing the checkpoint fails, and the next renewal tries again', async () => {
     const { checkpointed, tracker, world } = setUp();
-    tracker.promote([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }], 0);
+    tracker.promote(leaseSource([{ id, ttlSeconds: 600, remainingTtlSeconds: 5 }]), 0);
     world.failing = true;
     await expect(tracker.renew(id)).rejects.toThrow('no quorum');
     expect(await tracker.remaining(id)).toBe(5);
@@ -49,7 +50,7 @@ describe('a lease with a checkpoint', () => {
 
   it('results from a periodic checkpoint, which skips leases no longer than the interval', async () => {
     const { clock, checkpointed, tracker } = setUp();
-    tracker.promote([], 0);
+    tracker.promote(leaseSource([]), 0);
     tracker.granted(id, 600);
     tracker.granted(8n as LeaseId, 300);
     await clock.advance(300_000);
@@ -86,7 +87,7 @@ describe('expired leases', () => {
 
   it('are revoked by the thousand per second, in bounded batches that each confirm leadership', async () => {
     const { clock, seen, tracker, ids } = setUpExpiry(3000);
-    tracker.promote([], 0);
+    tracker.promote(leaseSource([]), 0);
     for (const lease of ids) tracker.granted(lease, 2);
     await clock.advance(1999);
     expect(seen.attempts).toBe(0);
@@ -98,7 +99,7 @@ describe('expired leases', () => {
   it('are revoked at more than 1000 per second after a change of leader too', async () => {
     const { clock, seen, tracker, ids } = setUpExpiry(3000);
     tracker.promote(
-      ids.map((lease) => ({ id: lease, ttlSeconds: 2, remainingTtlSeconds: 0 })),
+      leaseSource(ids.map((lease) => ({ id: lease, ttlSeconds: 2, remainingTtlSeconds: 0 }))),
       0,
     );
     await clock.advance(3900);
@@ -108,7 +109,7 @@ describe('expired leases', () => {
 
   it('are retried once per check while revocations fail', async () => {
     const { clock, seen, tracker, ids } = setUpExpiry(600, new Error('too many requests'));
-    tracker.promote([], 0);
+    tracker.promote(leaseSource([]), 0);
     for (const lease of ids) tracker.granted(lease, 2);
     await clock.advance(2600);
     expect(seen.attempts).toBe(1000);

@@ -97,8 +97,8 @@ export class SingleMember {
     return Promise.resolve(this.store.lease(lease)?.ttlSeconds ?? 0);
   }
 
-  leases(): ReturnType<EtcdServer['leases']> {
-    return this.store.leases();
+  leaseExpiryMillis(): undefined {
+    return undefined;
   }
 
   leaseTimeToLive(lease: LeaseId): ReturnType<EtcdServer['leaseTimeToLive']> {

@@ -139,7 +139,7 @@ describe('the check of a data directory', () => {
       (backend) => {
         const machine = new StateMachine(backend);
         machine.store.leaseGrant(7n as LeaseId, 60);
-        const leases = backend.values('lease');
+        const leases = [...backend.values('lease')];
         expect(leases).toHaveLength(1);
         machine.store.put({ key: 'leased', value: encodeUtf8('x'), lease: 7n as LeaseId });
         backend.setValue(leases[0]![0], undefined);

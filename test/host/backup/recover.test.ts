@@ -69,7 +69,7 @@ it('a recovery keeps the writes in the log that the survivor does not know to be
     expect(contentsOf(store)).toEqual({ applied: '1', logged: '2' });
     expect(store.compactRevision).toBeGreaterThan(1e9);
     expect(new Membership(backend).members().map(({ name }) => name)).toEqual(['a']);
-    expect(backend.values('alarm/')).toEqual([]);
+    expect([...backend.values('alarm/')]).toEqual([]);
   });
   await expect(recoverServer(directory, false)).rejects.toThrow('it is the only voter');
 });

@@ -19,7 +19,7 @@ import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { encodeKeyring, keyringKey } from '../../../src/cluster/encryption/keyring.ts';
 import { formatJoinToken } from '../../../src/cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../../src/cluster/join/token-secret.ts';
-import { isReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
+import { readReplaced } from '../../../src/etcd/membership/replaced-clusters.ts';
 import { SnapshotParser } from '../../../src/etcd/storage/snapshot-parser.ts';
 import { readClusterKeys } from '../../../src/host/backup/cluster-keys.ts';
 import { bumpRevision } from '../../../src/host/backup/new-store.ts';
@@ -150,7 +150,7 @@ describe('a restore on an empty host', () => {
       expect({ ...contents, ...changed }).toEqual({ ...ours.contents, ...changed });
       expect(contents).toHaveProperty([tokenKey(ours.later)]);
       expect(store.compactRevision).toBeGreaterThan(ours.revision + 1e9);
-      expect([isReplaced(backend, 'c1'), isReplaced(backend, 'c2')]).toEqual([true, false]);
+      expect([readReplaced(backend).has('c1'), readReplaced(backend).has('c2')]).toEqual([true, false]);
     }));
 
   it('needs a token, and a snapshot with keys', async () => {
@@ -186,7 +186,7 @@ describe('a restore on an existing server', () => {
           ...ours.contents,
           [serverTokenKey]: '',
         });
-        expect(isReplaced(backend, previousId)).toBe(true);
+        expect(readReplaced(backend).has(previousId)).toBe(true);
       });
     },
   );

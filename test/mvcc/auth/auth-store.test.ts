@@ -469,7 +469,7 @@ test('a store reopened at any point behaves like one that stayed open (A3 and A4
         expect(stayed.store.revision - before).toBeLessThanOrEqual(result === '' ? 1 : 0);
         if (reopen) reopened.reopen();
         expect(stateOf(reopened.store)).toEqual(stateOf(stayed.store));
-        expect(reopened.backend.values('auth/')).toEqual(stayed.backend.values('auth/'));
+        expect([...reopened.backend.values('auth/')]).toEqual([...stayed.backend.values('auth/')]);
       }
     }),
   );

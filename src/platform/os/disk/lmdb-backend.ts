@@ -27,7 +27,7 @@ import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
 import { Format } from '../../../base/format.ts';
-import type { Backend, Backends, BackendView, VisitRecord } from '../../../mvcc/backend.ts';
+import type { Backend, Backends, BackendView, NamedValue, VisitRecord } from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
 
 import type { DiskLock } from '../../disk.ts';
@@ -46,7 +46,8 @@ import {
   type Counts,
   type Environment,
 } from './lmdb-environment.ts';
-import { LmdbView, valuesOf } from './lmdb-view.ts';
+import { LmdbValues, type ValueChanges } from './lmdb-values.ts';
+import { LmdbView } from './lmdb-view.ts';
 import { OsDisk } from './os-disk.ts';
 
 export interface LmdbBackendOptions {
@@ -64,6 +65,11 @@ const editedBlocksMax = 256;
 const tailRecordsMax = 1024;
 /** Above this many pending bytes, `drained` makes the caller wait. */
 const pendingBytesMax = 32 * 1024 * 1024;
+/**
+ * A write also starts once this many named values wait, and above it `drained` makes the caller wait. They are
+ * not packed, so submitting each one costs as much as a block.
+ */
+const waitingValuesMax = 2000;
 /** Size of the cache of recently written blocks. Most reads are for recent writes. */
 const cachedBytesMax = 4 * 1024 * 1024;
 
@@ -128,8 +134,10 @@ export class LmdbBackend implements Backend {
   /** The records after the last block. The first `#tailCommitted` belong to committed steps. */
   #tail: TailRecord[] = [];
   #tailCommitted = 0;
-  /** All values as of the last commit. */
-  readonly #values = new Map<string, Uint8Array>();
+  readonly #values = new LmdbValues(
+    () => ({ table: this.#environment.values }),
+    () => [this.#writingValues, this.#valueWrites, this.#stepValues],
+  );
   /** The changes of the current, uncommitted step. */
   readonly #stepDeletes = new Map<number, Set<number>>();
   readonly #stepValues = new Map<string, Uint8Array | undefined>();
@@ -148,6 +156,7 @@ export class LmdbBackend implements Backend {
   #waitingBytes = 0;
   /** Writes that were submitted to LMDB and are not durable yet. */
   #writing: readonly BlockWrite[] = [];
+  #writingValues: ValueChanges = new Map();
   #writingBytes = 0;
   #isWriting = false;
   /** Resolves when the last transaction has ended. */
@@ -209,11 +218,11 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Resolves once at most `pendingBytesMax` bytes are pending, usually immediately. This applies backpressure
+   * Resolves once the pending writes are within their limits, usually immediately. This applies backpressure
    * to a caller that outruns the disk.
    */
   drained(): Promise<void> {
-    if (this.pendingBytes <= pendingBytesMax || this.#error !== undefined) return Promise.resolve();
+    if (this.#isDrained() || this.#error !== undefined) return Promise.resolve();
     this.#drained ??= deferred<void>();
     return this.#drained.promise;
   }
@@ -248,14 +257,11 @@ export class LmdbBackend implements Backend {
   }
 
   value(name: string): Uint8Array | undefined {
-    return this.#stepValues.has(name) ? this.#stepValues.get(name) : this.#values.get(name);
+    return this.#values.get(name);
   }
 
-  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[] {
-    if (this.#stepValues.size === 0) return valuesOf(this.#values, prefix);
-    const merged = new Map(this.#values);
-    for (const [name, value] of this.#stepValues) setOrDelete(merged, name, value);
-    return valuesOf(merged, prefix);
+  values(prefix: string): Iterable<NamedValue> {
+    return this.#values.list(prefix);
   }
 
   put(main: number, sub: number, record: Uint8Array): void {
@@ -308,10 +314,7 @@ export class LmdbBackend implements Backend {
     this.#tailCommitted = this.#tail.length;
     for (const [main, subs] of this.#stepDeletes) for (const sub of subs) this.#markDeleted(main, sub);
     this.#stepDeletes.clear();
-    for (const [name, value] of this.#stepValues) {
-      setOrDelete(this.#values, name, value);
-      this.#valueWrites.set(name, value);
-    }
+    for (const [name, value] of this.#stepValues) this.#valueWrites.set(name, value);
     this.#stepValues.clear();
     this.#counts = { format: formatVersion, records: this.#recordCount, liveBytes: this.#liveBytes };
     if (this.#edited.size >= editedBlocksMax || this.#tailCommitted >= tailRecordsMax) this.#seal();
@@ -341,7 +344,7 @@ export class LmdbBackend implements Backend {
     const view: LmdbView = new LmdbView(
       this.#blocks.slice(0, this.#blocks.length - this.#stepBlocks.length),
       pending,
-      new Map(this.#values),
+      { table: environment.values, pending: [this.#writingValues, new Map(this.#valueWrites)] },
       environment.root.useReadTransaction(),
       (block, transaction) => this.#readBlock(block, transaction, environment),
       () => {
@@ -438,7 +441,7 @@ export class LmdbBackend implements Backend {
     await this.#lock.release();
   }
 
-  /** Loads the block keys and the named values, but not the block contents. @throws DiskError, UserError */
+  /** Loads the block keys, but not the block contents. @throws DiskError, UserError */
   #load(): void {
     const stored = this.#environment.root.get('counts')?.format ?? formatVersion;
     this.#environment = backendFormat.migrate(stored, this.#directory, this.#environment);
@@ -450,8 +453,6 @@ export class LmdbBackend implements Backend {
     for (const key of this.#environment.blocks.getKeys()) {
       this.#blocks.push(new Block(key.readUInt32BE(0) * 2 ** 32 + key.readUInt32BE(4), key.readUInt32BE(8)));
     }
-    for (const { key, value } of this.#environment.values.getRange())
-      this.#values.set(key, new Uint8Array(value));
     const last = this.#blocks.at(-1);
     if (last === undefined) return;
     const reader = this.#reader(last);
@@ -582,9 +583,21 @@ export class LmdbBackend implements Backend {
     }
   }
 
+  #isDrained(): boolean {
+    return this.pendingBytes <= pendingBytesMax && this.#valueWrites.size <= waitingValuesMax;
+  }
+
+  #releaseIfDrained(): void {
+    if (!this.#isDrained()) return;
+    this.#drained?.resolve();
+    this.#drained = undefined;
+  }
+
   #isDue(): boolean {
     return (
-      this.#openOperations >= commitOperationsMax || this.#openBytes + this.#waitingBytes >= commitBytesMax
+      this.#valueWrites.size >= waitingValuesMax ||
+      this.#openOperations >= commitOperationsMax ||
+      this.#openBytes + this.#waitingBytes >= commitBytesMax
     );
   }
 
@@ -606,6 +619,7 @@ export class LmdbBackend implements Backend {
     const blockWrites = this.#blockWrites;
     const valueWrites = this.#valueWrites;
     this.#writing = blockWrites;
+    this.#writingValues = valueWrites;
     this.#writingBytes = this.#waitingBytes;
     this.#blockWrites = [];
     this.#valueWrites = new Map();
@@ -650,17 +664,15 @@ export class LmdbBackend implements Backend {
     this.#trimCache();
     this.#isWriting = false;
     this.#writing = [];
+    this.#writingValues = new Map();
     this.#writingBytes = 0;
     this.#durable = step;
     const done = this.#flushes.filter((flush) => flush.step <= step);
     this.#flushes = this.#flushes.filter((flush) => flush.step > step);
     for (const flush of done) flush.done.resolve();
-    if (this.pendingBytes <= pendingBytesMax) {
-      this.#drained?.resolve();
-      this.#drained = undefined;
-    }
     // Start any write that became due while this one was in flight.
     if (this.#flushes.length > 0 || this.#isDue() || this.#timer === undefined) this.#write();
+    this.#releaseIfDrained();
   }
 
   #fail(cause: unknown): void {
@@ -724,15 +736,6 @@ export class LmdbBackend implements Backend {
     }
     return bytes;
   }
-}
-
-function setOrDelete(
-  map: Map<string, Uint8Array | undefined>,
-  name: string,
-  value: Uint8Array | undefined,
-): void {
-  if (value === undefined) map.delete(name);
-  else map.set(name, value);
 }
 
 const scratchKey = Buffer.alloc(12);

@@ -1,19 +1,20 @@
 import type { Transaction } from 'lmdb';
 
 import { assert } from '../../../base/assert.ts';
-import { compareStrings } from '../../../base/order.ts';
-import type { BackendView, VisitRecord } from '../../../mvcc/backend.ts';
+import type { BackendView, NamedValue, VisitRecord } from '../../../mvcc/backend.ts';
 import { type Block, blockPosition, scanBlocks } from './lmdb-block-list.ts';
 import { BlockReader } from './lmdb-block.ts';
+import type { Environment } from './lmdb-environment.ts';
+import { LmdbValues, type ValueChanges } from './lmdb-values.ts';
 
 /**
- * A point-in-time view (L2 in lmdb-backend.ts). It reads pending blocks from memory and the others through a
- * read transaction.
+ * A point-in-time view (L2 in lmdb-backend.ts). It reads pending blocks and values from memory, and the others
+ * through a read transaction.
  */
 export class LmdbView implements BackendView {
   readonly #blocks: readonly Block[];
   readonly #pending: ReadonlyMap<Block, Uint8Array>;
-  readonly #values: ReadonlyMap<string, Uint8Array>;
+  readonly #values: LmdbValues;
   readonly #transaction: Transaction;
   readonly #read: (block: Block, transaction: Transaction) => Uint8Array;
   readonly #onClose: () => void;
@@ -22,7 +23,7 @@ export class LmdbView implements BackendView {
   constructor(
     blocks: readonly Block[],
     pending: ReadonlyMap<Block, Uint8Array>,
-    values: ReadonlyMap<string, Uint8Array>,
+    values: { readonly table: Environment['values']; readonly pending: readonly ValueChanges[] },
     transaction: Transaction,
     read: (block: Block, transaction: Transaction) => Uint8Array,
     onClose: () => void,
@@ -30,7 +31,13 @@ export class LmdbView implements BackendView {
     this.#onClose = onClose;
     this.#blocks = blocks;
     this.#pending = pending;
-    this.#values = values;
+    this.#values = new LmdbValues(
+      () => {
+        assert(!this.#closed, 'read of a closed view');
+        return { table: values.table, options: { transaction } };
+      },
+      () => values.pending,
+    );
     this.#transaction = transaction;
     this.#read = read;
   }
@@ -51,8 +58,8 @@ export class LmdbView implements BackendView {
     return this.#values.get(name);
   }
 
-  values(prefix: string): readonly (readonly [name: string, value: Uint8Array])[] {
-    return valuesOf(this.#values, prefix);
+  values(prefix: string): Iterable<NamedValue> {
+    return this.#values.list(prefix);
   }
 
   close(): void {
@@ -66,12 +73,4 @@ export class LmdbView implements BackendView {
     assert(!this.#closed, 'read of a closed view');
     return new BlockReader(this.#pending.get(block) ?? this.#read(block, this.#transaction));
   }
-}
-
-/** Implements `BackendReader.values` on a map. */
-export function valuesOf(
-  values: ReadonlyMap<string, Uint8Array>,
-  prefix: string,
-): (readonly [name: string, value: Uint8Array])[] {
-  return [...values].filter(([name]) => name.startsWith(prefix)).toSorted(([a], [b]) => compareStrings(a, b));
 }

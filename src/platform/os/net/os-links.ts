@@ -146,6 +146,8 @@ class WebSocketLink implements Link {
     let silentPings = 0;
     let wasPinged = false;
     const liveness = setInterval(() => {
+      // A paused link cannot receive the peer's pings.
+      if (webSocket.isPaused) silentPings = 0;
       if (silentPings === linkSilentPingsMax) {
         this.#break(`the other side was silent for ${linkSilenceMillisMax} ms`);
       } else {
@@ -203,6 +205,14 @@ class WebSocketLink implements Link {
 
   bufferedBytes(): number {
     return this.#webSocket.bufferedAmount;
+  }
+
+  pause(): void {
+    this.#webSocket.pause();
+  }
+
+  resume(): void {
+    this.#webSocket.resume();
   }
 
   close(): void {

@@ -1,10 +1,17 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { expiriesPerSecondMax, LeaseExpiry } from '../../src/mvcc/lessor.ts';
+import type { Lease } from '../../src/mvcc/lease-codec.ts';
+import { expiriesPerSecondMax, LeaseExpiry } from '../../src/mvcc/lease-expiry.ts';
+import { Budget, finish, unlimited } from '../../src/mvcc/slices.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
+import { leaseSource } from './lease-source.ts';
 
 const id = (n: number): LeaseId => BigInt(n) as LeaseId;
+
+function promote(expiry: LeaseExpiry, leases: Lease[], nowMillis: number, extendMillis: number): void {
+  finish(expiry.promote(leaseSource(leases), nowMillis, extendMillis, unlimited));
+}
 
 describe('LeaseExpiry', () => {
   it('keeps reporting an expired lease until it is revoked', () => {
@@ -42,7 +49,7 @@ describe('LeaseExpiry', () => {
   it('gives every lease its full TTL plus the extension on promotion, and clears them on demotion', () => {
     const expiry = new LeaseExpiry();
     expiry.granted(id(7), 1, 0);
-    expiry.promote([{ id: id(1), ttlSeconds: 10, remainingTtlSeconds: 0 }], 50_000, 1500);
+    promote(expiry, [{ id: id(1), ttlSeconds: 10, remainingTtlSeconds: 0 }], 50_000, 1500);
     expect(expiry.size).toBe(1);
     expect(expiry.remainingMillis(id(1), 50_000)).toBe(11_500);
     expect(expiry.expired(61_499, 10)).toEqual([]);
@@ -54,7 +61,7 @@ describe('LeaseExpiry', () => {
 
   it('gives a lease its checkpointed TTL on promotion', () => {
     const expiry = new LeaseExpiry();
-    expiry.promote([{ id: id(1), ttlSeconds: 1000, remainingTtlSeconds: 7 }], 0, 0);
+    promote(expiry, [{ id: id(1), ttlSeconds: 1000, remainingTtlSeconds: 7 }], 0, 0);
     expect(expiry.remainingMillis(id(1), 0)).toBe(7000);
     expect(expiry.renew(id(1), 1000)).toBe(1000);
     expect(expiry.remainingMillis(id(1), 1000)).toBe(1_000_000);
@@ -84,7 +91,7 @@ describe('LeaseExpiry', () => {
     expect(expiry.takeShortened(id(1))).toBe(false);
     expiry.restoreShortened(id(1));
     expect(expiry.takeShortened(id(1))).toBe(true);
-    expiry.promote([{ id: id(2), ttlSeconds: 600, remainingTtlSeconds: 5 }], 0, 0);
+    promote(expiry, [{ id: id(2), ttlSeconds: 600, remainingTtlSeconds: 5 }], 0, 0);
     expect(expiry.takeShortened(id(2))).toBe(true);
     expect(expiry.takeShortened(id(1))).toBe(false);
   });
@@ -96,28 +103,48 @@ describe('LeaseExpiry', () => {
       ttlSeconds: 10,
       remainingTtlSeconds: 0,
     }));
-    expiry.promote(leases, 0, 0);
+    promote(expiry, leases, 0, 0);
     expect(expiry.expired(10_000, 1e6)).toHaveLength(expiriesPerSecondMax);
     expect(expiry.expired(11_000, 1e6)).toHaveLength(2 * expiriesPerSecondMax);
     expect(expiry.expired(12_000, 1e6)).toHaveLength(3 * expiriesPerSecondMax);
   });
 
-  it('sorts leases by expiry, with untracked ones last', () => {
+  it('gives the same expiries whatever the size of the slices of a promotion', () => {
+    const leases = Array.from({ length: 3 * expiriesPerSecondMax }, (_, i) => ({
+      id: id(i + 1),
+      ttlSeconds: 10 - (i % 2),
+      remainingTtlSeconds: 0,
+    }));
+    const [whole, sliced] = [new LeaseExpiry(), new LeaseExpiry()];
+    promote(whole, leases, 0, 0);
+    const budget = new Budget(7);
+    for (const _ of sliced.promote(leaseSource(leases), 0, 0, budget)) budget.refill(7);
+    const expiries = (expiry: LeaseExpiry) => leases.map((lease) => expiry.expiryMillis(lease.id));
+    expect(expiries(sliced)).toEqual(expiries(whole));
+    expect(new Set(expiries(whole).filter((_, i) => i % 2 === 1))).toEqual(new Set([9000, 10_000]));
+  });
+
+  it.each([1, 4, 7])('renews, grants and revokes after slice %i of a promotion', (slices) => {
+    const source = leaseSource(
+      [1, 2, 3, 4].map((n) => ({ id: id(n), ttlSeconds: 10, remainingTtlSeconds: n })),
+    );
     const expiry = new LeaseExpiry();
-    const leases = [1, 2, 3, 4].map((n) => ({ id: id(n), ttlSeconds: 10, remainingTtlSeconds: 0 }));
-    expect(expiry.soonestFirst(leases)).toEqual(leases);
-    for (const [n, ttlSeconds] of [
-      [4, 5],
-      [2, 100],
-      [1, 10],
-    ] as const)
-      expiry.granted(id(n), ttlSeconds, 0);
-    expect(expiry.soonestFirst(leases).map((lease) => lease.id)).toEqual([4n, 1n, 2n, 3n]);
-    expiry.renew(id(4), 4000);
-    expiry.renew(id(1), 500);
-    expect(expiry.soonestFirst(leases).map((lease) => lease.id)).toEqual([4n, 1n, 2n, 3n]);
-    expiry.renew(id(4), 8990);
-    expect(expiry.soonestFirst(leases).map((lease) => lease.id)).toEqual([1n, 4n, 2n, 3n]);
+    const budget = new Budget(1);
+    const promotion = expiry.promote(source, 0, 1000, budget);
+    for (let i = 0; i < slices; i++) {
+      expect(promotion.next().done).toBe(false);
+      budget.refill(1);
+    }
+    expect([expiry.takeShortened(id(4)), expiry.renew(id(4), 500)]).toEqual([true, 10]);
+    for (const n of [1, 3]) {
+      source.byId.delete(id(n));
+      expiry.revoked(id(n));
+    }
+    source.byId.set(id(3), { id: id(3), ttlSeconds: 60, remainingTtlSeconds: 0 });
+    expiry.granted(id(3), 60, 500);
+    for (const _ of promotion) budget.refill(1);
+    expect([1, 2, 3, 4].map((n) => expiry.expiryMillis(id(n)))).toEqual([undefined, 3000, 60_500, 10_500]);
+    expect(expiry.expired(1e6, 10)).toEqual([2n, 3n, 4n]);
   });
 
   it('starts afresh when an ID is granted again', () => {
@@ -132,7 +159,7 @@ describe('LeaseExpiry', () => {
   it('expires exactly the leases that a model of deadlines does', () => {
     const step = fc.record({
       what: fc.constantFrom('grant', 'renew', 'revoke', 'expired'),
-      lease: fc.integer({ min: 1, max: 6 }),
+      lease: fc.integer({ min: 1, max: 20 }),
       ttlSeconds: fc.integer({ min: 1, max: 8 }),
       wait: fc.integer({ min: 0, max: 3000 }),
     });
