@@ -1,7 +1,7 @@
 /** Compares the checkpoints of a run with those of the fault-free runs. */
 
 import { kindOf, type Checkpoint, type ObjectKey } from './checkpoint.ts';
-import { isWithin } from './fields.ts';
+import { isWithin, timeText } from './fields.ts';
 import { groupObjects, maskerOf, pathsOf, type ObjectGroup } from './noise.ts';
 import { expectedAt, type Reference } from './reference.ts';
 import { sortSymptoms, type Symptom } from './symptom.ts';
@@ -38,7 +38,12 @@ export function compareCheckpoint(
     if (want?.count === got?.count) {
       // The reference has no fields of a derived object that the controller does not write.
       if (!want!.isDerived || want!.isWritten)
-        symptoms.push(...compareFields(object, want!, got!, noise.fields[object] ?? []));
+        symptoms.push(
+          ...compareFields(object, want!, got!, [
+            ...(noise.fields[object] ?? []),
+            ...(hasSkippedState ? timesOf(want!) : []),
+          ]),
+        );
       continue;
     }
     // Claims outlive the replicas that they were created for, so a run that skipped those replicas has none.
@@ -49,13 +54,26 @@ export function compareCheckpoint(
   return sortSymptoms(symptoms);
 }
 
+/** Returns the fields such as `lastScaleTime`, which a run lacks if it has skipped the change that sets them. */
+function timesOf({ fields }: ObjectGroup): readonly string[] {
+  return Object.keys(fields).filter(
+    (path) => fields[path] === timeText && path !== 'metadata.deletionTimestamp',
+  );
+}
+
 /**
  * Returns the deletions that no fault-free run has during the same changes. Objects with generated names are
  * interchangeable, so a controller may delete any of them to remove a duplicate.
  */
 function wrongDeletions({ changes, deletions }: Checkpoint, reference: Reference): readonly ObjectKey[] {
   const usual = new Set(changes.flatMap((change) => expectedAt(reference, change)?.deletions ?? []));
-  return deletions.map(maskerOf(reference.noise)).filter((key) => !key.includes('*') && !usual.has(key));
+  // The controller may remove what the garbage collector would have removed in a state that the run has skipped.
+  const states = changes.map((change) => expectedAt(reference, change)?.objects ?? {});
+  const isReplaced = (key: ObjectKey): boolean =>
+    states.some((state) => key in state) && states.some((state) => !(key in state));
+  return deletions
+    .map(maskerOf(reference.noise))
+    .filter((key) => !key.includes('*') && !usual.has(key) && !isReplaced(key));
 }
 
 function compareCounts(

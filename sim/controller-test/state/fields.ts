@@ -13,6 +13,10 @@ export type Fields = Readonly<Record<string, string>>;
 const historyFields =
   /^(apiVersion|kind|metadata\.(name|generateName|namespace|uid|creationTimestamp|deletionGracePeriodSeconds|managedFields|annotations\[kubectl\.kubernetes\.io\/last-applied-configuration\]))$|(generation|resource-?version)\]?$/i;
 
+/** Numbers in a status or an annotation that count reconciles or retries, of which a fault adds some. */
+const attemptCounters =
+  /^(status|metadata\.annotations)\b.*[.[/][\w-]*(reconcil(?!ed)|attempt|retry|retries|heartbeat)[\w-]*\]?$/i;
+
 /** The fields that the cluster's own components allocate or count, by API group and kind. */
 const historyFieldsByKind: Readonly<Record<string, RegExp>> = {
   '/Pod': /^spec\.nodeName|\[kube-api-access-|^status\.(?!phase|conditions)/,
@@ -31,6 +35,7 @@ const uid = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/g;
 /** RFC 3339, Go's default format, and Unix time in seconds or a fraction of them. */
 const time =
   /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d(\.\d+)?(Z| ?[+-]\d\d:?\d\d)?( UTC)?( m=\+[\d.]+)?|\b1\d{9}(\d{3}){0,3}\b/g;
+export const timeText = '<time>';
 /** The addresses of pods and Services. */
 const address = /\b10(\.\d{1,3}){3}\b/g;
 
@@ -49,6 +54,7 @@ export function fieldsOf(object: ApiObject): Fields {
     if (path === 'status.observedGeneration') {
       fields[path] = value === object.metadata.generation ? 'current' : 'outdated';
     } else if (!value || historyFields.test(path) || ofKind?.test(path) === true) return;
+    else if (attemptCounters.test(path) && /^\d+$/.test(textOf(value) || JSON.stringify(value))) return;
     else if (isMap(value))
       for (const [key, child] of Object.entries(value)) visit(childPath(path, key), child);
     else if (!Array.isArray(value)) fields[path] = scalarText(path, value);
@@ -88,7 +94,7 @@ function scalarText(path: string, value: unknown): string {
   // A number of bytes can look like a Unix time.
   if (typeof value === 'number' && !/(time|timestamp|[a-z]At|seen|heartbeat)\]?$/i.test(path))
     return String(value);
-  return withoutUids(String(value)).replaceAll(time, '<time>').replaceAll(address, '<address>');
+  return withoutUids(String(value)).replaceAll(time, timeText).replaceAll(address, '<address>');
 }
 
 /** Keys the items of a list by name or type if they have one, so that their order does not matter. */

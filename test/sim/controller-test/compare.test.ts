@@ -67,6 +67,49 @@ describe('the comparison with fault-free runs', () => {
     ]);
   });
 
+  it('ignores counters of attempts, but no other numbers', () => {
+    const run = (count: number) => [
+      object(
+        'a',
+        {
+          status: { reconcileCount: count, sync: { retries: count }, members: count },
+          spec: { retries: count },
+        },
+        { annotations: { 'example.com/attempts': String(count) } },
+      ),
+    ];
+    expect(symptoms([run(1), run(2)])).toEqual([
+      'spec.retries of ConfigMap default/a is "2", but "1" without faults',
+      'status.members of ConfigMap default/a is "2", but "1" without faults',
+    ]);
+  });
+
+  it('allows for the effects of a skipped change', () => {
+    const key = 'ConfigMap default/a';
+    const state = (fields: object) => ({
+      key,
+      fields,
+      isWritten: true,
+      isDerived: false,
+      isInstalled: false,
+    });
+    const checkpoint = (changes: number[], objects: object[], deletions: string[] = []) => ({
+      changes,
+      change: changes.at(-1),
+      objects,
+      deletions,
+      seen: [key],
+      pauseMillis: 0,
+    });
+    const first = checkpoint([1], [state({})]);
+    const runs = [[first, checkpoint([2], []), checkpoint([3], [state({ 'data.restartedAt': '<time>' })])]];
+    const typesOf = (...later: object[]) =>
+      compareCheckpoint([first, ...later], referenceOf(runs, learnNoise(runs))).map(({ type }) => type);
+    expect(typesOf(checkpoint([2, 3], [state({})], [key]))).toEqual([]);
+    expect(typesOf(runs[0][1], checkpoint([3], [state({})]))).toEqual(['differs']);
+    expect(typesOf(runs[0][1], checkpoint([3], [state({})], [key]))).toEqual(['wrongly-deleted']);
+  });
+
   it('does not print the data of a Secret', () => {
     const run = (key: string) => [object('a', { data: { key } }, {}, 'Secret')];
     expect(symptoms([run('b2xk'), run('bmV3')])).toEqual([
