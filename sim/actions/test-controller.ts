@@ -1,4 +1,5 @@
 import { err, ok } from '../../src/base/result.ts';
+import { defaultRestartBackoff } from '../../src/kubelet/container/restart-backoff.ts';
 import type { Change } from '../controller-test/controller-test.ts';
 import type { TestCluster } from '../controller-test/executor.ts';
 import { faultSchema, type Disruption } from '../controller-test/plan.ts';
@@ -88,6 +89,13 @@ export const testController: SimulatedAction = {
     return [];
   },
 };
+
+export function isControllerTest(timeline: readonly { readonly action: unknown }[]): boolean {
+  return timeline.some(({ action }) => action === testController);
+}
+
+/** A run kills the controller several times, and would otherwise spend minutes in CrashLoopBackOff. */
+export const controllerTestTiming = { restartBackoff: { ...defaultRestartBackoff, resetMillis: 1000 } };
 
 function clusterOf(guest: Guest, context: SimulationContext): TestCluster {
   const { api, state, task } = context;

@@ -45,7 +45,10 @@ const dataDirectory = '/var/lib/drydock/agent';
 const capacityDefault = { cpu: '4', memory: '8Gi', pods: '110', 'ephemeral-storage': '100Gi' };
 
 interface AgentHostOptions
-  extends Pick<AgentSettings, 'failover' | 'apiServers'>, Pick<ServerObservers, 'observeClient'> {
+  extends
+    Pick<AgentSettings, 'failover' | 'apiServers'>,
+    Pick<AgentAdapters, 'kubeletTiming'>,
+    Pick<ServerObservers, 'observeClient'> {
   readonly release: Release;
   readonly template: NodeTemplate | undefined;
   readonly containers: ClusterContainers;
@@ -57,6 +60,7 @@ export class AgentHost {
   readonly #world: World;
   readonly #observeClient: ServerObservers['observeClient'];
   readonly #template: NodeTemplate | undefined;
+  readonly #kubeletTiming: AgentAdapters['kubeletTiming'];
   readonly #containers: NodeContainers;
   readonly #images: SimulatedImages;
   readonly #certificates: SimulatedCertificates;
@@ -72,7 +76,7 @@ export class AgentHost {
   constructor(
     world: World,
     index: number,
-    { release, failover, apiServers, observeClient, template, containers }: AgentHostOptions,
+    { release, failover, apiServers, observeClient, template, containers, kubeletTiming }: AgentHostOptions,
   ) {
     const nodeName = `agent-${index + 1}`;
     const address = agentAddressOf(index, 0);
@@ -86,6 +90,7 @@ export class AgentHost {
     this.#world = world;
     this.#observeClient = observeClient;
     this.#template = template;
+    this.#kubeletTiming = kubeletTiming;
     this.#containers = new NodeContainers(world, this.host, containers, () => this.#address);
     this.#images = new SimulatedImages(this.#containers, () => world.now);
     this.#certificates = new SimulatedCertificates(template?.joined !== false, address);
@@ -156,6 +161,7 @@ export class AgentHost {
       observeProxy: (backend) => host.serviceRules.follow(backend),
       datagrams: differences.datagrams.value,
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
+      kubeletTiming: this.#kubeletTiming,
       opensTunnels: differences.tunnels.value,
       certificates: this.#certificates,
       agentId: () => host.name,

@@ -6,6 +6,7 @@ import { UserError } from '../../src/base/user-error.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { KubeletTiming } from '../../src/kubelet/kubelet-options.ts';
 import { serverCommitMillis } from '../../src/etcd/member/options.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { PolicySource } from '../../src/scheduler/framework.ts';
@@ -42,6 +43,8 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   readonly facts?: FactSink;
   /** Defaults to `differences.failover`. */
   readonly timing?: FailoverProfile;
+  /** Replaces parts of `timing`. */
+  readonly kubeletTiming?: Partial<KubeletTiming>;
   /** Defaults to `kube-default`. */
   readonly policy?: PolicySource;
 }
@@ -79,6 +82,7 @@ export class Cluster {
     const agent = {
       release: options.release,
       failover: this.#failover,
+      kubeletTiming: options.kubeletTiming,
       apiServers: apiAddressesFrom(this.servers, 0),
       observeClient,
       containers: new ClusterContainers(options.behaviours ?? [], options.facts, options.guests),

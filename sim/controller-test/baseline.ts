@@ -37,6 +37,11 @@ export class Baseline {
     return this.#reference;
   }
 
+  /** The fault-free runs of all changes, by seed. */
+  get records(): ReadonlyMap<number, RunRecord> {
+    return this.#records;
+  }
+
   get nodes(): number {
     return this.#nodes;
   }

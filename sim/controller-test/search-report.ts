@@ -27,10 +27,10 @@ export interface SearchReport {
   readonly nodes: number;
   readonly findings: readonly Finding[];
   readonly runs: Readonly<Record<Strategy | 'fault-free', number>>;
-  /** The runs in which a fault had no effect, or a change was impossible. */
-  readonly ineffectiveRuns: number;
-  /** The systematic plans that were not run. */
-  readonly skippedPlans: number;
+  /** The number of faults that took effect. Most runs have several. */
+  readonly injectedFaults: number;
+  /** The number of systematic faults that were not tried. */
+  readonly skippedFaults: number;
   /** The objects and fields that differ between fault-free runs. */
   readonly ignored: readonly string[];
   readonly notices: readonly string[];
@@ -55,13 +55,12 @@ export function findingLines(finding: Finding, changes: readonly string[]): read
   ];
 }
 
-export function summaryText({ findings, runs, ineffectiveRuns, nodes }: SearchReport): string {
+export function summaryText({ findings, runs, injectedFaults, nodes }: SearchReport): string {
   const counts = Object.entries(runs).filter(([, count]) => count > 0);
   const total = counts.reduce((sum, [, count]) => sum + count, 0);
   const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
   const details = counts.map(([name, count]) => `${count} ${name}`).join(', ');
-  const ineffective = ineffectiveRuns > 0 ? `; in ${ineffectiveRuns}, a fault had no effect` : '';
-  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} (${details}) on ${counted(nodes, 'node')}${ineffective}`;
+  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} (${details}) with ${counted(injectedFaults, 'fault')} on ${counted(nodes, 'node')}`;
 }
 
 /** Formats a report as JUnit XML: one test for the fault-free run, and one for each finding. */

@@ -1,15 +1,16 @@
 import { UserError } from '../../src/base/user-error.ts';
-import { Baseline, firstSeed, type RunSettings } from './baseline.ts';
+import { Baseline, type RunSettings } from './baseline.ts';
 import type { ControllerTest } from './controller-test.ts';
 import type { Executor } from './executor.ts';
 import { changeTitle, explainFault } from './explain.ts';
 import { randomFaults, systematicFaults, type Strategy } from './generate-plans.ts';
-import type { Plan } from './plan.ts';
+import { groupFaults } from './group-faults.ts';
+import { faultText, type Fault, type Plan } from './plan.ts';
 import { symptomsOf } from './run/run-plan.ts';
 import type { RunRecord, RunRequest } from './run/run-record.ts';
 import type { Finding, SearchReport } from './search-report.ts';
-import { shrinkFailure, type Failure } from './shrink-failure.ts';
-import { signatureOf } from './state/symptom.ts';
+import { shrinkFailure, withoutUnreached, type Failure } from './shrink-failure.ts';
+import { signatureOf, type Symptom } from './state/symptom.ts';
 
 export interface SearchOptions extends RunSettings {
   readonly strategies: readonly Strategy[];
@@ -24,8 +25,13 @@ export interface SearchOptions extends RunSettings {
   onProgress(text: string): void;
 }
 
-/** One plan in this many is random, so that a search that is cut short has some. */
-const randomEvery = 10;
+interface PlannedRun {
+  readonly strategy: Strategy;
+  readonly plan: Plan;
+}
+
+/** A random plan follows this many systematic ones, so that a search that is cut short has some. */
+const randomEvery = 8;
 const logLinesShownMax = 10;
 
 /** Searches for the bugs of one controller. */
@@ -40,8 +46,14 @@ export class Search {
   readonly #notices: string[];
   #first: RunRecord | undefined;
   #error: string | undefined;
-  #ineffectiveRuns = 0;
-  #skippedPlans = 0;
+  /** The signatures of the symptoms of fault-free runs. */
+  readonly #usual = new Set<string>();
+  /** The systematic faults that no run has reached yet. */
+  #untried = new Set<Fault>();
+  /** Those that had no effect after other faults, and so need a run of their own. */
+  readonly #displaced = new Set<Fault>();
+  readonly #effectiveTypes = new Set<Fault['fault']>();
+  #injectedFaults = 0;
 
   constructor(test: ControllerTest, executor: Executor, options: SearchOptions) {
     this.#test = test;
@@ -54,44 +66,22 @@ export class Search {
   async run(): Promise<SearchReport> {
     const first = await this.#runWithoutFaults();
     if (first === undefined) return this.#report();
-    const systematic = systematicFaults(first).filter(({ fault }) =>
-      this.#options.strategies.includes(fault as Strategy),
+    const { strategies, seeds } = this.#options;
+    this.#untried = new Set(
+      systematicFaults(first).filter(({ fault }) => strategies.includes(fault as Strategy)),
     );
-    this.#skippedPlans = systematic.length;
-    this.#options.onProgress(`the fault-free run gives ${systematic.length} systematic plans`);
-    // Results are handled in the order of the plans, so that the report does not depend on the machine.
-    const started: { strategy: Strategy; plan: Plan; record: Promise<RunRecord> }[] = [];
-    const plans = this.#plans(first, systematic);
-    let staleRuns = 0;
-    while (!(this.#options.failFast && this.#findings.size > 0)) {
-      while (started.length < 2 * this.#executor.concurrency - 1 && !this.#options.isOver()) {
-        const { done, value } = plans.next();
-        if (done === true) break;
-        const record = this.#executor.run(this.#baseline.requestOf(value.plan));
-        // It is awaited later, or never if the search stops.
-        record.catch(() => {});
-        started.push({ ...value, record });
-      }
-      const next = started.shift();
-      if (next === undefined) break;
-      const { strategy, plan } = next;
-      const record = await next.record;
-      this.#runs[strategy]++;
-      if (strategy !== 'random') this.#skippedPlans--;
-      if (strategy === 'stale' && record.isEffective) staleRuns++;
-      await this.#examine(plan, record);
-      const total = Object.values(this.#runs).reduce((sum, count) => sum + count);
-      this.#options.onProgress(
-        `${total} runs, ${this.#skippedPlans} systematic plans left, ${this.#findings.size} findings`,
-      );
-    }
-    if (this.#runs.stale > 0 && staleRuns === 0)
+    this.#options.onProgress(`the fault-free run gives ${this.#untried.size} systematic faults`);
+    const random = this.#randomRuns(first, strategies.includes('random') ? seeds : []);
+    // A run ends at its first difference, which leaves its later faults for another round.
+    while (this.#untried.size > 0 && !this.#isDone()) await this.#runAll(this.#systematicRuns(random));
+    await this.#runAll(random);
+    if (this.#runs.stale > 0 && !this.#effectiveTypes.has('stale'))
       this.#notices.push(
         'a stale API server had no effect, because the controller only makes consistent reads',
       );
-    if (this.#skippedPlans > 0 && this.#options.isOver())
+    if (this.#untried.size > 0 && this.#options.isOver())
       this.#notices.push(
-        `the time ran out before ${this.#skippedPlans} systematic plans; raise --minutes to run them`,
+        `the time ran out before ${this.#untried.size} systematic faults; raise --minutes to try them`,
       );
     return this.#report();
   }
@@ -120,7 +110,11 @@ export class Search {
     const symptoms = symptomsOf(record, request);
     if (symptoms.length > 0) this.#addFinding({ plan, record, symptoms });
     else if (record.error !== undefined) this.#error = record.error;
-    else if (!record.isEffective) this.#ineffectiveRuns++;
+    else if (record.ineffective.length > 0)
+      this.#notices.push(
+        `no effect: ${record.ineffective.map((i) => faultText(plan.faults[i]!)).join(', ')}`,
+      );
+    this.#injectedFaults += plan.faults.length - record.ineffective.length;
     return this.#report();
   }
 
@@ -142,48 +136,109 @@ export class Search {
       .flatMap(({ objects }) => objects)
       .find(({ fields }) => 'metadata.deletionTimestamp' in fields);
     if (stuck !== undefined) this.#notices.push(`even without faults, ${stuck.key} stays terminating`);
-    if (first.symptoms.length > 0)
-      this.#addFinding({
-        plan: this.#baseline.planOf([], firstSeed),
-        record: first,
-        symptoms: first.symptoms,
-      });
+    this.#addFaultFreeFindings();
     if (first.checkpoints.length < this.#test.changes.length) return undefined;
     await this.#baseline.calibrate();
+    this.#addFaultFreeFindings();
     return first;
   }
 
-  *#plans(first: RunRecord, systematic: Plan['faults']): Generator<{ strategy: Strategy; plan: Plan }, void> {
-    const { strategies, seeds } = this.#options;
-    const left = (strategies.includes('random') ? seeds : [])[Symbol.iterator]();
-    for (let i = 0; ; i++) {
-      const fault = systematic[i];
-      if (fault !== undefined)
-        yield { strategy: fault.fault as Strategy, plan: this.#baseline.planOf([fault]) };
-      if (fault !== undefined && (i + 1) % randomEvery !== 0) continue;
-      const { done, value: seed } = left.next();
-      if (done !== true)
-        yield {
-          strategy: 'random',
-          plan: this.#baseline.planOf(randomFaults(first, seed, this.#executor.isSimulated), seed),
-        };
-      else if (fault === undefined) return;
+  #addFaultFreeFindings(): void {
+    for (const [seed, record] of this.#baseline.records) {
+      const symptoms = record.symptoms.filter((one) => !this.#usual.has(signatureOf(one)));
+      for (const symptom of symptoms) this.#usual.add(signatureOf(symptom));
+      if (symptoms.length > 0)
+        this.#addFinding(withoutUnreached({ plan: this.#baseline.planOf([], seed), record, symptoms }));
     }
+  }
+
+  *#randomRuns(first: RunRecord, seeds: Iterable<number>): Iterator<PlannedRun, void> {
+    for (const seed of seeds) {
+      const faults = randomFaults(first, seed, this.#executor.isSimulated);
+      yield { strategy: 'random', plan: this.#baseline.planOf(faults, seed) };
+    }
+  }
+
+  *#systematicRuns(random: Iterator<PlannedRun, void>): Iterator<PlannedRun, void> {
+    const untried = [...this.#untried];
+    const groups = [
+      ...groupFaults(untried.filter((fault) => !this.#displaced.has(fault))),
+      ...untried.filter((fault) => this.#displaced.has(fault)).map((fault) => [fault]),
+    ];
+    for (const [i, faults] of groups.entries()) {
+      yield { strategy: faults[0]!.fault as Strategy, plan: this.#baseline.planOf(faults) };
+      if ((i + 1) % randomEvery !== 0) continue;
+      const { done, value } = random.next();
+      if (done !== true) yield value;
+    }
+  }
+
+  get #hasFailedFast(): boolean {
+    return this.#options.failFast && this.#findings.size > 0;
+  }
+
+  #isDone(): boolean {
+    return this.#hasFailedFast || this.#options.isOver();
+  }
+
+  /** Results are handled in the order of the plans, so that the report does not depend on the machine. */
+  async #runAll(runs: Iterator<PlannedRun, void>): Promise<void> {
+    const started: (PlannedRun & { readonly record: Promise<RunRecord> })[] = [];
+    while (!this.#hasFailedFast) {
+      while (started.length < 2 * this.#executor.concurrency - 1 && !this.#options.isOver()) {
+        const { done, value } = runs.next();
+        if (done === true) break;
+        const record = this.#executor.run(this.#baseline.requestOf(value.plan));
+        // It is awaited later, or never if the search stops.
+        record.catch(() => {});
+        started.push({ ...value, record });
+      }
+      const next = started.shift();
+      if (next === undefined) return;
+      const record = await next.record;
+      this.#count(next, record);
+      await this.#examine(next.plan, record);
+      const total = Object.values(this.#runs).reduce((sum, count) => sum + count);
+      this.#options.onProgress(
+        `${total} runs, ${this.#untried.size} systematic faults left, ${this.#findings.size} findings`,
+      );
+    }
+  }
+
+  #count({ strategy, plan }: PlannedRun, record: RunRecord): void {
+    this.#runs[strategy]++;
+    const hasEndedEarly = record.error !== undefined || this.#newSymptomsOf(plan, record).length > 0;
+    for (const [i, fault] of plan.faults.entries()) {
+      if (!record.ineffective.includes(i)) {
+        this.#injectedFaults++;
+        this.#effectiveTypes.add(fault.fault);
+      } else if (i > 0 && strategy !== 'random') {
+        if (hasEndedEarly) continue;
+        // An earlier fault can change which writes and events occur, but not which reads accept stale data.
+        if (fault.fault !== 'stale') {
+          this.#displaced.add(fault);
+          continue;
+        }
+      }
+      this.#untried.delete(fault);
+    }
+  }
+
+  /** A panic of a fault-free run may be in every run, and must not hide the other symptoms. */
+  #newSymptomsOf(plan: Plan, record: RunRecord): readonly Symptom[] {
+    return symptomsOf(record, this.#baseline.requestOf(plan)).filter(
+      (one) => !this.#usual.has(signatureOf(one)),
+    );
   }
 
   async #examine(plan: Plan, record: RunRecord): Promise<void> {
     const baseline = this.#baseline;
-    // A panic of the fault-free run is in every run, and must not hide the other symptoms.
-    const usual = new Set(this.#first!.symptoms.map(signatureOf));
-    const symptomsNow = () =>
-      symptomsOf(record, baseline.requestOf(plan)).filter((one) => !usual.has(signatureOf(one)));
-    let symptoms = symptomsNow();
-    if (symptoms[0] === undefined && (!record.isEffective || record.error !== undefined))
-      this.#ineffectiveRuns++;
+    let symptoms = this.#newSymptomsOf(plan, record);
     if (symptoms[0] === undefined) return;
     if (!this.#findings.has(signatureOf(symptoms[0]))) {
       await baseline.confirm(plan.seed);
-      symptoms = symptomsNow();
+      this.#addFaultFreeFindings();
+      symptoms = this.#newSymptomsOf(plan, record);
     }
     if (symptoms[0] === undefined) return;
     const known = this.#findings.get(signatureOf(symptoms[0]));
@@ -220,7 +275,10 @@ export class Search {
 
   #report(): SearchReport {
     const findings = [...this.#findings.values()];
-    const { masks = [], counts = [], fields = {} } = this.#baseline.reference?.noise ?? {};
+    const { noise, states = [] } = this.#baseline.reference ?? {};
+    const { masks = [], counts = [], fields = {} } = noise ?? {};
+    const isCompared = (key: string): boolean =>
+      states.some(({ objects }) => objects[key]?.isDerived === false);
     return {
       verdict: this.#error !== undefined ? 'error' : findings.length > 0 ? 'failed' : 'passed',
       ...(this.#error !== undefined && { error: this.#error }),
@@ -229,10 +287,10 @@ export class Search {
       nodes: this.#baseline.nodes,
       findings,
       runs: { 'fault-free': this.#baseline.runs, ...this.#runs },
-      ineffectiveRuns: this.#ineffectiveRuns,
-      skippedPlans: this.#skippedPlans,
+      injectedFaults: this.#injectedFaults,
+      skippedFaults: this.#untried.size,
       ignored: [
-        ...masks.map((mask) => `the name of ${mask}`),
+        ...masks.filter(isCompared).map((mask) => `the name of ${mask}`),
         ...counts.map((key) => `the existence of ${key}`),
         ...Object.entries(fields).flatMap(([key, paths]) => paths.map((path) => `${path} of ${key}`)),
       ],

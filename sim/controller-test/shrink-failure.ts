@@ -34,6 +34,9 @@ export async function shrinkFailure(
     if (symptoms[0] !== undefined && signatureOf(symptoms[0]) === signature)
       best = withoutUnreached({ plan, record, symptoms });
   };
+  // A run ends at its first difference, so the latest fault is the most likely cause.
+  const latest = failure.plan.faults.findLast((_, i) => !failure.record.ineffective.includes(i));
+  if (latest !== undefined && best.plan.faults.length > 1) await attempt({ ...best.plan, faults: [latest] });
   for (const fault of best.plan.faults) {
     if (best.plan.faults.length > 1)
       await attempt({ ...best.plan, faults: best.plan.faults.filter((one) => one !== fault) });
@@ -50,7 +53,7 @@ export async function shrinkFailure(
 }
 
 /** What comes after the end of a run has no influence on it. */
-function withoutUnreached({ plan, record, symptoms }: Failure): Failure {
+export function withoutUnreached({ plan, record, symptoms }: Failure): Failure {
   const isReached = (change: number): boolean => change <= Math.max(1, record.change);
   const faults = plan.faults.filter((fault) => changesOf(fault).every(isReached));
   return { plan: { ...plan, changes: plan.changes.filter(isReached), faults }, record, symptoms };

@@ -36,7 +36,7 @@ export async function simulateRequest(
   return {
     symptoms: [{ type: checker === 'controller-spin' ? 'never-settles' : 'panic', message }],
     change: request.plan.changes.at(-1) ?? 0,
-    isEffective: true,
+    ineffective: [],
     events: [],
     checkpoints: [],
     watched: [],

@@ -11,3 +11,10 @@ export function tuneEngineForSweeps(): void {
   // A sweep has one worker per core, so helper threads would only wait for each other.
   setFlagsFromString('--no-parallel-scavenge');
 }
+
+/** Tunes V8 for a controller test, which often ends after a few dozen runs. */
+export function tuneEngineForControllerTests(): void {
+  tuneEngineForSweeps();
+  // With the default budget of 1.8 million, optimizing a Go program costs more than the first five runs together.
+  setFlagsFromString('--wasm-tiering-budget=100000000');
+}

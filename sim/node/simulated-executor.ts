@@ -7,7 +7,7 @@ import type { ControllerTest } from '../controller-test/controller-test.ts';
 import type { Executor } from '../controller-test/executor.ts';
 import type { RunRecord, RunRequest } from '../controller-test/run/run-record.ts';
 import { loadTestScenario } from './controller-simulation.ts';
-import { tuneEngineForSweeps } from './engine-tuning.ts';
+import { tuneEngineForControllerTests } from './engine-tuning.ts';
 
 export interface WorkerRequest {
   readonly request: RunRequest;
@@ -35,7 +35,7 @@ export class SimulatedExecutor implements Executor {
   /** Builds the program, so that the workers inherit it. @throws UserError */
   constructor(test: ControllerTest, concurrency: number) {
     loadTestScenario(test, 1);
-    tuneEngineForSweeps();
+    tuneEngineForControllerTests();
     this.#test = test;
     this.concurrency = concurrency;
   }

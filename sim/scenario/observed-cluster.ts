@@ -1,4 +1,5 @@
 import type { PolicySource } from '../../src/scheduler/framework.ts';
+import { controllerTestTiming, isControllerTest } from '../actions/test-controller.ts';
 import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
@@ -26,6 +27,7 @@ export function createObservedCluster(
   return new Cluster(world, {
     ...scenario.cluster,
     ...(policy !== undefined && { policy }),
+    ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),
     grpc: needsGrpc(scenario.workload),
     facts: bus,
     guests,

@@ -1,6 +1,6 @@
 import { must } from '../../src/base/assert.ts';
 import { perturbationActions } from '../actions/registry.ts';
-import { testController } from '../actions/test-controller.ts';
+import { isControllerTest } from '../actions/test-controller.ts';
 import { RunExpectations } from '../assertions/run-expectations.ts';
 import { ServiceClients } from '../availability/service-clients.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
@@ -130,8 +130,8 @@ class Simulation {
     }
     this.#expectations = new RunExpectations(scenario, this.world, () => this.#cluster);
     // The search has its own checks, and must not end because the user's controller breaks a rule of ours.
-    const isControllerTest = scenario.timeline.some(({ action }) => action === testController);
-    const defaults = scenario.cluster.agents === undefined || isControllerTest ? [] : clusterCheckers;
+    const defaults =
+      scenario.cluster.agents === undefined || isControllerTest(scenario.timeline) ? [] : clusterCheckers;
     const model = { hasOwnSchedulingRules: scenario.cluster.policy?.hasOwnRules === true };
     this.#checkers = [
       ...[...new Set([...scenario.expect.always, ...defaults])].map((name) => checkers[name](model)),

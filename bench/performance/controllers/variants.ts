@@ -25,8 +25,10 @@ export const testArguments = 'sim test ./manifests --controller ./cmd/manager --
   ' ',
 );
 
+export const exampleDirectory = join(packageDirectory, 'examples/go-operator');
+
 export function writeVariants(directory: string): void {
-  cpSync(join(packageDirectory, 'examples/go-operator'), directory, { recursive: true });
+  cpSync(exampleDirectory, directory, { recursive: true });
   cpSync(
     join(packageDirectory, 'bench/performance/controllers/bugs.go'),
     join(directory, 'internal/controller/bugs.go'),

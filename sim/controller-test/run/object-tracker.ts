@@ -85,7 +85,17 @@ export class ObjectTracker {
     this.#pointCounts.set(`${change} ${verb} ${kind}`, count);
     const atMillis = this.#clock.monotonicMillis();
     const point = `${verb} ${kind} ${count}`;
-    const event = { change, point, verb, kind, namespace, name, revision, atMillis, isByController: false };
+    const event: ObjectEvent = {
+      change,
+      point,
+      verb,
+      kind,
+      namespace,
+      name,
+      revision,
+      atMillis,
+      isByController: false,
+    };
     const entry = previous ?? {
       object,
       fields: undefined,
@@ -105,8 +115,13 @@ export class ObjectTracker {
     }
     this.changedAtMillis = atMillis;
     const isCompared = !isDerived(entry) && !this.#rules.ignores(kind, name);
-    if (isCompared && (isRemoval || before === undefined || !equalJson(before, this.#fieldsOf(entry))))
-      this.activeAtMillis = atMillis;
+    if (isCompared) {
+      const after = before && this.#fieldsOf(entry);
+      const field =
+        after && Object.keys({ ...before, ...after }).find((path) => before[path] !== after[path]);
+      if (field !== undefined) event.field = field;
+      if (isRemoval || before === undefined || field !== undefined) this.activeAtMillis = atMillis;
+    }
     return { event, object, resource: this.#resources.get(type) ?? '' };
   }
 

@@ -20,6 +20,8 @@ const startMillisMax = 60_000;
 const staleMillisMax = 30_000;
 /** The controller is taken to crash in a loop after this many exits at its start. */
 const startExitsMax = 3;
+/** The same during one change, not counting the exits while a fault lasts. */
+const changeExitsMax = 5;
 /** A hot loop is cut short, because it would take too long to simulate until the deadline. */
 const hotLoop = { requests: 1000, millis: 50_000, eventsPerChange: 5000 };
 
@@ -96,7 +98,7 @@ class PlanRun {
       symptoms: [...controller.panics, ...unsettled],
       change: objects.change,
       ...(error !== undefined && { error }),
-      isEffective: faults.effective.size === this.#request.plan.faults.length,
+      ineffective: this.#request.plan.faults.flatMap((fault, i) => (faults.effective.has(fault) ? [] : i)),
       watched: [...faults.informers.watched].flatMap((resource) => objects.kindOf(resource) ?? []),
       denials: [...controller.denials],
       exits: [...controller.exits],
@@ -166,7 +168,7 @@ class PlanRun {
     const enoughMillis = this.#quietMillisOf(this.#unchecked.length > 0 ? this.#unchecked : [objects.change]);
     const [startedAt, eventsBefore] = [this.#now, objects.events.length];
     let [quietSince, requestsBefore, pauseMillis] = [startedAt, controller.requests, 0];
-    let [isOvertaking, comparedAt] = [false, -1];
+    let [isOvertaking, comparedAt, exitsBefore] = [false, -1, controller.exits.length];
     for (;;) {
       if (faults.wantsNextChange) {
         isOvertaking = next !== undefined;
@@ -185,7 +187,10 @@ class PlanRun {
       }
       const quietMillis = now - quietSince;
       const requests = controller.requests - requestsBefore;
-      if (requests >= hotLoop.requests && quietMillis < hotLoop.millis)
+      if (faults.isActive) exitsBefore = controller.exits.length;
+      if (controller.exits.length - exitsBefore >= changeExitsMax)
+        this.#unsettled = `it keeps exiting with code ${controller.exits.at(-1)}`;
+      else if (requests >= hotLoop.requests && quietMillis < hotLoop.millis)
         this.#unsettled = `it sent over ${hotLoop.requests} requests in ${Math.ceil(quietMillis / 1000)} s without changing anything that matters`;
       else if (
         quietSince - startedAt > waitMillis ||
@@ -238,8 +243,11 @@ class PlanRun {
     const seconds = Math.round(millis / 1000);
     if (!this.#controller.isWorking) return `it has not resumed its work after ${seconds} s`;
     const recent = this.#objects.events.slice(-20);
-    const last = recent.findLast(({ isByController }) => isByController) ?? recent.at(-1);
-    return `${last?.kind} ${last?.name} still changes after ${seconds} s`;
+    const writes = recent.filter(({ isByController }) => isByController);
+    const last = writes.findLast(({ field }) => field !== undefined) ?? writes.at(-1) ?? recent.at(-1);
+    const text = `${last?.kind} ${last?.name} still changes after ${seconds} s`;
+    if (last?.field === undefined) return text;
+    return `${last.field} of ${text}; if that is intended, add --ignore '${last.kind}:${last.field}'`;
   }
 
   async #restartStale(fault: Fault & { readonly fault: 'stale' }): Promise<void> {

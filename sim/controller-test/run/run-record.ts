@@ -34,6 +34,8 @@ export interface ObjectEvent {
   readonly revision: number;
   readonly atMillis: number;
   isByController: boolean;
+  /** The first compared field that an update has changed. */
+  field?: string;
 }
 
 export interface RunRecord {
@@ -45,8 +47,8 @@ export interface RunRecord {
   readonly change: number;
   /** Why the run ended without a result: the controller did not start, or a change was impossible. */
   readonly error?: string;
-  /** Whether every fault of the plan took effect. */
-  readonly isEffective: boolean;
+  /** The indexes of the plan's faults that did not take effect. */
+  readonly ineffective: readonly number[];
   /** The kinds that the controller watches. */
   readonly watched: readonly string[];
   /** The API server's distinct messages about requests that RBAC denied. */

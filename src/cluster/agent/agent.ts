@@ -8,7 +8,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { runTogether } from '../../client/run-together.ts';
 import { defaultEvictionThresholds, sharedEvictionThresholds } from '../../kubelet/eviction/eviction.ts';
-import type { KubeletOptions } from '../../kubelet/kubelet-options.ts';
+import type { KubeletOptions, KubeletTiming } from '../../kubelet/kubelet-options.ts';
 import { Kubelet } from '../../kubelet/kubelet.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { runContained } from '../../platform/containment.ts';
@@ -43,6 +43,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     KubeletOptions,
     'capacity' | 'nodeInfo' | 'machineUsage' | 'isMachineStopping' | 'memoryDirectory'
   >;
+  /** Replaces parts of the failover profile's timing. */
+  readonly kubeletTiming?: Partial<KubeletTiming> | undefined;
   /** Whether to open tunnels through which API servers can reach the kubelet. */
   readonly opensTunnels: boolean;
   /** Returns the ID with which the agent claims its Node. It must survive restarts. */
@@ -195,7 +197,7 @@ async function runNode(
     reserved: settings.reserved,
     eviction: { ...eviction, hard: { ...thresholds, ...eviction?.hard } },
     staticPods: { directory: `${dataDirectory}/manifests`, check: adapters.checkStaticPod },
-    timing: timingOf[settings.failover].kubelet,
+    timing: { ...timingOf[settings.failover].kubelet, ...adapters.kubeletTiming },
     // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
     serviceAddress: network.pods === undefined ? relayAddress : (clusterIP) => clusterIP,
     // Containers with their own network namespace cannot reach the node's loopback.

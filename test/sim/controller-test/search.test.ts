@@ -27,6 +27,23 @@ describe('the controller search', { timeout: 300_000 }, () => {
     expect(searchJunit(report)).toContain('failures="1" errors="0"');
   });
 
+  it('tries the faults that follow a finding in its run', requires('thorough'), async () => {
+    const script = operator(async (api) => {
+      const size = api.cache.get('app')?.data.size;
+      if (size === undefined || api.cache.has(`size-${size}`)) return;
+      await api.create(`size-${size}`);
+      await (size === '2' ? api.create('scratch') : api.delete('scratch'));
+    });
+    const report = await searchOf(script, [create, shrink], { strategies: ['crash'], failFast: false }).run();
+    expect(report).toMatchObject({
+      skippedFaults: 0,
+      findings: [
+        { type: 'missing', plan: { faults: [{ change: 1 }] } },
+        { type: 'leaked', plan: { faults: [{ change: 2 }] } },
+      ],
+    });
+  });
+
   it('finds a deletion on a stale view, although the object is created again', async () => {
     const script = operator((api) => syncParts(api, api.cache.get('app')));
     const { findings } = await searchOf(script, [create, shrink, create], { strategies: ['stale'] }).run();
@@ -82,6 +99,6 @@ describe('the controller search', { timeout: 300_000 }, () => {
   it('reports nothing on a correct controller', requires('thorough'), async () => {
     const options = { strategies: ['crash', 'stale', 'hide', 'interrupt', 'random'], seeds: [1, 2, 3, 4, 5] };
     const report = await searchOf(correct, [create, shrink, create], options).run();
-    expect(report).toMatchObject({ verdict: 'passed', skippedPlans: 0, runs: { crash: 4, random: 5 } });
+    expect(report).toMatchObject({ verdict: 'passed', skippedFaults: 0, runs: { crash: 2, random: 5 } });
   });
 });
