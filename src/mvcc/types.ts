@@ -4,6 +4,9 @@ import type { Brand } from '../base/brand.ts';
 /** The store's main revision. It starts at 1 and increases with each transaction that changes something. */
 export type Revision = Brand<number, 'Revision'>;
 
+/** The largest revision that a store can hold. The key index needs one more bit of a safe integer. */
+export const revisionMax = 2 ** 52 - 1;
+
 export function revision(value: number): Revision {
   assert(Number.isSafeInteger(value) && value >= 0, () => `invalid revision ${value}`);
   return value as Revision;

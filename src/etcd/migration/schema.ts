@@ -4,9 +4,10 @@
  */
 
 import { putUint64 } from '../../base/bytes.ts';
-import { viewOf } from '../bbolt/layout.ts';
 import type { Change } from '../../mvcc/key-index.ts';
 import { revisionMarks } from '../../mvcc/revision-marks.ts';
+import { revisionMax } from '../../mvcc/types.ts';
+import { viewOf } from '../bbolt/layout.ts';
 
 /** etcd's buckets, in the order of their names. */
 export const bucketNames = [
@@ -50,7 +51,7 @@ export function decodeRevisionKey(key: Uint8Array): (Change & { readonly tombsto
   if ((key.length !== revisionKeyBytes && !tombstone) || key[8] !== separator) return undefined;
   const main = uint64At(key, 0);
   const sub = uint64At(key, 9);
-  return Number.isSafeInteger(main) && sub < 2 ** 32 ? { main, sub, tombstone } : undefined;
+  return main <= revisionMax && sub < 2 ** 32 ? { main, sub, tombstone } : undefined;
 }
 
 export function encodeUint64(value: number | bigint): Uint8Array {

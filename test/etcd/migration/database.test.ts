@@ -134,7 +134,7 @@ describe('a database of etcd', () => {
       'the record of revision 2 is invalid',
       { key: [[encodeRevisionKey(2, 0, true), put(2, 'a')[1]]], meta: [] },
     ],
-    ['a revision is invalid', { key: [put(2 ** 53, 'a')], meta: [] }],
+    ['a revision is invalid', { key: [put(2 ** 52, 'a')], meta: [] }],
     ['the user root is missing', { key: [], meta: [], auth: [text('authEnabled', '\x01')] }],
   ])('is rejected: %s', (message, buckets) => {
     expect(() => imported(boltFile(buckets))).toThrow(message);
