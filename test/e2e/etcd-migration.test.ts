@@ -264,6 +264,7 @@ describe('the data of etcd', { ...requires('etcd', 'etcdctl', 'etcdutl'), timeou
     await expectRejected('has no SHA-256 at its end', 'cut.db');
     await expectRejected('corrupt or truncated (it has 40960 of', 'cut.db', '--skip-hash-check');
     await expectRejected('--bump-revision requires --mark-compacted', 'etcd.db', '--bump-revision=1');
+    await expectRejected('must not exceed', 'etcd.db', `--bump-revision=${2 ** 51}`, '--mark-compacted');
   });
 
   it('is imported from the directory of a killed etcd, with the writes that only its log has', async () => {
@@ -287,5 +288,17 @@ describe('the data of etcd', { ...requires('etcd', 'etcdctl', 'etcdutl'), timeou
     ).toMatch(/Applied \d+ requests from etcd's log/);
     expect(filesOf(path('etcd'))).toEqual(before);
     expect(await readState(await start('drydock', 'imported', ...directories.slice(2)))).toEqual(written);
+  });
+
+  it('is not imported if only its log has a write that not every release of etcd permits', async () => {
+    renameSync(path('etcd-wal'), path('etcd/member/wal'));
+    await etcd.start();
+    const alice = await eventually('the login', () => login(etcd, 'alice'));
+    // The lease has a key that alice may not write. Whether etcd checks that depends on its release.
+    const put = { key: base64('key/1'), lease: leases[0] };
+    await alice('kv/txn', { success: [{ request_put: put }] }).catch(() => {});
+    await etcd.stop('SIGKILL');
+    copyFileSync(path('empty.db'), path('etcd/member/snap/db'));
+    await expectRejected('a transaction of the user "alice" that only some releases', 'etcd');
   });
 });

@@ -32,6 +32,8 @@ export interface RestoreSource {
   readonly batches: AsyncIterable<readonly SnapshotEntry[]> | Iterable<readonly SnapshotEntry[]>;
   /** The requests to apply after the snapshot. Changes of the cluster among them are ignored. */
   readonly requests?: readonly LoggedRequest[];
+  /** Called before each of `requests` is applied. It throws to end the restore. */
+  readonly checkRequest?: (logged: LoggedRequest, state: StateMachine) => void;
   /** The IDs of the clusters that the new one replaces. Their members are stopped if they connect. */
   readonly replacedClusters?: readonly string[];
   /** Changes the restored keys. */
@@ -86,8 +88,11 @@ export async function restoreDataDirectory(
     }
     writeApplied(backend, applied);
     const state = new StateMachine(backend);
-    for (const { request, auth } of source.requests ?? [])
-      if (!oldClusterRequests.has(request.type)) apply(state, request, auth, applied);
+    for (const logged of source.requests ?? []) {
+      if (oldClusterRequests.has(logged.request.type)) continue;
+      source.checkRequest?.(logged, state);
+      apply(state, logged.request, logged.auth, applied);
+    }
     // Alarms are dropped only now, because they decide whether the log's writes take effect.
     const alarms = [...backend.values(alarmPrefix)];
     for (const [alarm] of alarms) backend.setValue(alarm, undefined);

@@ -6,16 +6,18 @@ import { join } from 'node:path';
 import { AssertionError } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ClusterConfig } from '../../etcd/membership/cluster.ts';
+import { isAmbiguous } from '../../etcd/migration/ambiguous-requests.ts';
 import { findEtcdData } from '../../etcd/storage/foreign-data.ts';
-import { restoreDataDirectory } from '../../etcd/storage/restore.ts';
+import { restoreDataDirectory, type RestoreSource } from '../../etcd/storage/restore.ts';
+import { revisionMax } from '../../mvcc/types.ts';
 import { LmdbBackends } from '../../platform/os/disk/lmdb-backend.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { findMemberDirectory, readEtcdDirectory, type EtcdState } from './etcd-directory.ts';
 import { readEntries, verifySnapshot } from './snapshot-reader.ts';
 
-/** Revisions must stay below 2^53. This leaves half of them for later writes. */
-const bumpedRevisionMax = 2 ** 52;
+/** Leaves half of all revisions for later writes. */
+const bumpedRevisionMax = Math.ceil(revisionMax / 2);
 
 export interface RestoreMemberOptions {
   readonly directory: string;
@@ -52,11 +54,17 @@ export async function restoreMember(
       `invalid --bump-revision "${bumpBy}": the revision must not exceed ${bumpedRevisionMax}`,
     );
   };
+  const checkRequest: RestoreSource['checkRequest'] = (logged, { auth, store }) => {
+    if (!isAmbiguous(logged, auth, store)) return;
+    throw new UserError(
+      `cannot import ${source}: its log has a transaction of the user ${JSON.stringify(logged.auth?.username ?? '')} that only some releases of etcd permit, so its outcome is unknown. Start etcd on this directory, stop it with SIGTERM, and import it again`,
+    );
+  };
   try {
     const { records } = await restoreDataDirectory(
       platform,
       new LmdbBackends(),
-      { batches: readEntries(state.snapshot), requests: state.requests },
+      { batches: readEntries(state.snapshot), requests: state.requests, checkRequest },
       { directory, walDirectory, name, cluster, ...(bumpBy > 0 && { bump, marksBump: true }) },
     );
     return { records, notes: notesOn(state) };
