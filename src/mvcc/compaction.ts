@@ -29,6 +29,11 @@ export function skipTo(backend: Backend, revision: number): void {
   backend.commit();
 }
 
+/** Reports whether `backend` has a compaction whose records are not all deleted yet. */
+export function hasUnfinishedCompaction(backend: Backend): boolean {
+  return readMark(backend, revisionMarks.finished) < readMark(backend, revisionMarks.scheduled);
+}
+
 /**
  * Discards old revisions. `schedule` takes effect for reads immediately. `scrub` then deletes the unreachable
  * records in batches, and resumes after a restart.

@@ -6,15 +6,12 @@ import type { LocalState } from './local-state.ts';
 
 /**
  * Returns the backend's free pages to the file system, while the member keeps serving. It first completes the
- * last compaction, which may be in progress or have been interrupted by a restart.
+ * last compaction.
  *
  * @throws EtcdError
  */
 export async function defragmentBackend(lifecycle: Lifecycle, state: LocalState): Promise<void> {
-  if (state.machine.backend.rewrite !== undefined) {
-    state.history.scrub();
-    await state.history.scrubbed();
-  }
+  if (state.machine.backend.rewrite !== undefined) await state.history.scrubbed();
   const { backend } = state.machine;
   try {
     await (backend.rewrite?.() ?? backend.flush());

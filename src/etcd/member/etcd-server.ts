@@ -35,6 +35,8 @@ export interface EtcdServer {
   readonly applied: Index;
   /** A learner serves only Status, serializable Range and Snapshot. */
   readonly learner: boolean;
+  /** Whether a leader's snapshot is replacing the store. Its backend may then be closed, so only `read` is safe. */
+  readonly installing: boolean;
 
   /**
    * Proposes a request and resolves once it has been applied locally. If `encoded` is given, it is the

@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../../base/deferred.ts';
+import { hasUnfinishedCompaction } from '../../mvcc/compaction.ts';
 import type { Revision } from '../../mvcc/types.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { fromMvccError } from '../errors.ts';
@@ -37,18 +38,28 @@ export class HistoryTasks {
     return this.#scrubbing ?? Promise.resolve();
   }
 
+  /** Pauses scrubbing until `resume`, because the backend is about to close. */
   suspend(): void {
     if (!this.#stopped) this.#resumed ??= deferred();
   }
 
+  /**
+   * Starts work on a state machine that was just loaded. It has an unfinished compaction if a crash interrupted
+   * one, or if it comes from a snapshot that was taken during one.
+   */
   resume(): void {
-    this.#resumed?.resolve();
-    this.#resumed = undefined;
+    this.#wake();
+    if (hasUnfinishedCompaction(this.#state().backend)) this.scrub();
   }
 
   stop(): void {
     this.#stopped = true;
-    this.resume();
+    this.#wake();
+  }
+
+  #wake(): void {
+    this.#resumed?.resolve();
+    this.#resumed = undefined;
   }
 
   async #scrubAll(): Promise<void> {

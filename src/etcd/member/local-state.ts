@@ -59,9 +59,10 @@ export class LocalState {
     return backend;
   }
 
-  /** Closes the backend before `replace`. Sliced reads and scrubbing wait until then. */
+  /** Closes the backend before `replace`. Sliced reads, unsynced watches and scrubbing wait until then. */
   closeForReplacement(): Promise<void> {
     this.reads.suspend();
+    this.watches.suspend();
     this.history.suspend();
     return this.#machine.backend.close();
   }

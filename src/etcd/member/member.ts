@@ -112,6 +112,7 @@ export class Member implements EtcdServer {
       cutBytes: startup.cutBytes,
     });
     member.#transport.updatePeers();
+    member.#state.history.resume();
     member.#raft.start();
     member.#transport.announce();
     member.published = publish(member, resolved.advertiseClientUrls, () => member.#lifecycle.stopped);

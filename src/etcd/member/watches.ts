@@ -22,6 +22,7 @@ export class MemberWatches {
   #progressRevision = Infinity;
   #store: Store;
   #catchingUp = false;
+  #isSuspended = false;
   /** The reason for closing, once the member has stopped. */
   #closed: string | undefined;
   readonly #owner: MemberWatchOwner = {
@@ -53,10 +54,16 @@ export class MemberWatches {
     return watch;
   }
 
+  /** Stops reading the backend until `move`, because it is about to close. */
+  suspend(): void {
+    this.#isSuspended = true;
+  }
+
   /** Moves the watches to a newer store. They resume from their current revisions. */
   move(store: Store): void {
     store.adoptWatchers(this.#store);
     this.#store = store;
+    this.#isSuspended = false;
     for (const watch of this.#watches) watch.moved(store);
     this.#catchUp();
   }
@@ -100,7 +107,7 @@ export class MemberWatches {
     this.#catchingUp = true;
     this.#clock.setTimer(0, () => {
       this.#catchingUp = false;
-      if (this.#closed !== undefined) return;
+      if (this.#closed !== undefined || this.#isSuspended) return;
       this.#store.syncWatchers(costPerSyncMax);
       this.#progressRevision = 0;
       this.progress();

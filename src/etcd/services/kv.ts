@@ -85,7 +85,8 @@ export function kvService(context: ServiceContext): GrpcMethods {
     const request = decodeCheckedRange(member, bytes, call);
     const auth = context.authenticate(call);
     whenReadable(call, request.serializable ?? false, () => {
-      if (isSingleKey(request)) call.reply(serveKey(context, auth, request));
+      // Only sliced reads wait while a leader's snapshot replaces the backend.
+      if (isSingleKey(request) && !member.installing) call.reply(serveKey(context, auth, request));
       else replyWithRead(call, (_, budget) => serveRange(context, auth, request, budget));
     });
   });

@@ -31,7 +31,7 @@ import {
   StatusResponse,
 } from '../proto/rpc.ts';
 import { bigOfId, memberIdOfBig } from '../wire/ids.ts';
-import { SnapshotStream } from './snapshot.ts';
+import { snapshotMethod } from './snapshot.ts';
 import { unary, type ServiceContext } from './service.ts';
 
 const alarmTypes = ['nospace', 'corrupt'] as const;
@@ -189,7 +189,7 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
     ['/etcdserverpb.Maintenance/Defragment', defragment],
     ['/etcdserverpb.Maintenance/Hash', hash],
     ['/etcdserverpb.Maintenance/HashKV', hashKv],
-    ['/etcdserverpb.Maintenance/Snapshot', { open: (call) => new SnapshotStream(context, call) }],
+    ['/etcdserverpb.Maintenance/Snapshot', snapshotMethod(context)],
     ['/etcdserverpb.Maintenance/MoveLeader', moveLeader],
     ['/etcdserverpb.Maintenance/Downgrade', downgrade],
   ]);
