@@ -1,3 +1,5 @@
+import { concatBytes } from './bytes.ts';
+
 /** A DER-encoded ASN.1 value (X.690 §8.1). */
 export interface DerValue {
   readonly tag: number;
@@ -25,4 +27,13 @@ export function derValues(bytes: Uint8Array = new Uint8Array(0)): readonly DerVa
     at = start + length;
   }
   return values;
+}
+
+/** Encodes one DER value of less than 64 KiB. */
+export function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
+  const content = concatBytes(parts);
+  const { length } = content;
+  const size =
+    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
+  return concatBytes([Uint8Array.of(tag, ...size), content]);
 }

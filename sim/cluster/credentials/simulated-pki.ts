@@ -6,8 +6,8 @@
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { must } from '../../../src/base/assert.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
-import { derValues } from '../../../src/base/der.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import { der, derValues } from '../../../src/base/der.ts';
 import { fnv1a64 } from '../../../src/base/hash.ts';
 import { parseIpv4 } from '../../../src/base/ipv4.ts';
 import type { NodeCertificateStore } from '../../../src/cluster/certificates/node-certificates.ts';
@@ -82,14 +82,6 @@ function sequence(...values: readonly Uint8Array[]): Uint8Array {
   return der(tags.sequence, ...values);
 }
 
-/** Encodes a value of less than 64 KiB. */
-function der(tag: number, ...parts: readonly Uint8Array[]): Uint8Array {
-  const content = concatBytes(parts);
-  const { length } = content;
-  const size =
-    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
-  return concatBytes([Uint8Array.of(tag, ...size), content]);
-}
 
 function pem(type: string, bytes: Uint8Array): string {
   return `-----BEGIN ${type}-----\n${encodeBase64(bytes)}\n-----END ${type}-----\n`;

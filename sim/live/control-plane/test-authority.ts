@@ -5,25 +5,18 @@
 
 import { generateKeyPairSync, randomBytes, sign, type KeyObject } from 'node:crypto';
 
+import { der } from '../../../src/base/der.ts';
 import type { Identity } from '../../../src/platform/network.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;
 const validDays = 30;
 
-/** Encodes one DER value of less than 64 KiB. */
-function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
-  const content = Buffer.concat(parts);
-  const { length } = content;
-  const size =
-    length < 0x80 ? [length] : length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
-  return Buffer.concat([Buffer.from([tag, ...size]), content]);
-}
 
-const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts);
-const oid = (hex: string): Buffer => der(0x06, Buffer.from(hex, 'hex'));
+const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(0x30, ...parts);
+const oid = (hex: string): Uint8Array => der(0x06, Buffer.from(hex, 'hex'));
 const yes = der(0x01, Buffer.of(0xff));
-const extension = (id: string, value: Buffer): Buffer => sequence(oid(id), der(0x04, value));
-const critical = (id: string, value: Buffer): Buffer => sequence(oid(id), yes, der(0x04, value));
+const extension = (id: string, value: Uint8Array): Uint8Array => sequence(oid(id), der(0x04, value));
+const critical = (id: string, value: Uint8Array): Uint8Array => sequence(oid(id), yes, der(0x04, value));
 
 const ids = {
   commonName: '550403',
@@ -39,7 +32,7 @@ const ids = {
   ecdsaWithSha256: '2a8648ce3d040302',
 };
 /** Bit strings of key usages. The first byte is the number of unused bits. */
-const usages = { digitalSignature: Buffer.of(7, 0x80), keyCertSign: Buffer.of(2, 0x04) };
+const usages = { digitalSignature: Uint8Array.of(7, 0x80), keyCertSign: Uint8Array.of(2, 0x04) };
 
 /** A certificate and its private key, in PEM. */
 export interface IssuedCertificate {
@@ -72,7 +65,7 @@ export class TestAuthority {
     return this.#issue(subject, ids.clientAuth, []);
   }
 
-  #issue(subject: Identity, purpose: string, extensions: readonly Buffer[]): IssuedCertificate {
+  #issue(subject: Identity, purpose: string, extensions: readonly Uint8Array[]): IssuedCertificate {
     const { publicKey, privateKey } = generateKeys();
     const cert = this.#certify(nameOf(subject), publicKey, [
       critical(ids.keyUsage, der(0x03, usages.digitalSignature)),
@@ -83,7 +76,7 @@ export class TestAuthority {
     return { cert, key: pemOf(privateKey) };
   }
 
-  #certify(subject: Buffer, publicKey: KeyObject, extensions: readonly Buffer[]): string {
+  #certify(subject: Uint8Array, publicKey: KeyObject, extensions: readonly Uint8Array[]): string {
     const algorithm = sequence(oid(ids.ecdsaWithSha256));
     const version3 = der(0xa0, der(0x02, Buffer.of(2)));
     const serialNumber = der(0x02, Buffer.of(1), randomBytes(15));
@@ -92,7 +85,7 @@ export class TestAuthority {
     const head = [version3, serialNumber, algorithm, this.#name];
     const body = sequence(...head, validity, subject, key, der(0xa3, sequence(...extensions)));
     const signature = der(0x03, Buffer.of(0), sign('sha256', body, this.#keys.privateKey));
-    const lines = sequence(body, algorithm, signature)
+    const lines = Buffer.from(sequence(body, algorithm, signature))
       .toString('base64')
       .match(/.{1,64}/g)!;
     return `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
@@ -112,8 +105,8 @@ function pemOf(privateKey: KeyObject): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }) as string;
 }
 
-function nameOf({ user, groups }: Identity): Buffer {
-  const attribute = (id: string, text: string): Buffer =>
+function nameOf({ user, groups }: Identity): Uint8Array {
+  const attribute = (id: string, text: string): Uint8Array =>
     der(0x31, sequence(oid(id), der(0x0c, Buffer.from(text))));
   return sequence(
     ...groups.map((group) => attribute(ids.organization, group)),
@@ -122,7 +115,7 @@ function nameOf({ user, groups }: Identity): Buffer {
 }
 
 /** Returns a UTCTime, or from 2050 a GeneralizedTime. */
-function timeOf(millis: number): Buffer {
+function timeOf(millis: number): Uint8Array {
   const text = new Date(millis).toISOString().replaceAll(/[-:T]|\.\d+/g, '');
   return text < '2050' ? der(0x17, Buffer.from(text.slice(2))) : der(0x18, Buffer.from(text));
 }

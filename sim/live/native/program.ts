@@ -3,6 +3,7 @@ import { accessSync, constants, statSync } from 'node:fs';
 import { extname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
+import { isFile } from '../../../src/host/files/is-file.ts';
 import { usageError } from '../../../src/host/options.ts';
 import type { Launch } from './supervised-process.ts';
 
@@ -50,6 +51,5 @@ async function buildGoPackage(path: string, output: string): Promise<string> {
 /** Reports whether a program can only run natively: it is a file, but neither WebAssembly nor a Node.js script. */
 export function isNativeProgram(program: string): boolean {
   const extension = extname(program);
-  const isFile = statSync(program, { throwIfNoEntry: false })?.isFile() === true;
-  return isFile && extension !== '.wasm' && !nodeScripts.has(extension);
+  return isFile(program) && extension !== '.wasm' && !nodeScripts.has(extension);
 }

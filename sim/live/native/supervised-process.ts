@@ -4,6 +4,7 @@ import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { UserError } from '../../../src/base/user-error.ts';
+import { signalGroup } from '../../../src/platform/os/process/signal-group.ts';
 import type { RunObserver } from '../../controller-test/executor.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -69,7 +70,7 @@ export class SupervisedProcess {
     let isKilled = false;
     this.#kill = () => {
       isKilled = true;
-      killGroup(pid);
+      signalGroup(pid ?? 0, 'SIGKILL');
     };
     const closed = new Promise((resolve) => child.on('close', resolve));
     for (const output of [child.stdout, child.stderr]) readLines(output, onLine);
@@ -82,7 +83,7 @@ export class SupervisedProcess {
     } finally {
       this.#kill = undefined;
       // As in a container, the program's children end with it.
-      killGroup(pid);
+      signalGroup(pid ?? 0, 'SIGKILL');
       workspace.setProcessGroup(undefined);
       await Promise.race([closed, sleep(drainMillisMax, undefined, { ref: false })]);
       for (const output of [child.stdout, child.stderr]) output.destroy();
@@ -90,13 +91,6 @@ export class SupervisedProcess {
   }
 }
 
-function killGroup(id: number | undefined): void {
-  try {
-    if (id !== undefined) process.kill(-id, 'SIGKILL');
-  } catch {
-    // The group has no processes left.
-  }
-}
 
 /** Splits output into lines. A longer line than `lineLengthMax` is passed on in parts. */
 function readLines(output: Readable, onLine: (line: string) => void): void {

@@ -1,10 +1,11 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync, realpathSync } from 'node:fs';
 import { createRequire, isBuiltin } from 'node:module';
 import { basename, dirname, join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
 import { moduleResolve } from 'import-meta-resolve';
 
+import { isFile } from '../../../src/host/files/is-file.ts';
 import { callAs } from '../../core/user-code.ts';
 import { compileModule, type CompiledModule } from './compile-module.ts';
 
@@ -145,10 +146,3 @@ function resolveFile(specifier: string, parent: string, kind: ImportKind): strin
   );
 }
 
-function isFile(path: string): boolean {
-  try {
-    return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
-  } catch {
-    return false;
-  }
-}

@@ -15,6 +15,7 @@ import type {
   PolicyBundle,
 } from '../../scheduler/loading/bundle.ts';
 import { whileLoading } from '../../scheduler/loading/link-policy.ts';
+import { isFile } from '../files/is-file.ts';
 import { isFileArgument, parsePolicyText, partNameOf, policyNameOf, type TextPart } from './policy-text.ts';
 
 const modulesMax = 1000;
@@ -106,13 +107,6 @@ function compile(path: string, source: string): string {
   }
 }
 
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile();
-  } catch {
-    return false;
-  }
-}
 
 function readText(path: string): string {
   const status = statSync(path, { throwIfNoEntry: false });

@@ -1,6 +1,6 @@
 /** Runs a server on this host: prepares its files, certificates and store thread, and calls `startServer`. */
 
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
@@ -19,6 +19,7 @@ import type { PolicySource } from '../../scheduler/framework.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import type { SnapshotSettings } from '../backup/snapshot-settings.ts';
 import { createComponentPlatform } from '../component.ts';
+import { isFile } from '../files/is-file.ts';
 import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
@@ -227,6 +228,3 @@ function listDirectory(path: string): readonly string[] {
   return existsSync(path) && !isFile(path) ? readdirSync(path) : [];
 }
 
-function isFile(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isFile() === true;
-}

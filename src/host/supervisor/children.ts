@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { closeSync, existsSync, fstatSync, openSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { signalGroup } from '../../platform/os/process/signal-group.ts';
 import { makeDirectory } from '../files/atomic-file.ts';
 import { scriptPath } from '../program.ts';
 
@@ -68,7 +69,7 @@ export class Children {
     };
     // A foreign program may be a wrapper script, so its whole process group receives the signal.
     const kill = (signal: NodeJS.Signals): void =>
-      program === undefined ? void childProcess.kill(signal) : killGroup(child.pid, signal);
+      program === undefined ? void childProcess.kill(signal) : signalGroup(child.pid, signal);
     // Kill the child however this process exits, including after a bug or a second Ctrl-C.
     const killNow = (): void => kill('SIGKILL');
     killsAtExit.add(killNow);
@@ -100,14 +101,6 @@ export class Children {
   }
 }
 
-/** Does nothing if the group is empty, or if `pid` is 0 because the program failed to start. */
-function killGroup(pid: number, signal: NodeJS.Signals): void {
-  try {
-    if (pid > 0) process.kill(-pid, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-  }
-}
 
 /**
  * Returns the fatal error that a child printed, or undefined if it crashed or was killed. Background tasks

@@ -20,6 +20,7 @@ import type {
 } from '../../processes.ts';
 import { findLaunched, launch } from './launcher.ts';
 import { isProcessAlive, readGroupUsage, readProcessStat } from './process-stat.ts';
+import { signalGroup } from './signal-group.ts';
 import { messageOf, trySpawn, systemCode } from '../system-errors.ts';
 
 /** How long to wait for output after a program exits. A grandchild may hold the pipe open forever. */
@@ -151,11 +152,3 @@ function exitOf(child: ChildProcessByStdio<Writable | null, Readable, Readable>)
   });
 }
 
-function signalGroup(pid: number, signal: Signal): void {
-  try {
-    process.kill(-pid, signal);
-  } catch (error) {
-    // ESRCH means that the whole group has already exited.
-    if (systemCode(error) !== 'ESRCH') throw error;
-  }
-}
