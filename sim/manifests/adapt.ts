@@ -3,6 +3,7 @@
 import { listOf, mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { localPathProvisioner } from '../../src/api/storage/binding.ts';
+import { isDefinition } from './kinds.ts';
 import type { Manifest } from './manifest.ts';
 
 interface Adaptation {
@@ -15,6 +16,14 @@ interface Adaptation {
 /** Kinds that the API server responds to but does not store. */
 export function isRequestOnly({ apiVersion }: NewObject<ApiObject>): boolean {
   return /^(authentication|authorization|metrics)\.k8s\.io\//.test(apiVersion);
+}
+
+/** Returns the admission webhooks or the conversion webhook that an object defines. Each has a `clientConfig`. */
+export function webhooksOf(object: NewObject<ApiObject>): readonly JsonMap[] {
+  const { webhooks, spec } = mapOf(object);
+  if (object.apiVersion.startsWith('admissionregistration.k8s.io/')) return listOf(webhooks).map(mapOf);
+  const { strategy, webhook } = mapOf(mapOf(spec)['conversion']);
+  return isDefinition(object) && strategy === 'Webhook' ? [mapOf(webhook)] : [];
 }
 
 /** `siblings` are the objects that are applied together with this one. */

@@ -51,6 +51,11 @@ export class Kinds {
     return err(errorIn(object, ['kind'], `${why}${suggestion(kind, names)}`));
   }
 
+  hasGroupOf({ apiVersion }: NewObject<ApiObject>): boolean {
+    const { group } = splitGroupVersion(apiVersion);
+    return this.#resources.some((one) => one.group === group);
+  }
+
   /** Finds a resource by a name that kubectl accepts, such as `deployment`, `deploy` or `widgets.example.com`. */
   named(word: string): Resource | undefined {
     const wanted = word.toLowerCase();

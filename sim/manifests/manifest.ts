@@ -6,6 +6,8 @@ import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 /** An object that the operator applies. */
 export interface Manifest {
   readonly object: NewObject<ApiObject>;
+  /** The user's object, if `object` has been adapted to the simulated cluster. */
+  readonly original?: NewObject<ApiObject>;
   readonly resource: Resource;
   /** The file and line of the object, such as `web.yaml:12`. */
   readonly location: string;

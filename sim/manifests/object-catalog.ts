@@ -5,7 +5,8 @@ import { ingresses } from '../../src/api/kinds/ingresses.ts';
 import { namespaces } from '../../src/api/kinds/namespaces.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
-import { adapt, isRequestOnly } from './adapt.ts';
+import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
+import { replaceAddOnObject } from './add-ons.ts';
 import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.ts';
 import { isDefinition, Kinds } from './kinds.ts';
 import { identityOf, namespaceOf, titleOf, type Manifest } from './manifest.ts';
@@ -54,14 +55,20 @@ export class ObjectCatalog {
   readonly #notices = new Notices();
   #kinds = new Kinds();
   readonly #hasControllers: boolean;
+  readonly #callsWebhooks: boolean;
   readonly #isVerbatim: boolean;
   #isReadable = true;
 
   /**
    * `hasControllers` is set if the scenario runs controllers of its own. With `isVerbatim`, objects are not
-   * adapted to a simulated cluster, and no placeholders are added.
+   * adapted to a simulated cluster, and no placeholders are added. With `callsWebhooks`, the caller restores the
+   * webhooks that it can serve, and reports the others.
    */
-  constructor(files: ManifestFiles, { hasControllers = false, isVerbatim = false } = {}) {
+  constructor(
+    files: ManifestFiles,
+    { hasControllers = false, isVerbatim = false, callsWebhooks = false } = {},
+  ) {
+    this.#callsWebhooks = callsWebhooks;
     this.#isVerbatim = isVerbatim;
     this.#hasControllers = hasControllers;
     this.#files = files;
@@ -104,7 +111,7 @@ export class ObjectCatalog {
       return result.ok ? result.value : [];
     };
     const parsed = items.map((item, i) => orEmpty(this.#parse(item), i));
-    const seen = new Set<string>();
+    const seen = new Map<string, string>();
     const siblings = parsed.flat().map(({ object }) => object);
     const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
       parsed.map((objects, i) => {
@@ -151,19 +158,26 @@ export class ObjectCatalog {
     );
   }
 
-  /** Validates the objects of one item. `seen` holds the identities of the objects that were checked before. */
+  /** Validates the objects of one item. `seen` has the API version of each object before, by identity. */
   #check(
     objects: readonly LocatedObject[],
     item: RawObject,
-    seen: Set<string>,
+    seen: Map<string, string>,
     siblings: readonly NewObject<ApiObject>[],
   ): Result<Manifest[], string> {
     const namespace = 'file' in item ? item.namespace : undefined;
     const command = this.#commandFor(objects, namespace);
     const manifests: Manifest[] = [];
-    for (const { object: raw, locate } of objects) {
+    for (const { object: given, locate } of objects) {
       const location = locate([]);
-      const notice = (text: string): void => this.#notices.addFor({ object: raw, location }, text);
+      const notice = (text: string): void => this.#notices.addFor({ object: given, location }, text);
+      const replacement =
+        this.#hasControllers && !this.#kinds.hasGroupOf(given)
+          ? replaceAddOnObject(given, siblings)
+          : undefined;
+      if (replacement !== undefined) notice(replacement.notice);
+      const raw = replacement === undefined ? given : replacement.object;
+      if (raw === undefined) continue;
       const reject = ({ path, message }: ManifestError) => err(`${locate(path)}: ${message}`);
       const [events, hooks] = [hookEventsOf(raw), hooksOf(raw, command)];
       if (events.length > 0 && hooks.length === 0) {
@@ -189,23 +203,31 @@ export class ObjectCatalog {
       if (error !== undefined) return reject(error);
       // A hook replaces an existing object of its name.
       if (hooks.length === 0 && raw.metadata.name !== undefined) {
-        if (seen.has(identityOf(manifest))) {
+        const earlier = seen.get(identityOf(manifest));
+        // kubebuilder gives the samples of all versions of a kind the same name.
+        if (this.#hasControllers && earlier !== undefined && earlier !== raw.apiVersion) {
+          notice(`is skipped, because it is also defined in ${earlier}; rename it to apply both`);
+          continue;
+        }
+        if (earlier !== undefined) {
           return reject({
             path: ['metadata', 'name'],
             message: `${titleOf(raw)} is defined twice; rename or remove one`,
           });
         }
-        seen.add(identityOf(manifest));
+        seen.set(identityOf(manifest), raw.apiVersion);
       }
       const { object, notice: difference } = this.#isVerbatim
         ? { object: manifest.object, notice: undefined }
         : adapt(manifest, siblings);
       const isReconciled = this.#hasControllers && resource.value.isCustom === true;
-      if (difference !== undefined && !isReconciled) notice(difference);
+      const isRestored = this.#callsWebhooks && webhooksOf(normalized).length > 0;
+      if (difference !== undefined && !isReconciled && !isRestored) notice(difference);
       if (object === undefined) continue;
       // Deleting a definition or a namespace, as for other hooks, would delete the objects in it.
       const isPermanent = hooks.length === 0 || isDefinition(object) || resource.value === namespaces;
-      if (isPermanent) manifests.push({ ...manifest, object });
+      if (isPermanent)
+        manifests.push({ ...manifest, object, ...(object !== normalized && { original: normalized }) });
       else manifests.push(...hooks.map((hook) => ({ ...manifest, object, hook })));
     }
     return ok(manifests);

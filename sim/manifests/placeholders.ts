@@ -10,6 +10,8 @@ import type { Resource } from '../../src/api/meta/resource.ts';
 import { identityOf, namespaceOf, type Manifest } from './manifest.ts';
 import { podTemplateOf } from './pod-templates.ts';
 
+export const placeholderValue = 'placeholder';
+
 interface Reference {
   readonly resource: Resource;
   readonly name: string;
@@ -45,7 +47,7 @@ export function placeholdersFor(added: readonly Manifest[], all: readonly Manife
       const field = resource === secrets ? 'stringData' : 'data';
       const data = {
         ...mapOf(mapOf(earlier?.object)[field]),
-        ...Object.fromEntries(keys.map((key) => [key, 'placeholder'])),
+        ...Object.fromEntries(keys.map((key) => [key, placeholderValue])),
       };
       const location = earlier?.location ?? manifest.location;
       placeholders.set(identity, { object: { ...object, [field]: data }, resource, location });
