@@ -11,9 +11,11 @@ export interface GuestReport {
   readonly exits: readonly { readonly code: number; readonly lastLine: string }[];
   /** The distinct reasons for which the API server denied its requests. */
   readonly denied: readonly string[];
+  /** The distinct connections inside the cluster that were refused, because they are not simulated. */
+  readonly refused: readonly string[];
 }
 
-/** The number of distinct exits, and of distinct denials, that a report lists. */
+/** The number of distinct exits, denials and refusals that a report lists. */
 const listedMax = 20;
 const lastLineLengthMax = 500;
 
@@ -26,6 +28,11 @@ export class GuestTally {
   requests = 0;
   readonly #exits = new Map<number, string>();
   readonly #denied = new Set<string>();
+  readonly #refused = new Set<string>();
+
+  refused(connection: string): void {
+    if (this.#refused.size < listedMax) this.#refused.add(connection);
+  }
 
   exited(code: number, lastLine: string): void {
     if (!this.#exits.has(code) && this.#exits.size < listedMax)
@@ -43,16 +50,25 @@ export class GuestTally {
 
   report(name: string): GuestReport {
     const exits = [...this.#exits].map(([code, lastLine]) => ({ code, lastLine }));
-    return { name, starts: this.starts, requests: this.requests, exits, denied: [...this.#denied] };
+    const { starts, requests } = this;
+    return { name, starts, requests, exits, denied: [...this.#denied], refused: [...this.#refused] };
   }
 }
 
 /** Returns what a user should know about a controller even if the run passed. */
-export function guestNotices({ name, starts, requests, exits, denied }: GuestReport): readonly string[] {
+export function guestNotices({
+  name,
+  starts,
+  requests,
+  exits,
+  denied,
+  refused,
+}: GuestReport): readonly string[] {
   const idle = starts === 0 ? 'never started' : 'sent no request to the API server';
   return [
     ...(requests === 0 ? [idle] : []),
     ...denied.map((reason) => `was denied a request: ${reason}`),
+    ...refused.map((connection) => `was refused ${connection}`),
     ...exits
       .filter(({ code }) => code !== 0)
       .map(({ code, lastLine }) => `exited with code ${code}${lastLine === '' ? '' : `: ${lastLine}`}`),

@@ -44,6 +44,8 @@ export interface GuestProcess {
   readonly exited: Promise<number>;
   /** Returns the memory in use. The core polls it and fails the run above `memoryLimitBytes`. */
   memoryBytes(): number;
+  /** Passes a request to the program's HTTP server on `port`. Resolves with undefined if it has none there. */
+  serve?(port: number, request: HttpRequest): Promise<GuestResponse | undefined>;
 }
 
 /** Everything that one process of a guest can use of the outside world. */
@@ -67,9 +69,12 @@ export interface GuestEnvironment {
   /**
    * Sends a request, and resolves when the response head arrives. Rejects with a NetworkError if the
    * connection fails or `signal` aborts. `http` and `https` are equivalent, and the core supplies the
-   * credentials. A URL that is not the API server's is an escape: the run fails, and the promise never settles.
+   * credentials. A protocol upgrade, and a request to a Service or a pod, are refused. Any other URL that is not
+   * the API server's is an escape: the run fails, and the promise never settles.
    */
   request(request: GuestRequest): Promise<GuestResponse>;
+  /** Reports that the runtime has refused a connection to the API server, a Service or a pod. */
+  refused(host: string): void;
   /** Appends to the guest's output. The core splits it into lines for the run's log. */
   write(stream: OutputStream, text: string): void;
   /** Handles SIGTERM, which otherwise ends the process. */

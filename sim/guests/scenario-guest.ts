@@ -11,10 +11,19 @@ import type { Incarnation } from '../core/incarnation.ts';
 import type { World } from '../core/world.ts';
 import type { Sender } from '../perturbations/environment.ts';
 import { accountDirectory, apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-route.ts';
+import { isClusterHost } from './cluster-hosts.ts';
+import { exposePort, listensOn } from './exposed-port.ts';
 import { GuestError } from './guest-error.ts';
 import { GuestOutput } from './guest-output.ts';
 import { GuestTally, type GuestReport } from './guest-report.ts';
-import type { GuestEnvironment, GuestProgram, GuestRequest, GuestResponse, GuestSpec } from './guest.ts';
+import type {
+  GuestEnvironment,
+  GuestProcess,
+  GuestProgram,
+  GuestRequest,
+  GuestResponse,
+  GuestSpec,
+} from './guest.ts';
 
 /** The simulated process in which a guest runs: a container, or the main process of its own host. */
 export interface GuestPlace {
@@ -44,6 +53,8 @@ export interface GuestObserver {
   ): Promise<HttpResponse>;
   logged(line: string): void;
   panicked?(message: string): void;
+  /** Reports something that was not simulated, as a sentence. */
+  noticed?(text: string): void;
   /** A process has exited by itself. */
   exited(code: number): void;
 }
@@ -56,8 +67,7 @@ export interface GuestLookup {
 }
 
 const memoryPollMillis = 1000;
-/** A URL with the DNS name of a Service, or of one of its pods. */
-const serviceUrl = /^https?:\/\/([^/?#@]*@)?[^/?#:@]+\.svc(\.cluster\.local\.?)?(:\d+)?([/?#]|$)/;
+const urlHost = /^https?:\/\/(?:[^/?#@]*@)?([^/?#:@]*)(?::\d+)?(?:[/?#]|$)/;
 const refusalMillis = 1;
 const homeDefault = '/home/guest';
 /** client-go logs this at every start, because the simulated cluster has no CA. */
@@ -72,6 +82,8 @@ export class Guest {
   readonly #tally = new GuestTally();
   readonly #places = new Set<GuestPlace>();
   #observer: GuestObserver | undefined;
+  #latest: { readonly place: GuestPlace; readonly running: GuestProcess } | undefined;
+  #exposedPort: number | undefined;
 
   constructor(spec: GuestSpec, program: GuestProgram, world: World, servers: () => readonly Address[]) {
     this.spec = spec;
@@ -98,6 +110,17 @@ export class Guest {
     for (const place of this.#places) place.kill();
   }
 
+  /**
+   * Makes a server of the current process, and of all later ones, reachable. The guest must have one replica.
+   * Resolves with undefined if it has no server on `port`.
+   */
+  async expose(port: number): Promise<Address | undefined> {
+    const { place, running } = this.#latest ?? {};
+    if (place?.incarnation.alive !== true || !(await listensOn(running!, port))) return undefined;
+    this.#exposedPort = port;
+    return exposePort(place.platform, place.host.name, running!, port);
+  }
+
   runsAs(process: object | undefined): boolean {
     return [...this.#places].some(({ incarnation }) => incarnation === process);
   }
@@ -119,6 +142,9 @@ export class Guest {
     this.#log(hostname, 'info', 'controller started', { host: place.host.name });
     const environment = this.#environmentOf(place, output);
     const running = this.#program.start(environment);
+    this.#latest = { place, running };
+    if (this.#exposedPort !== undefined)
+      void exposePort(platform, place.host.name, running, this.#exposedPort);
     const pollMemory = (): void => {
       if (running.memoryBytes() > this.spec.memoryLimitBytes) environment.exceedMemoryLimit();
       else platform.clock.setTimer(memoryPollMillis, pollMemory);
@@ -159,6 +185,23 @@ export class Guest {
         `tried to ${attempt}, but a simulated controller can use only the API server and its own read-only files; ` +
           'disable that feature with `args` or `env`, or test the program with `drydock sim test --native`',
       );
+    const refused = (host: string): void => {
+      const connection =
+        apiPathOf(`https://${host}`, env.KUBERNETES_SERVICE_HOST) === undefined
+          ? "connections to Services and pods, because simulated containers do not speak an application's protocol"
+          : 'exec, attach or port forwarding, because simulated containers run no commands';
+      this.#log(hostname, 'warn', 'connection refused, because it is not simulated', { host });
+      this.#tally.refused(connection);
+      this.#observer?.noticed?.(`the controller was refused ${connection}`);
+    };
+    const refuse = async (host: string): Promise<never> => {
+      await platform.clock.sleep(refusalMillis);
+      refused(host);
+      throw new NetworkError(
+        'ECONNREFUSED',
+        `connection refused: this connection to ${host} is not simulated`,
+      );
+    };
     const send = this.#connect(place);
     const kubeconfig = [
       `${env.HOME.replace(/\/$/, '')}/.kube/config`,
@@ -175,11 +218,14 @@ export class Guest {
       memoryLimitBytes,
       request: (request) => {
         const path = apiPathOf(request.url, env.KUBERNETES_SERVICE_HOST);
-        if (path !== undefined && incarnation.alive) return send(request, path);
-        if (serviceUrl.test(request.url)) return this.#refuse(place, request);
+        const isUpgrade = request.headers['upgrade'] !== undefined;
+        if (path !== undefined && !isUpgrade && incarnation.alive) return send(request, path);
+        const host = urlHost.exec(request.url)?.[1] ?? '';
+        if (path !== undefined || isClusterHost(host)) return refuse(host);
         escape(`send a request to ${withoutQuery(request.url)}`);
         return deferred<never>().promise;
       },
+      refused,
       write: (stream, text) => {
         if (incarnation.alive) output.write(stream, text);
       },
@@ -195,16 +241,6 @@ export class Guest {
           `exceeded its memory limit of ${Math.round(memoryLimitBytes / 2 ** 20)} MiB; look for a leak, or raise \`memoryLimit\``,
         ),
     };
-  }
-
-  /** Operators often query their application. A simulated container cannot answer in its protocol. */
-  async #refuse({ platform, hostname }: GuestPlace, { url }: GuestRequest): Promise<never> {
-    await platform.clock.sleep(refusalMillis);
-    this.#log(hostname, 'warn', 'request to a Service refused', { url: withoutQuery(url) });
-    throw new NetworkError(
-      'ECONNREFUSED',
-      'connection refused: Services do not answer simulated controllers',
-    );
   }
 
   /** Returns the function that sends the requests of one process. */

@@ -3,8 +3,10 @@
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
+import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { OutputStream } from '../../../src/platform/processes.ts';
-import type { GuestEnvironment, GuestProcess } from '../guest.ts';
+import { isClusterHost } from '../cluster-hosts.ts';
+import type { GuestEnvironment, GuestProcess, GuestResponse } from '../guest.ts';
 import { goFetch } from './go-fetch.ts';
 import { goFileSystem, resolvePath } from './go-files.ts';
 import { GoMemory } from './go-memory.ts';
@@ -31,6 +33,17 @@ interface Support {
   readonly terminate: () => void;
   /** Calls `abort` when the context of the http.Request at `address` ends, provided that it has this URL. */
   readonly followContext: (address: number, url: string, abort: () => void) => void;
+  /** Passes a request to the server that listens on `port`. The status is 0 if there is none. */
+  readonly serve: (
+    port: number,
+    method: string,
+    path: string,
+    contentType: string,
+    body: string,
+    respond: (status: number, contentType: string, body: string) => void,
+  ) => void;
+  /** The address of an array of `serversMax` entries, each with the arguments of a call of http.Server.Serve. */
+  readonly serversAddress: number;
   /** The offsets of the dialers in an http.Transport. */
   readonly dialerOffsets: readonly number[];
 }
@@ -40,6 +53,9 @@ const argumentArea = { start: 4096, end: 12_288 };
 /** The number of syscall.SIGTERM on js/wasm. */
 const terminateSignal = 6;
 const panicExitCode = 2;
+/** The length of `drydockServers` in the support file, and the size of an entry. */
+const serversMax = 16;
+const serverBytes = 24;
 const panicLengthMax = 2000;
 
 /** Unwinds the stack of a program that must not continue. */
@@ -70,6 +86,11 @@ export class GoProcess implements GuestProcess {
   #support: Support | undefined;
   /** The address of the http.Request that last entered a transport, until `fetch` is called. */
   #requestAddress: number | undefined;
+  #servers = 0;
+  /** Whether the next dial is that of an http.Transport, which uses its own dialer instead of `fetch`. */
+  #isTransportDialing = false;
+  /** Set from a dial that is being refused until the program is idle. */
+  #isRefusing = false;
   /** The start of what Go's runtime has printed, which is where it reports a panic. */
   #runtimeOutput = '';
 
@@ -96,6 +117,20 @@ export class GoProcess implements GuestProcess {
     return this.#memory?.view.byteLength ?? 0;
   }
 
+  serve(port: number, { method, path, headers, body }: HttpRequest): Promise<GuestResponse | undefined> {
+    return new Promise((resolve) => {
+      if (this.#support === undefined || this.#exports === undefined) return resolve(undefined);
+      const type = headers['content-type'] ?? '';
+      this.#support.serve(port, method, path, type, decodeUtf8(body), (status, contentType, text) =>
+        resolve(
+          status === 0
+            ? undefined
+            : { status, headers: { 'content-type': contentType }, body: encodeUtf8(text) },
+        ),
+      );
+    });
+  }
+
   /** Runs the program until it is idle. Calls of its functions wait until then, so it is never reentered. */
   #enter(first: () => void): void {
     this.#isRunning = true;
@@ -114,6 +149,7 @@ export class GoProcess implements GuestProcess {
       this.#end(panicExitCode);
     } finally {
       this.#isRunning = false;
+      this.#isRefusing = false;
       this.#requestAddress = undefined;
     }
   }
@@ -187,9 +223,11 @@ export class GoProcess implements GuestProcess {
       drydockRegister: (
         terminate: () => void,
         followContext: Support['followContext'],
+        serve: Support['serve'],
+        serversAddress: number,
         ...dialerOffsets: number[]
       ) => {
-        this.#support = { terminate, followContext, dialerOffsets };
+        this.#support = { terminate, followContext, serve, serversAddress, dialerOffsets };
       },
     };
   }
@@ -279,15 +317,45 @@ export class GoProcess implements GuestProcess {
     this.#halt();
   }
 
+  /** Handles a dial of the address whose string is at `at`. */
+  #dialed(m: GoMemory, at: number): void {
+    const address = m.string(at);
+    const host = address.replace(/:\w*$/, '');
+    if (address.endsWith(':53')) this.#escape('look up a name in DNS');
+    const isApi = host === this.#environment.env['KUBERNETES_SERVICE_HOST'];
+    const isTransport = this.#isTransportDialing;
+    this.#isTransportDialing = false;
+    if (isApi && isTransport)
+      this.#escape(
+        'open its own connection to the API server (custom dialers and TLS settings in a .wasm file do)',
+      );
+    if (!isApi && !isClusterHost(host)) this.#escape(`connect to ${address}`);
+    this.#environment.refused(host);
+    // Without its host, the address needs no DNS, and the network inside the module refuses the connection.
+    const hostBytes = encodeUtf8(host).length;
+    m.setInteger(at, m.integer(at) + hostBytes);
+    m.setInteger(at + 8, m.integer(at + 8) - hostBytes);
+    this.#isRefusing = true;
+  }
+
   /** Handles a hook. `at` is the address of the function's first argument. */
   #called(hooked: HookedFunction, m: GoMemory, at: number): void {
     const support = this.#support;
     switch (hooked) {
       case 'net.__Dialer_.DialContext':
         // The address follows the receiver, the context and the network.
-        return this.#escape(dialAttempt(m.string(at + 40), this.#environment));
+        return this.#dialed(m, at + 40);
       case 'net.fakeConnect':
-        return this.#escape('open a network connection');
+        return this.#isRefusing ? undefined : this.#escape('open a network connection');
+      case 'net_http.__Server_.Serve':
+        if (support === undefined || this.#servers === serversMax) return;
+        m.bytesAt(support.serversAddress + serverBytes * this.#servers++, serverBytes).set(
+          m.bytesAt(at, serverBytes),
+        );
+        return;
+      case 'net_http.__Transport_.dialConn':
+        this.#isTransportDialing = true;
+        return;
       case 'os_exec.__Cmd_.Start':
         return this.#escape(`start the program ${m.string(m.integer(at))}`);
       case 'net_http.__Transport_.RoundTrip':
@@ -300,11 +368,4 @@ export class GoProcess implements GuestProcess {
           this.#environment.onTerminate(() => support.terminate());
     }
   }
-}
-
-function dialAttempt(address: string, { env }: GuestEnvironment): string {
-  if (address.endsWith(':53')) return 'look up a name in DNS';
-  return address.startsWith(`${env['KUBERNETES_SERVICE_HOST']}:`)
-    ? 'open its own connection to the API server (exec and port forwarding do, and so do custom dialers and TLS settings in a .wasm file)'
-    : `connect to ${address}`;
 }

@@ -5,11 +5,26 @@
 
 import { concatBytes, decodeUtf8 } from '../../../src/base/bytes.ts';
 
+const certWatcher = 'sigs.k8s.io_controller_runtime_pkg_certwatcher';
+
+/**
+ * The functions that return zero values at once, with the offset and the size in bytes of their results.
+ * controller-runtime's certificate watcher needs fsnotify, which fails on js/wasm. No TLS handshake ever asks it for a
+ * certificate.
+ */
+const skippedFunctions: Readonly<Record<string, readonly [offset: number, size: number]>> = {
+  [`${certWatcher}.New`]: [32, 24],
+  [`${certWatcher}.__CertWatcher_.Start`]: [24, 16],
+  [`${certWatcher}.__CertWatcher_.RegisterCallback`]: [16, 0],
+};
+
 /** The hooked functions, named as in the module's name section. */
 export const hookedFunctions = [
   'net.__Dialer_.DialContext',
   'net.fakeConnect',
+  'net_http.__Server_.Serve',
   'net_http.__Transport_.RoundTrip',
+  'net_http.__Transport_.dialConn',
   'os_exec.__Cmd_.Start',
   'os_signal.signal_enable',
 ] as const;
@@ -83,16 +98,20 @@ export function insertHooks(module: Uint8Array): Uint8Array {
   );
   const code = sections.find(({ id }) => id === sectionIds.code);
   if (code === undefined || !imports.includes(hookImport)) throw new RangeError('Go did not build it');
-  const hooks = findHookedFunctions(module, sections);
+  const names = findFunctions(module, sections, [...hookedFunctions, ...Object.keys(skippedFunctions)]);
   const parts: Uint8Array[] = [];
   const reader = new Reader(module, code.start);
   let copiedTo = code.start;
   for (let i = 0, count = reader.number(); i < count; i++) {
     const lengthAt = reader.at;
     const start = reader.skip();
-    const hook = hooks.get(imports.length + i);
-    if (hook === undefined) continue;
-    const body = withHook(module.subarray(start, reader.at), hook, imports.indexOf(hookImport));
+    const name = names.get(imports.length + i);
+    if (name === undefined) continue;
+    const hook = hookedFunctions.indexOf(name as HookedFunction);
+    const body =
+      hook < 0
+        ? zeroResultsBody(...skippedFunctions[name]!)
+        : withHook(module.subarray(start, reader.at), hook, imports.indexOf(hookImport));
     parts.push(module.subarray(copiedTo, lengthAt), encodeNumber(body.length), body);
     copiedTo = reader.at;
   }
@@ -116,10 +135,14 @@ function readImports(module: Uint8Array, section: Section | undefined): readonly
   });
 }
 
-/** Returns the index of each hook, by the index of its function. */
-function findHookedFunctions(module: Uint8Array, sections: readonly Section[]): ReadonlyMap<number, number> {
-  const hooks = new Map<number, number>();
-  const lengths = new Set(hookedFunctions.map(({ length }) => length));
+/** Returns those of `wanted` that the module has, by the index of their function. */
+function findFunctions(
+  module: Uint8Array,
+  sections: readonly Section[],
+  wanted: readonly string[],
+): ReadonlyMap<number, string> {
+  const names = new Map<number, string>();
+  const lengths = new Set(wanted.map(({ length }) => length));
   for (const { id, start } of sections) {
     const reader = new Reader(module, start);
     // Go writes only the subsection with the names of functions, whose ID is 1.
@@ -129,11 +152,11 @@ function findHookedFunctions(module: Uint8Array, sections: readonly Section[]): 
       const index = reader.number();
       const nameAt = reader.skip();
       if (!lengths.has(reader.at - nameAt)) continue;
-      const hook = hookedFunctions.indexOf(decodeUtf8(module.subarray(nameAt, reader.at)) as HookedFunction);
-      if (hook >= 0) hooks.set(index, hook);
+      const name = decodeUtf8(module.subarray(nameAt, reader.at));
+      if (wanted.includes(name)) names.set(index, name);
     }
   }
-  return hooks;
+  return names;
 }
 
 /** The parameter of a Go function is 0 when it is called, and otherwise says where its goroutine resumes. */
@@ -144,6 +167,16 @@ function withHook(body: Uint8Array, hook: number, importIndex: number): Uint8Arr
   // local.get 0; i32.eqz; if; i32.const HOOK; call IMPORT; end
   const call = Uint8Array.of(0x20, 0, 0x45, 0x04, 0x40, 0x41, hook, 0x10, ...encodeNumber(importIndex), 0x0b);
   return concatBytes([body.subarray(0, reader.at), call, body.subarray(reader.at)]);
+}
+
+/** Returns the body of a Go function that only clears its results. Global 0 points to the return address. */
+function zeroResultsBody(offset: number, size: number): Uint8Array {
+  // global.get 0; i64.const 0; i64.store OFFSET
+  const clear = (_: unknown, i: number) => [0x23, 0, 0x42, 0, 0x37, 3, ...encodeNumber(8 + offset + 8 * i)];
+  // global.get 0; i32.const 8; i32.add; global.set 0; i32.const 0; end
+  const leave = [0x23, 0, 0x41, 8, 0x6a, 0x24, 0, 0x41, 0, 0x0b];
+  const localGroups = 0;
+  return Uint8Array.of(localGroups, ...Array.from({ length: size / 8 }, clear).flat(), ...leave);
 }
 
 function encodeNumber(value: number): Uint8Array {

@@ -16,8 +16,6 @@ const droppedHeaders = /^(accept-encoding|connection|content-length|host|transfe
 /** Sends a request, and returns a function that cancels it. No event follows the cancellation. */
 export function startExchange(life: Lifecycle, request: GuestRequest, events: ExchangeEvents): () => void {
   if (life.hasExited) return () => {};
-  if (request.headers['upgrade'] !== undefined)
-    life.escapeAndThrow(`open a WebSocket to ${request.url.split('?')[0]}, which is not simulated`);
   const cancellation = new AbortController();
   const { signal } = cancellation;
   const headers = Object.fromEntries(

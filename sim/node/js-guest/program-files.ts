@@ -145,4 +145,3 @@ function resolveFile(specifier: string, parent: string, kind: ImportKind): strin
     },
   );
 }
-

@@ -61,16 +61,31 @@ describe('a controller on its own host', () => {
     expect(report.notices).toContain('controller app exited with code 3: no luck');
   });
 
-  it('is refused by a Service, and goes on', async () => {
+  it('is refused by a Service, a pod and an upgrade, and goes on', async () => {
     const codes: string[] = [];
+    const hosts = [
+      'db.shop.svc:15672',
+      'db-0.db.shop.svc.cluster.local',
+      'db.default',
+      '10.96.0.7',
+      '10.244.1.2:80',
+    ];
     const report = await runScripted(scenarioWith({}), async (guest) => {
-      for (const url of ['http://db.default.svc:15672/api', 'https://db-0.db.default.svc.cluster.local'])
+      for (const host of hosts)
         await guest
-          .request({ url, method: 'GET', headers: {}, body: emptyBytes })
+          .request({ url: `http://${host}/api`, method: 'GET', headers: {}, body: emptyBytes })
           .catch(({ code }) => codes.push(code));
+      await send(guest, 'GET', '/api/v1/namespaces/default/pods/a/exec', undefined, {
+        upgrade: 'websocket',
+      }).catch(({ code }) => codes.push(code));
     });
     expect(report.violations).toEqual([]);
-    expect(codes).toEqual(['ECONNREFUSED', 'ECONNREFUSED']);
+    expect(codes).toEqual(Array(hosts.length + 1).fill('ECONNREFUSED'));
+    expect(report.notices).toEqual([
+      'controller app sent no request to the API server',
+      expect.stringContaining('app was refused connections to Services and pods'),
+      expect.stringContaining('app was refused exec, attach or port forwarding'),
+    ]);
   });
 
   it('moves to another API server when its own has failed', async () => {

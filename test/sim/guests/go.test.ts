@@ -74,6 +74,17 @@ describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
     ]);
   });
 
+  it('gets an error for its own connection to the API server or a Service', async () => {
+    const { violations, output, controllers } = await run({ program: module, args: ['refused'] });
+    const refusal = expect.stringMatching(/^dialed: .*connection refused/i);
+    expect([violations, output, controllers[0].refused.length]).toEqual([[], [refusal, refusal], 2]);
+  });
+
+  it("starts controller-runtime's certificate watcher", async () => {
+    const { violations, output } = await run({ program: module, args: ['webhook'] });
+    expect([violations, output]).toEqual([[], ['watching: <nil>']]);
+  });
+
   it('can use a custom dialer, and cancel a watch, if it is built from its package', async () => {
     const { violations, output } = await run({ program: goPackage, args: ['dialer'] });
     expect([violations, output]).toEqual([[], [...workOutput, 'timed out: 2026 2s true']]);

@@ -1,9 +1,10 @@
-// A guest that uses only the standard library. Its first argument selects what it does.
+// A guest that needs no download. Its first argument selects what it does.
 package main
 
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand"
 	"net"
@@ -14,6 +15,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/certwatcher"
 )
 
 const account = "/var/run/secrets/kubernetes.io/serviceaccount"
@@ -46,6 +49,20 @@ func work(client *http.Client) {
 	fmt.Println("timed out:", started.Year(), time.Since(started).Round(time.Second), lines.Err() != nil)
 }
 
+// serveWebhook denies every AdmissionReview, and makes the one read that shows that a controller has started.
+func serveWebhook() {
+	fmt.Println("watching:", must(certwatcher.New("tls.crt", "tls.key")).Start(context.Background()))
+	go http.Serve(must(net.Listen("tcp", ":8081")), http.NotFoundHandler())
+	go http.Serve(must(net.Listen("tcp", ":9443")), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var review struct{ Request struct{ UID, Name string } }
+		json.NewDecoder(r.Body).Decode(&review)
+		time.Sleep(time.Millisecond)
+		fmt.Fprintf(w, `{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "response": {"uid": %q, "status": {"message": "%s at %s"}}}`,
+			review.Request.UID, review.Request.Name, r.URL.Path)
+	}))
+	must(http.Get(configMaps))
+}
+
 func main() {
 	switch os.Args[1] {
 	case "work":
@@ -60,6 +77,13 @@ func main() {
 		http.Get("http://example.invalid/a")
 	case "dial":
 		net.Dial("tcp", "example.invalid:5432")
+	case "refused":
+		for _, address := range []string{os.Getenv("KUBERNETES_SERVICE_HOST") + ":443", "db.default.svc:5432"} {
+			_, err := net.Dial("tcp", address)
+			fmt.Println("dialed:", err)
+		}
+	case "webhook":
+		serveWebhook()
 	case "lookup":
 		net.LookupHost("example.invalid")
 	case "read":
