@@ -10,9 +10,12 @@ import { runWatched } from './watchdog.ts';
  */
 const tickCallback = (process as { readonly _tickCallback?: () => void })._tickCallback;
 
+/** A test that uses `drydock/sim` may replace the global with a fake timer. */
+const realSetImmediate = setImmediate;
+
 /** The Node implementation of what the simulator needs from a JavaScript engine. */
 export const nodeEngine: Engine = {
-  macrotask: (callback) => void setImmediate(callback),
+  macrotask: (callback) => void realSetImmediate(callback),
   ...(tickCallback === undefined ? {} : { drainMicrotasks: () => tickCallback() }),
   runWatched,
   onUnhandledRejection(listener) {

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { assertScenario, runScenario, shrinkScenario, sweepScenario } from '../../sim/node/api.ts';
 
@@ -38,6 +38,12 @@ describe('an extension', () => {
     await expect(assertScenario(failing, { seeds: { from: 4, to: 9 } })).rejects.toThrow(
       /^scenario own failed with seed 4\n.*no-seven at .*seven was added\n.*seed: 4/,
     );
+  });
+
+  it('runs while the test uses fake timers', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    expect(await runScenario(failing)).toMatchObject({ violations: [{ checker: 'no-seven' }] });
   });
 
   it('is swept and shrunk', async () => {
