@@ -122,6 +122,20 @@ export type ServiceResult = { readonly service: string } & (
   | { readonly status: 'never-answered' | 'not-tested'; readonly reason: string }
 );
 
+/** What one of the scenario's controllers did. */
+export interface ControllerResult {
+  readonly name: string;
+  /** The number of processes that were started. */
+  readonly starts: number;
+  readonly requests: number;
+  /** The distinct codes with which its processes exited by themselves, each with the last line of the output. */
+  readonly exits: readonly { readonly code: number; readonly lastLine: string }[];
+  /** The distinct reasons for which the API server denied its requests. */
+  readonly denied: readonly string[];
+  /** The distinct kinds of connections inside the cluster that were refused, because they are not simulated. */
+  readonly refused: readonly string[];
+}
+
 /** For one version of drydock, the scenario and the seed determine every field except `realMillis`. */
 export interface ScenarioResult {
   /** The scenario's `name`. */
@@ -138,6 +152,8 @@ export interface ScenarioResult {
   readonly notices: readonly string[];
   /** Present if the scenario has a `service` workload. */
   readonly services?: readonly ServiceResult[];
+  /** Present if the scenario has `controllers`. */
+  readonly controllers?: readonly ControllerResult[];
   /** With the option `log`, the last 100,000 lines of the log of all hosts and controllers. */
   readonly log?: readonly string[];
   readonly simulatedMillis: number;
