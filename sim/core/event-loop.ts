@@ -22,10 +22,17 @@ export interface Engine {
    */
   onUnhandledRejection?(listener: (reason: unknown) => void): () => void;
   /**
-   * Calls `run`, which should return soon after `isLate` returns true. If it is still running `limitMillis` of
-   * real time later, it is stopped without running its `finally` blocks, and the result is false.
+   * Calls `run`, which should return soon after `watch.isLate` returns true. If it is still running
+   * `limitMillis` of real time later, it is stopped without running its `finally` blocks, and the result is false.
    */
-  readonly runWatched?: (limitMillis: number, run: (isLate: () => boolean) => void) => boolean;
+  readonly runWatched?: (limitMillis: number, run: (watch: Stopwatch) => void) => boolean;
+}
+
+interface Stopwatch {
+  /** Returns the real time since the previous call, scaled down as `limitMillis` is scaled up under load. */
+  lapMillis(): number;
+  /** Reports whether `run` had used up its time at the last lap. */
+  isLate(): boolean;
 }
 
 /** Fails a run in which one event and its microtasks do not end. It needs `Engine.runWatched`. */
@@ -33,6 +40,8 @@ export interface Watchdog {
   /** In real time. */
   readonly limitMillis: number;
   errorOf(owner: EventOwner | undefined): Error;
+  /** Called after each event with the real time that it took. If it returns true, the run fails with `errorOf`. */
+  isSpinning(owner: EventOwner, atMillis: number, realMillis: number): boolean;
 }
 
 /** The process that an event belongs to. */
@@ -300,8 +309,8 @@ export class EventLoop {
       if (watchdog === undefined || runWatched === undefined)
         return this.#events(endMillis, eventsEnd, until);
       let reason: RunResult['reason'] | undefined;
-      const hasEnded = runWatched(watchdog.limitMillis, (isLate) => {
-        reason = this.#events(endMillis, eventsEnd, until, isLate);
+      const hasEnded = runWatched(watchdog.limitMillis, (watch) => {
+        reason = this.#events(endMillis, eventsEnd, until, watch);
       });
       if (hasEnded) return reason;
       this.fail(this.#current, watchdog.errorOf(this.#current));
@@ -319,7 +328,7 @@ export class EventLoop {
     endMillis: number,
     eventsEnd: number,
     until: (() => boolean) | undefined,
-    isLate?: () => boolean,
+    watch?: Stopwatch,
   ): RunResult['reason'] | undefined {
     const drain = this.#engine.drainMicrotasks;
     for (let count = 0; ; count++) {
@@ -329,7 +338,8 @@ export class EventLoop {
       if (this.#holds(until)) return 'until';
       if (this.failure !== undefined) return 'failed';
       if (this.#trace.events >= eventsEnd) return 'events';
-      if (count === (drain === undefined ? 1 : eventsPerMacrotask) || isLate?.() === true) return undefined;
+      if (count === (drain === undefined ? 1 : eventsPerMacrotask) || watch?.isLate() === true)
+        return undefined;
       const event = this.#next(endMillis);
       if (event === undefined) {
         if (endMillis === Infinity) return 'idle';
@@ -338,7 +348,13 @@ export class EventLoop {
       }
       if (!crashesInstead(event.owner)) this.#execute(event);
       if (drain !== undefined) drain();
+      if (watch !== undefined) this.#checkSpinning(event.owner, watch.lapMillis());
     }
+  }
+
+  #checkSpinning(owner: EventOwner | undefined, realMillis: number): void {
+    if (owner !== undefined && this.watchdog?.isSpinning(owner, this.#nowMillis, realMillis) === true)
+      this.fail(owner, this.watchdog.errorOf(owner));
   }
 
   /** Evaluates `until`. An error that it throws fails the run, like a checker's violation. */

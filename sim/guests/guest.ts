@@ -1,6 +1,6 @@
 /**
  * A guest is a user's controller that runs inside the simulation. This file is the interface between the core
- * (scenario key, hosts, pods, credentials, log) and the runtimes, `go/` and `js/`.
+ * (scenario key, hosts, pods, credentials, log) and the runtimes, `go/` and sim/node/js-guest.
  */
 
 import type { Clock } from '../../src/platform/clock.ts';
@@ -88,6 +88,8 @@ export interface GuestEnvironment {
   escape(attempt: string): void;
   /** Fails the run, after the current event, for a runtime that notices this before the core's next poll. */
   exceedMemoryLimit(): void;
+  /** Fails the run, after the current event, because of a busy loop. `what` completes "controller NAME ...". */
+  spin(what: string): void;
 }
 
 export interface GuestRequest extends Pick<HttpRequest, 'method' | 'headers' | 'body'> {

@@ -1,5 +1,4 @@
 import type { Container, Pod } from '../../src/api/types/pod.ts';
-import { AssertionError } from '../../src/base/assert.ts';
 import { pods } from '../../src/client/resources.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -8,11 +7,11 @@ import { apiAddressesFrom } from '../cluster/server-host.ts';
 import type { Watchdog } from '../core/event-loop.ts';
 import type { Host } from '../core/host.ts';
 import type { World } from '../core/world.ts';
-import { GuestError } from './guest-error.ts';
 import { GuestHost } from './guest-host.ts';
 import type { GuestReport } from './guest-report.ts';
 import type { GuestProgram, GuestSpec } from './guest.ts';
 import { Guest, type GuestLookup } from './scenario-guest.ts';
+import { SpinWatchdog } from './spin-watchdog.ts';
 
 export interface LoadedGuest {
   readonly spec: GuestSpec;
@@ -43,23 +42,9 @@ export class Guests implements GuestLookup {
     return this.#all.map(({ report }) => report);
   }
 
-  /** Stops an event that does not end. Undefined without controllers, because no other code is expected to spin. */
+  /** Undefined without controllers, because no other code is expected to spin. */
   get watchdog(): Watchdog | undefined {
-    if (this.#all.length === 0) return undefined;
-    const limitMillis = Math.max(...this.#all.map(({ spec }) => spec.spinLimitMillis));
-    const limit = `${limitMillis / 1000} s of real time`;
-    return {
-      limitMillis,
-      errorOf: (owner) => {
-        const guest = this.#all.find((one) => one.runsAs(owner));
-        if (guest === undefined) return new AssertionError(`an event did not end within ${limit}`);
-        return new GuestError(
-          'controller-spin',
-          `controller ${guest.spec.name} computed for ${limit} without waiting for a timer or a response; ` +
-            'look for a loop that never blocks, because virtual time stands still meanwhile, or raise `spinLimit`',
-        );
-      },
-    };
+    return this.#all.length === 0 ? undefined : new SpinWatchdog(this.#all);
   }
 
   get(name: string): Guest | undefined {

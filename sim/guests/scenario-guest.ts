@@ -97,6 +97,10 @@ export class Guest {
     return [...new Set([...this.#places].map(({ host }) => host))];
   }
 
+  get requests(): number {
+    return this.#tally.requests;
+  }
+
   get report(): GuestReport {
     return this.#tally.report(this.spec.name);
   }
@@ -122,7 +126,8 @@ export class Guest {
   }
 
   runsAs(process: object | undefined): boolean {
-    return [...this.#places].some(({ incarnation }) => incarnation === process);
+    for (const { incarnation } of this.#places) if (incarnation === process) return true;
+    return false;
   }
 
   /** Runs one process, and resolves with its exit code. Never settles if the process is killed. */
@@ -235,6 +240,7 @@ export class Guest {
         else if (incarnation.alive) this.#observer.panicked?.(message);
       },
       escape,
+      spin: (what) => fail('controller-spin', `${what}; wait for an event or a longer timer instead`),
       exceedMemoryLimit: () =>
         fail(
           'controller-memory',

@@ -9,14 +9,14 @@ import type { GuestProgram, GuestSpec } from '../guests/guest.ts';
 import { buildGoPackage } from './go-build.ts';
 import { loadGoGuest } from './go-guest.ts';
 
-/** The programs that this thread has loaded, by path. */
-const loaded = new Map<string, Promise<GuestProgram>>();
+/** The Go modules that this thread has loaded, by path, each with the change time of its file. */
+const loaded = new Map<string, { readonly changedAt: number; readonly program: Promise<GuestProgram> }>();
 
 /** Implements `PrepareGuest` for a scenario in `directory`. A Go package is built now, once per process. */
 export function prepareGuest(program: string, directory: string): GuestSpec['load'] {
   const path = locate(program, directory);
-  if (statSync(path).isDirectory()) return loaderOf(buildOnce(path), loadGoGuest);
-  if (program.endsWith('.wasm')) return loaderOf(path, loadGoGuest);
+  if (statSync(path).isDirectory()) return loaderOf(buildOnce(path));
+  if (program.endsWith('.wasm')) return loaderOf(path);
   if (/\.[cm]?[jt]s$/.test(program))
     return async () => (await import('./js-guest/load-guest.ts')).loadJavaScriptGuest(path);
   throw new UserError(
@@ -43,9 +43,12 @@ function buildOnce(directory: string): string {
   return path;
 }
 
-function loaderOf(path: string, load: (path: string) => Promise<GuestProgram>): GuestSpec['load'] {
+/** A test may replace a module between two runs. */
+function loaderOf(path: string): GuestSpec['load'] {
+  const changedAt = statSync(path).mtimeMs;
   return () => {
-    if (!loaded.has(path)) loaded.set(path, load(path));
-    return loaded.get(path)!;
+    if (loaded.get(path)?.changedAt !== changedAt)
+      loaded.set(path, { changedAt, program: loadGoGuest(path) });
+    return loaded.get(path)!.program;
   };
 }

@@ -56,6 +56,7 @@ export function installNodeTraps(): void {
   trap(AbortSignal as unknown as Holder, /^timeout$/, use('AbortSignal'));
   trap(process as unknown as Holder, /^(uptime|exit|kill)$/, use('process'));
   syncBuiltinESMExports();
+  hideEventTimes();
   catchTickExceptions();
 }
 
@@ -74,6 +75,16 @@ function trap(holder: Holder, names: RegExp, attemptOf: Attempt): void {
       construct: (target, args, newTarget) => (check(args), Reflect.construct(target, args, newTarget)),
     });
   }
+}
+
+/** Node reads the real clock for every event, such as an abort, so a trap would fail programs that do nothing wrong. */
+function hideEventTimes(): void {
+  const { get } = Object.getOwnPropertyDescriptor(Event.prototype, 'timeStamp')!;
+  Object.defineProperty(Event.prototype, 'timeStamp', {
+    get() {
+      return runningUserCode() === undefined ? get!.call(this) : 0;
+    },
+  });
 }
 
 /**

@@ -10,7 +10,7 @@ const batchMillis = 100;
 const loadFactorMax = 8;
 
 /** The simulation's traps replace `performance.now`. */
-const realMillis = performance.now.bind(performance);
+export const realMillis = performance.now.bind(performance);
 let sandbox: { readonly context: Context; readonly call: Script } | undefined;
 
 /** Implements `Engine.runWatched`. Only a script's timeout can stop synchronous code in the same thread. */
@@ -18,8 +18,14 @@ export const runWatched: NonNullable<Engine['runWatched']> = (limitMillis, run) 
   sandbox ??= { context: createContext({}), call: new Script('run()') };
   const { context, call } = sandbox;
   const loadFactor = Math.min(loadFactorMax, Math.max(1, loadavg()[0]! / availableParallelism()));
-  const lateAtMillis = realMillis() + batchMillis;
-  context['run'] = () => run(() => realMillis() > lateAtMillis);
+  let lapAtMillis = realMillis();
+  const lateAtMillis = lapAtMillis + batchMillis;
+  const lapMillis = (): number => {
+    const previous = lapAtMillis;
+    lapAtMillis = realMillis();
+    return (lapAtMillis - previous) / loadFactor;
+  };
+  context['run'] = () => run({ lapMillis, isLate: () => lapAtMillis > lateAtMillis });
   try {
     call.runInContext(context, {
       timeout: Math.min(2 ** 31, Math.ceil(limitMillis * loadFactor + batchMillis)),

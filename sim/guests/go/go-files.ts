@@ -1,8 +1,8 @@
 /** The `fs` and `path` objects through which Go's package syscall reads a guest's files and writes its output. */
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
-import { compareStrings } from '../../../src/base/order.ts';
 import type { OutputStream } from '../../../src/platform/processes.ts';
+import { listDirectory } from '../guest-files.ts';
 import type { GuestEnvironment } from '../guest.ts';
 
 type Callback = (error: { readonly code: string } | null, result?: unknown) => void;
@@ -39,13 +39,7 @@ export function goFileSystem(
   const files = new Map([hostsFile, ...environment.files]);
   const open = new Map<number, { readonly path: string; position: number }>();
   let lastDescriptor = 2;
-  const entriesOf = (directory: string): readonly string[] => {
-    const prefix = directory.replace(/\/?$/, '/');
-    const below = [...files.keys()].filter((path) => path.startsWith(prefix));
-    return [...new Set(below.map((path) => path.slice(prefix.length).split('/')[0]!))].toSorted(
-      compareStrings,
-    );
-  };
+  const entriesOf = (directory: string): readonly string[] => listDirectory(files, directory);
   const isDirectory = (path: string): boolean => entriesOf(path).length > 0;
   const stat = (given: string, done: Callback): void => {
     const path = resolvePath(given);

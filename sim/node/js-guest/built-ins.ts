@@ -3,15 +3,18 @@
 import { createRequire } from 'node:module';
 import { posix } from 'node:path';
 import { Transform } from 'node:stream';
+import { deserialize } from 'node:v8';
 
 import { callAs } from '../../core/user-code.ts';
-import { createCrypto, withCallback } from './crypto.ts';
+import { createCrypto } from './crypto.ts';
 import { createUndici } from './fetch.ts';
 import { createFileSystem } from './file-system.ts';
 import { createHttpClient } from './http-client.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
+import type { Adopt } from './realm.ts';
 import { createServers } from './server.ts';
+import { createThreadStream } from './thread-stream.ts';
 import type { Timers } from './timers.ts';
 
 type Module = Record<string, unknown>;
@@ -23,6 +26,7 @@ export interface BuiltInParts {
   /** Returns another module of the same start. */
   readonly builtIn: (name: string) => unknown;
   readonly fetch: typeof fetch;
+  readonly adopt: Adopt;
   readonly createRequire: (parent: string) => unknown;
 }
 
@@ -74,12 +78,13 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
     case 'fs':
       return createFileSystem(life, parts.files);
     case 'fs/promises':
-    case 'dns/promises':
-      return name === 'fs/promises' ? (builtIn('fs') as Module)['promises'] : trapped();
+      return (builtIn('fs') as Module)['promises'];
     case 'crypto':
       return createCrypto(life);
     case 'undici':
       return createUndici(life, parts.fetch);
+    case 'thread-stream':
+      return createThreadStream(life);
     case 'http':
     case 'https': {
       const globalAgent = new (real(name)['Agent'] as new () => object)();
@@ -104,7 +109,7 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
         return options?.all === true ? [{ address: '127.0.0.1', family: 4 }] : '127.0.0.1';
       };
       return trapped({
-        lookup: withCallback(life, lookup),
+        lookup: life.withCallback(lookup),
         setDefaultResultOrder: ignore,
         promises: builtIn('dns/promises'),
       });
@@ -139,6 +144,7 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
       return trapped(
         {
           ...constant({ getHeapStatistics: {}, getHeapSpaceStatistics: [] }),
+          deserialize: (bytes: Uint8Array) => parts.adopt(deserialize(bytes)),
           startupSnapshot: constant({ isBuildingSnapshot: false }),
         },
         /erialize/,
@@ -222,12 +228,12 @@ function createCompression(life: Lifecycle): Module {
   )) {
     if (!key.endsWith('Sync')) continue;
     const name = key.slice(0, -'Sync'.length);
-    module[name] = withCallback(life, run);
+    module[name] = life.withCallback(run);
     module[`create${name[0]!.toUpperCase()}${name.slice(1)}`] = (options?: object) => {
       const chunks: Buffer[] = [];
       return new Transform({
         transform: (chunk: Buffer, _encoding, done) => void (chunks.push(chunk) && done()),
-        flush: (done) => void withCallback(life, run)(Buffer.concat(chunks), options, done),
+        flush: (done) => void life.withCallback(run)(Buffer.concat(chunks), options, done),
       });
     };
   }

@@ -3,11 +3,12 @@
  * an ES module only once and never frees it. Line numbers do not change.
  */
 
-import { createRequire } from 'node:module';
 import { Script } from 'node:vm';
 
 import { parse, type ExportSpecifier, type ImportSpecifier } from 'es-module-lexer';
-import type * as sucrase from 'sucrase';
+
+import { withMemoryChecks } from './memory-checks.ts';
+import { isTypeScript, type TypeScriptProject } from './typescript.ts';
 
 /** A static import or re-export. */
 export interface ModuleRequest {
@@ -18,10 +19,13 @@ export interface ModuleRequest {
   readonly isStar: boolean;
 }
 
+/** A module that the code may load while it runs. */
+type LazyImport = readonly [specifier: string, kind: 'import' | 'require'];
+
 export type CompiledModule =
   | { readonly format: 'json'; readonly text: string }
   /** `script` evaluates to `(host) => function (exports, require, module, __filename, __dirname)`. */
-  | { readonly format: 'commonjs'; readonly script: Script; readonly requires: readonly string[] }
+  | { readonly format: 'commonjs'; readonly script: Script; readonly lazy: readonly LazyImport[] }
   /**
    * `script` evaluates to `(host) => function* ()`. The generator's first step passes getters of the exports to
    * `host.export`, and its second runs the module. Imports are getters of `host.scope`, so they are live.
@@ -30,6 +34,7 @@ export type CompiledModule =
       readonly format: 'module';
       readonly script: Script;
       readonly requests: readonly ModuleRequest[];
+      readonly lazy: readonly LazyImport[];
       readonly isAsync: boolean;
     };
 
@@ -39,24 +44,20 @@ const host = '$drydock';
 const comments = /\/\*[\s\S]*?\*\/|\/\/.*/g;
 
 /** `isModule` is undefined if the syntax decides. @throws Error with the place of a syntax error */
-export function compileModule(path: string, text: string, isModule: boolean | undefined): CompiledModule {
+export function compileModule(
+  path: string,
+  text: string,
+  isModule: boolean | undefined,
+  project: TypeScriptProject,
+): CompiledModule {
   const source = text.replace(/^\uFEFF?(#!.*)?/, '');
+  const compile = (code: string): CompiledModule =>
+    compileJavaScript(path, path.includes('/node_modules/') ? code : withMemoryChecks(code), isModule);
   try {
-    if (path.endsWith('.json')) {
-      JSON.parse(source);
-      return { format: 'json', text: source };
-    }
-    const code = /\.[cm]?ts$/.test(path) ? stripTypes(source) : source;
-    const [imports, exports, , hasModuleSyntax] =
-      isModule === true || /\b(import|export)\b/.test(code) ? parse(code) : [[], [], false, false];
-    if (isModule ?? hasModuleSyntax) return compileEsModule(path, code, imports, exports);
-    try {
-      return compileCommonJs(path, code, imports);
-    } catch (error) {
-      // As in Node, a top-level `await` also marks an ES module.
-      if (isModule === false || !/\bawait\b/.test(code)) throw error;
-      return compileEsModule(path, code, imports, exports);
-    }
+    if (!path.endsWith('.json'))
+      return isTypeScript(path) ? project.compile(path, source, compile) : compile(source);
+    JSON.parse(source);
+    return { format: 'json', text: source };
   } catch (error) {
     const { message, stack = '', loc } = error as Error & { readonly loc?: { readonly line: number } };
     const line = loc?.line ?? /^.*:(\d+)\n/.exec(stack)?.[1] ?? /@:(\d+):/.exec(message)?.[1];
@@ -66,22 +67,37 @@ export function compileModule(path: string, text: string, isModule: boolean | un
   }
 }
 
-function stripTypes(source: string): string {
-  const { transform } = createRequire(import.meta.url)('sucrase') as typeof sucrase;
-  if (/^(export\s+)?namespace\s[^{]*\{[^}]*\bexport\s+(const|let|function|class|enum)\b/m.test(source))
-    throw new Error('a TypeScript namespace with values is not supported; name the compiled file instead');
-  // A field's initializer may use a parameter property, so it must then move into the constructor.
-  const hasParameterProperties = /\bconstructor\s*\([^{]*\b(private|protected|public|readonly)\s/.test(
-    source,
-  );
-  return transform(source, { transforms: ['typescript'], disableESTransforms: !hasParameterProperties }).code;
+function compileJavaScript(path: string, code: string, isModule: boolean | undefined): CompiledModule {
+  const [imports, exports, , hasModuleSyntax] =
+    isModule === true || /\b(import|export)\b/.test(code) ? parse(code) : [[], [], false, false];
+  if (isModule ?? hasModuleSyntax) return compileEsModule(path, code, imports, exports);
+  try {
+    return compileCommonJs(path, code, imports);
+  } catch (error) {
+    // As in Node, a top-level `await` also marks an ES module.
+    if (isModule === false || !/\bawait\b/.test(code)) throw error;
+    return compileEsModule(path, code, imports, exports);
+  }
+}
+
+function lazyImportsOf(code: string, imports: readonly ImportSpecifier[]): readonly LazyImport[] {
+  return [
+    ...[...code.matchAll(/\brequire\((['"])([^'"\n]+)\1\)/g)].map((match): LazyImport => [
+      match[2]!,
+      'require',
+    ]),
+    ...imports.flatMap(({ d, n }): LazyImport[] => (d >= 0 && n !== undefined ? [[n, 'import']] : [])),
+  ];
 }
 
 function compileCommonJs(path: string, code: string, imports: readonly ImportSpecifier[]): CompiledModule {
   const body = applyEdits(code, imports.flatMap(expressionEdits));
   const wrapped = `(${host}) => function (exports, require, module, __filename, __dirname) {${body}\n}`;
-  const requires = [...code.matchAll(/\brequire\((['"])([^'"\n]+)\1\)/g)].map((match) => match[2]!);
-  return { format: 'commonjs', script: new Script(wrapped, { filename: path }), requires };
+  return {
+    format: 'commonjs',
+    script: new Script(wrapped, { filename: path }),
+    lazy: lazyImportsOf(code, imports),
+  };
 }
 
 function compileEsModule(
@@ -103,7 +119,13 @@ function compileEsModule(
     const start = `${isAsync ? 'async ' : ''}function* () {'use strict'; ${host}.export([${getters.join()}]); yield;`;
     const wrapped = `(${host}) => { with (${host}.scope) return ${start}${body}\n}}`;
     const requests = statements.map((one) => requestOf(code, one));
-    return { format: 'module', script: new Script(wrapped, { filename: path }), requests, isAsync };
+    return {
+      format: 'module',
+      script: new Script(wrapped, { filename: path }),
+      requests,
+      lazy: lazyImportsOf(code, imports),
+      isAsync,
+    };
   };
   const body = applyEdits(code, edits);
   try {

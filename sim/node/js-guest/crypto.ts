@@ -2,23 +2,6 @@ import crypto from 'node:crypto';
 
 import type { Lifecycle } from './lifecycle.ts';
 
-type Operation = (...args: never[]) => unknown;
-
-/** Returns a function that calls `operation` and passes the result to the callback in its last argument, if any. */
-export function withCallback(life: Lifecycle, operation: Operation): (...args: unknown[]) => unknown {
-  return (...args) => {
-    const done = args.at(-1);
-    if (typeof done !== 'function') return operation(...(args as never[]));
-    try {
-      const result = operation(...(args.slice(0, -1) as never[]));
-      life.later(() => done(null, result));
-    } catch (error) {
-      life.later(() => done(error));
-    }
-    return undefined;
-  };
-}
-
 /** Returns `node:crypto` with the guest's random stream, and without the thread pool. */
 export function createCrypto(life: Lifecycle) {
   const { random } = life.environment;
@@ -71,7 +54,7 @@ export function createCrypto(life: Lifecycle) {
     ...Object.fromEntries(
       Object.entries({ ...withCallbacks, ...derivations }).map(([name, run]) => [
         name,
-        withCallback(life, run),
+        life.withCallback(run),
       ]),
     ),
     ...webcrypto,

@@ -3,11 +3,18 @@ import { STATUS_CODES } from 'node:http';
 
 import { startExchange } from './exchange.ts';
 import type { Lifecycle } from './lifecycle.ts';
+import type { Adopt } from './realm.ts';
 
 const statusesWithoutBody = new Set([204, 205, 304]);
 
 /** Returns `fetch` on the simulated network. */
-export function createFetch(life: Lifecycle): typeof fetch {
+export function createFetch(life: Lifecycle, adopt: Adopt): typeof fetch {
+  const complete = (response: Response, url: string): Response =>
+    Object.defineProperties(response, {
+      url: { value: url },
+      json: { value: async () => adopt(await Response.prototype.json.call(response)), writable: true },
+      clone: { value: () => complete(Response.prototype.clone.call(response), url), writable: true },
+    });
   // Some versions of Node cancel the body of a response that the garbage collector finds.
   const open = new Set<Response>();
   return async (input, init) => {
@@ -48,7 +55,7 @@ export function createFetch(life: Lifecycle): typeof fetch {
                   cancel: stop,
                 });
             response = new Response(content, { status, statusText: STATUS_CODES[status] ?? '', headers });
-            open.add(Object.defineProperty(response, 'url', { value: url }));
+            open.add(complete(response, url));
             resolve(response);
           },
           data: (chunk) => stream?.enqueue(new Uint8Array(chunk)),

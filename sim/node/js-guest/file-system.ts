@@ -4,16 +4,15 @@ import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
-import type { Lifecycle } from './lifecycle.ts';
+import { listDirectory } from '../../guests/guest-files.ts';
+import type { Lifecycle, Operation } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
 
-type Operation = (...args: never[]) => unknown;
 type Options =
   | BufferEncoding
   | { readonly encoding?: BufferEncoding | null; readonly [key: string]: unknown }
   | undefined;
 
-const accountDirectory = '/var/run/secrets/kubernetes.io/serviceaccount';
 const streamOf: Readonly<Record<string, 'stdout' | 'stderr' | undefined>> = {
   1: 'stdout',
   2: 'stderr',
@@ -24,21 +23,14 @@ const streamOf: Readonly<Record<string, 'stdout' | 'stderr' | undefined>> = {
 
 /** Returns `node:fs` with the guest's read-only files. Any other read or write is an escape. */
 export function createFileSystem(life: Lifecycle, program: ProgramFiles): Record<string, unknown> {
-  const files = new Map(life.environment.files);
-  // The in-cluster configuration reads the CA, although the simulated network has no TLS.
-  if (files.has(`${accountDirectory}/token`) && !files.has(`${accountDirectory}/ca.crt`))
-    files.set(`${accountDirectory}/ca.crt`, new Uint8Array());
-  const home = life.environment.env['HOME'] ?? '/root';
+  const { files, env } = life.environment;
+  const home = env['HOME'] ?? '/root';
   const pathOf = (path: unknown): string =>
     typeof path === 'number'
       ? String(path)
       : posix.resolve('/', path instanceof URL ? fileURLToPath(path) : String(path));
   const fileAt = (path: string): Uint8Array | undefined => files.get(path) ?? program.manifest(path);
-  const namesIn = (path: string): string[] => {
-    const prefix = path.replace(/\/?$/, '/');
-    const below = [...files.keys()].filter((name) => name.startsWith(prefix));
-    return [...new Set(below.map((name) => name.slice(prefix.length).split('/')[0]!))].sort();
-  };
+  const namesIn = (path: string): readonly string[] => listDirectory(files, path);
   const exists = (path: string): boolean =>
     fileAt(path) !== undefined || program.has(path) || namesIn(path).length > 0;
   const notFound = (syscall: string, path: string): never => {
@@ -108,15 +100,7 @@ export function createFileSystem(life: Lifecycle, program: ProgramFiles): Record
   for (const name of Object.keys(fs)) if (!(name in module)) module[name] = escapeWith(name);
   for (const name of Object.keys(fs.promises)) promises[name] ??= escapeWith(name);
   for (const [name, operation] of Object.entries(operations)) {
-    const callback = (...args: unknown[]): void => {
-      const done = args.pop() as (error: unknown, result?: unknown) => void;
-      try {
-        const result = operation(...(args as never[]));
-        life.later(() => done(null, result));
-      } catch (error) {
-        life.later(() => done(error));
-      }
-    };
+    const callback = life.withCallback(operation);
     module[`${name}Sync`] = operation;
     module[name] = callback;
     promises[name] = (...args: unknown[]) =>

@@ -6,9 +6,14 @@ import type { Timer } from '../../../src/platform/clock.ts';
 import type { UserCode } from '../../core/user-code.ts';
 import type { GuestEnvironment } from '../../guests/guest.ts';
 
+export type Operation = (...args: never[]) => unknown;
+
 /** Unwinds the stack of a guest that has exited. */
 const exitSignal = new Error('the process has exited');
 const unsettledAwaitExitCode = 13;
+/** Each timer of zero in a chain takes at least this long, so that a loop that polls with them lets time pass. */
+const chainedDelayMillis = 0.1;
+const chainMillisMax = 5000;
 
 /** One process of a guest: what keeps it alive, how it handles uncaught errors, and its exit. */
 export class Lifecycle implements UserCode {
@@ -22,6 +27,8 @@ export class Lifecycle implements UserCode {
   readonly #handles = new Set<object>();
   #state: 'running' | 'exiting' | 'exited' = 'running';
   #idleCheck: Timer | undefined;
+  /** When the last timer of zero fired, and the total delay of the chain of such timers that led to it. */
+  #chain = { atMillis: -1, millis: 0 };
 
   constructor(environment: GuestEnvironment, isGuestFrame: (line: string) => boolean) {
     this.environment = environment;
@@ -49,11 +56,40 @@ export class Lifecycle implements UserCode {
   /** Calls the guest in a later event, and keeps it alive until then. */
   later(run: () => void): void {
     if (this.hasExited) return;
-    const timer = this.environment.clock.setTimer(0, () => {
+    const timer = this.setZeroTimer(0, () => {
       this.keepAlive(timer, false);
       this.call(run);
     });
     this.keepAlive(timer, true);
+  }
+
+  /** Returns a function that calls `operation` and passes the result to the callback in its last argument, if any. */
+  withCallback(operation: Operation): (...args: unknown[]) => unknown {
+    return (...args) => {
+      const done = args.at(-1);
+      if (typeof done !== 'function') return operation(...(args as never[]));
+      try {
+        const result = operation(...(args.slice(0, -1) as never[]));
+        this.later(() => done(null, result));
+      } catch (error) {
+        this.later(() => done(error));
+      }
+      return undefined;
+    };
+  }
+
+  /** Sets a timer for which the guest requested no delay. A long chain of them is a busy loop, and fails the run. */
+  setZeroTimer(leastMillis: number, fire: () => void): Timer {
+    const { clock } = this.environment;
+    const isChained = this.#chain.atMillis === clock.monotonicMillis();
+    const delayMillis = Math.max(leastMillis, isChained ? chainedDelayMillis : 0);
+    const millis = delayMillis + (isChained ? this.#chain.millis : 0);
+    if (millis > chainMillisMax)
+      this.environment.spin(`looped for ${chainMillisMax / 1000} s on timers or callbacks without a delay`);
+    return clock.setTimer(delayMillis, () => {
+      this.#chain = { atMillis: clock.monotonicMillis(), millis };
+      fire();
+    });
   }
 
   /** Sets whether a timer, request or server keeps the process from exiting. */

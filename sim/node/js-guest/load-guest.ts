@@ -54,33 +54,30 @@ function start(files: ProgramFiles, shared: object, environment: GuestEnvironmen
   const timers = createTimers(life, (callback) =>
     builtIns.has('async_hooks') ? AsyncLocalStorage.bind(callback) : callback,
   );
-  const fetch = createFetch(life);
+  const meter = new MemoryMeter(environment.memoryLimitBytes, (path) => files.has(path));
+  const checkMemory = <T>(value?: T): T | undefined => {
+    if (!meter.isOverLimit()) return value;
+    environment.exceedMemoryLimit();
+    life.signal('SIGKILL', constants.signals.SIGKILL);
+    return life.exitAndUnwind(undefined);
+  };
+  const { context, adopt } = createRealm(life, timers, checkMemory, (path) => files.has(path));
+  const fetch = createFetch(life, adopt);
   const parts = {
     life,
     files,
     timers,
     fetch,
+    adopt,
     builtIn,
     createRequire: (parent: string) => modules.createRequire(parent),
   };
   const process = fillProcess(life, files.entry, builtIn);
   const console = createConsole(life, process);
   builtIns.set('process', process).set('console', console);
-  const { performance } = builtIn('perf_hooks') as { readonly performance: unknown };
+  const { performance, PerformanceObserver } = builtIn('perf_hooks') as Record<string, unknown>;
   const { webcrypto: crypto } = builtIn('crypto') as { readonly webcrypto: unknown };
-  const meter = new MemoryMeter(environment.memoryLimitBytes, (path) => files.has(path));
-  const checkMemory = (): void => {
-    if (meter.bytes() <= environment.memoryLimitBytes) return;
-    environment.exceedMemoryLimit();
-    life.signal('SIGKILL', constants.signals.SIGKILL);
-    life.exitAndUnwind(undefined);
-  };
-  const context = createRealm(
-    life,
-    timers,
-    { ...shared, process, console, fetch, performance, crypto },
-    checkMemory,
-  );
+  Object.assign(context, shared, { process, console, fetch, performance, PerformanceObserver, crypto });
   const modules: ModuleSystem = new ModuleSystem(files, context, builtIn);
   life.call(() => {
     const pending = modules.runEntry();

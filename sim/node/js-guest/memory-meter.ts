@@ -1,9 +1,14 @@
 import { Session, type HeapProfiler } from 'node:inspector';
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 
+import { realMillis } from '../watchdog.ts';
+
 const samplingIntervalBytes = 2 ** 19;
 /** Each measurement collects garbage, so the heap must grow at least this much between two. */
 const growthBytesMin = 2 ** 24;
+
+const callsPerClockReading = 8;
+const checkIntervalMillis = 1;
 
 let session: Session | undefined;
 
@@ -25,10 +30,21 @@ export class MemoryMeter {
   #buffersAtStart = process.memoryUsage().arrayBuffers;
   #measuredBytes = 0;
   #smallestTotal = totalBytes();
+  #calls = 0;
+  #checkedAtMillis = 0;
 
   constructor(limitBytes: number, isGuestFile: (path: string) => boolean) {
     this.#limitBytes = limitBytes;
     this.#isGuestFile = isGuestFile;
+  }
+
+  /** Reports whether the guest is over its limit. Most calls measure nothing, so that a hot loop can make them. */
+  isOverLimit(): boolean {
+    if (++this.#calls % callsPerClockReading !== 0) return false;
+    if (realMillis() - this.#checkedAtMillis < checkIntervalMillis) return false;
+    const bytes = this.bytes();
+    this.#checkedAtMillis = realMillis();
+    return bytes > this.#limitBytes;
   }
 
   /** Returns the last measurement, unless the heap has grown enough for the guest to be over its limit. */

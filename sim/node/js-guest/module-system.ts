@@ -146,7 +146,13 @@ export class ModuleSystem {
     const isCommonJs = this.#files.isCommonJsTypeScript(path);
     if (isCommonJs) {
       const own = this.#newModule(path);
-      Object.assign(scope, { module: own, require: own.require, __filename: path, __dirname: dirname(path) });
+      Object.assign(scope, {
+        module: own,
+        exports: own.exports,
+        require: own.require,
+        __filename: path,
+        __dirname: dirname(path),
+      });
     }
     for (const { bindings, isExported, target } of requests) {
       for (const { name, imported } of bindings) {
@@ -166,15 +172,22 @@ export class ModuleSystem {
     return module;
   }
 
-  #getterOf(path: string, name: string, followsEsModuleFlag: boolean): Getter {
-    if (name === '*') return () => this.#namespace(path);
+  /** `isInCommonJs` is true for an import that TypeScript would compile to `require`. */
+  #getterOf(path: string, name: string, isInCommonJs: boolean): Getter {
+    if (name === '*') {
+      return () => {
+        const exports = isInCommonJs && !this.#esModules.has(path) && this.#plain(path).exports;
+        // Without `esModuleInterop`, this is how TypeScript imports a module that is a function.
+        return typeof exports === 'function' ? exports : this.#namespace(path);
+      };
+    }
     let get: Getter | undefined;
     return () => {
       const module = this.#esModules.get(path);
       if (module !== undefined)
         return (get ??= module.getters.get(name) ?? this.#gettersOf(path).get(name))?.();
       const exports = this.#plain(path).exports as Exports;
-      const isWhole = name === 'default' && !(followsEsModuleFlag && exports['__esModule'] === true);
+      const isWhole = name === 'default' && !(isInCommonJs && exports['__esModule'] === true);
       return isWhole ? exports : exports[name];
     };
   }

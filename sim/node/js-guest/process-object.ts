@@ -49,11 +49,14 @@ export function fillProcess(life: Lifecycle, entry: string, builtIn: (name: stri
     cwd: () => '/',
     umask: () => 0o022,
     getuid: () => 1000,
+    geteuid: () => 1000,
     getgid: () => 1000,
+    getegid: () => 1000,
     hrtime: Object.assign(hrtime, { bigint: nanos }),
     uptime: () => clock.monotonicMillis() / 1000,
     memoryUsage: Object.assign(() => ({ ...memory }), { rss: () => memory.rss }),
     cpuUsage: () => ({ user: 0, system: 0 }),
+    resourceUsage: () => ({ userCPUTime: 0, systemCPUTime: 0, maxRSS: memory.rss / 1024 }),
     getActiveResourcesInfo: () => [],
     setSourceMapsEnabled() {},
     getBuiltinModule: (name: string) => builtIn(name.replace(/^node:/, '')),
@@ -72,9 +75,7 @@ export function fillProcess(life: Lifecycle, entry: string, builtIn: (name: stri
   });
 }
 
-export type GuestProcessObject = ReturnType<typeof fillProcess>;
-
-export function createConsole(life: Lifecycle, { stdout, stderr }: GuestProcessObject): object {
+export function createConsole(life: Lifecycle, { stdout, stderr }: ReturnType<typeof fillProcess>): object {
   const { clock } = life.environment;
   const output = new Console({ stdout, stderr, colorMode: false, ignoreErrors: false });
   const starts = new Map<string, number>();

@@ -8,16 +8,18 @@ import { moduleResolve } from 'import-meta-resolve';
 import { isFile } from '../../../src/host/files/is-file.ts';
 import { callAs } from '../../core/user-code.ts';
 import { compileModule, type CompiledModule } from './compile-module.ts';
+import { isTypeScript, TypeScriptProject } from './typescript.ts';
 
-export type ImportKind = 'import' | 'require';
+type ImportKind = 'import' | 'require';
 
-/** The package that the runtime replaces, because it has its own sockets and HTTP parser. */
-const replacedPackage = 'undici';
+/** The packages that the runtime replaces, because they have their own sockets or threads. */
+const replacedPackages = new Set(['undici', 'thread-stream']);
 const importConditions = new Set(['node', 'import']);
 
 /** Resolves, reads and compiles the modules of one program, once for all its starts. */
 export class ProgramFiles {
   readonly entry: string;
+  readonly #project = new TypeScriptProject();
   readonly #modules = new Map<string, CompiledModule>();
   readonly #ownTexts = new Map<string, string>();
   readonly #resolved = new Map<string, string>();
@@ -26,7 +28,7 @@ export class ProgramFiles {
   /** Compiles the modules ahead, so that a start does not look like a spinning guest. @throws Error */
   constructor(entry: string) {
     this.entry = entry;
-    // The value is true for a module that is loaded unconditionally. Any `require` may be optional.
+    // The value is true for a module that is loaded unconditionally. Any `require` or `import()` may be optional.
     const pending = new Map([[entry, true]]);
     for (const [path, isNeeded] of pending) {
       const attempt = <T>(run: () => T, isRequired: boolean): T | undefined => {
@@ -39,13 +41,13 @@ export class ProgramFiles {
       };
       const module = attempt(() => this.module(path), isNeeded);
       if (module === undefined || module.format === 'json') continue;
-      const isEsModule = module.format === 'module';
-      for (const specifier of isEsModule ? module.requests.map((one) => one.specifier) : module.requires) {
-        const isRequired = isNeeded && isEsModule;
-        const target = attempt(
-          () => this.resolve(specifier, path, isEsModule ? 'import' : 'require'),
-          isRequired,
-        );
+      const requests = module.format === 'module' ? module.requests : [];
+      const imports = [
+        ...requests.map(({ specifier }) => [specifier, 'import', isNeeded] as const),
+        ...module.lazy.map((one) => [...one, false] as const),
+      ];
+      for (const [specifier, kind, isRequired] of imports) {
+        const target = attempt(() => this.resolve(specifier, path, kind), isRequired);
         if (target?.startsWith('node:') === false && !pending.has(target)) pending.set(target, isRequired);
       }
     }
@@ -65,7 +67,7 @@ export class ProgramFiles {
     if (module === undefined) {
       if (path.endsWith('.node')) throw new Error(`cannot load ${path}: native addons cannot be simulated`);
       const text = callAs(undefined, () => readFileSync(path, 'utf8'));
-      module = callAs(undefined, () => compileModule(path, text, this.#isModule(path)));
+      module = callAs(undefined, () => compileModule(path, text, this.#isModule(path), this.#project));
       if (!path.includes('/node_modules/')) this.#ownTexts.set(path, text);
       this.#modules.set(path, module);
     }
@@ -85,12 +87,12 @@ export class ProgramFiles {
 
   /** Returns a path, or `node:NAME` for a module of the runtime. @throws Error with Node's code */
   resolve(specifier: string, parent: string, kind: ImportKind): string {
-    if (isBuiltin(specifier) || specifier === replacedPackage)
+    if (isBuiltin(specifier) || replacedPackages.has(specifier))
       return `node:${specifier.replace(/^node:/, '')}`;
     const key = `${kind}\0${dirname(parent)}\0${specifier}`;
     let path = this.#resolved.get(key);
     if (path === undefined) {
-      path = callAs(undefined, () => resolveFile(specifier, parent, kind));
+      path = callAs(undefined, () => resolveFile(specifier, parent, kind, this.#project));
       this.#resolved.set(key, path);
     }
     return path;
@@ -114,14 +116,24 @@ export class ProgramFiles {
   }
 }
 
-function resolveFile(specifier: string, parent: string, kind: ImportKind): string {
-  if (/^\.{0,2}(\/|$)/.test(specifier)) {
-    // As in TypeScript, `./a.js` and `./a` may stand for `./a.ts`.
-    const path = resolve(dirname(parent), specifier);
-    const typeScript = [path.replace(/\.([cm]?)js$/, '.$1ts'), `${path}.ts`, join(path, 'index.ts')];
-    const found = [path, ...(/\.[cm]?ts$/.test(parent) ? typeScript : [])].find(isFile);
-    if (found !== undefined) return realpathSync(found);
-  }
+function resolveFile(
+  specifier: string,
+  parent: string,
+  kind: ImportKind,
+  project: TypeScriptProject,
+): string {
+  const isPath = /^\.{0,2}(\/|$)/.test(specifier);
+  const paths = isPath ? [resolve(dirname(parent), specifier)] : [];
+  // As in TypeScript, `./a.js` and `./a` may stand for `./a.ts`.
+  const candidates = isTypeScript(parent)
+    ? (isPath ? paths : project.aliasesOf(specifier, parent)).flatMap((path) => [
+        path,
+        path.replace(/\.([cm]?)js$/, '.$1ts'),
+        ...['.ts', '.js', '/index.ts', '/index.js'].map((ending) => path + ending),
+      ])
+    : paths;
+  const found = candidates.find(isFile);
+  if (found !== undefined) return realpathSync(found);
   const resolvers = [
     () => fileURLToPath(moduleResolve(specifier, pathToFileURL(parent), importConditions)),
     () => createRequire(parent).resolve(specifier),

@@ -1,15 +1,21 @@
 /** Creates the global object of one start of a guest. */
 
+import { File } from 'node:buffer';
 import { constants, createContext, Script, type Context } from 'node:vm';
 
 import type { Lifecycle } from './lifecycle.ts';
+import { memoryCheckName } from './memory-checks.ts';
+import { timeAndLocale } from './time-and-locale.ts';
 import type { Timers } from './timers.ts';
+
+/** Gives a new value that Node created the prototypes of the guest, so that it equals the guest's own values. */
+export type Adopt = <T>(value: T) => T;
 
 /** Globals of Node that use no clock, randomness or I/O. The binary types are shared, because Buffer extends one. */
 const sharedGlobals = (
   'AbortController ArrayBuffer Blob Buffer ByteLengthQueuingStrategy CountQueuingStrategy CustomEvent DOMException ' +
-  'Event EventTarget File FormData Headers ReadableStream Request Response TextDecoder TextDecoderStream TextEncoder ' +
-  'TextEncoderStream TransformStream URL URLSearchParams Uint8Array WritableStream atob btoa structuredClone'
+  'Event EventTarget FormData Headers ReadableStream Request Response TextDecoder TextDecoderStream TextEncoder ' +
+  'TextEncoderStream TransformStream URL URLSearchParams Uint8Array WritableStream atob btoa'
 ).split(' ');
 
 /** Globals that use the real network or threads. */
@@ -22,16 +28,17 @@ const unsupportedGlobals = [
   'WebSocket',
 ];
 
-const additionsPerMemoryCheck = 16;
+const languageTypes =
+  'Object Function Array Promise Map Set RegExp Date Error TypeError RangeError SyntaxError'.split(' ');
 
 /**
- * Replaces what the language itself provides of the clock, the time zone, randomness, threads and garbage
+ * Replaces what the language itself provides of randomness, threads and garbage
  * collection. Node's modules return objects of the outer realm, so `instanceof` accepts those too.
  */
 const prelude = new Script(
   `'use strict';
-({ now, random, escape, checkMemory, outer }) => {
-  for (const name of 'Object Function Array Promise Map Set RegExp Date Error TypeError RangeError SyntaxError'.split(' ')) {
+({ random, escape, checkMemory, isGuestFile, languageTypes, outer }) => {
+  for (const name of languageTypes) {
     const type = globalThis[name];
     const isInstance = (constructor, value) => Function.prototype[Symbol.hasInstance].call(constructor, value);
     Object.defineProperty(type, Symbol.hasInstance, {
@@ -44,46 +51,20 @@ const prelude = new Script(
   Object.setPrototypeOf(Error.prototype, outer.Error.prototype);
   Math.random = random;
 
-  // The core checks memory between events, which is too late for a loop that fills the heap in one.
-  let additions = 0;
+  // Packages have no memory checks of their own (memory-checks.ts).
   for (const [{ prototype }, name] of [[Array, 'push'], [Map, 'set'], [Set, 'add']]) {
     const real = prototype[name];
     prototype[name] = function (...args) {
-      if (++additions % ${additionsPerMemoryCheck} === 0) checkMemory();
+      checkMemory();
       return Reflect.apply(real, this, args);
     };
   }
 
-  const RealDate = Date;
-  const realParse = Date.parse;
-  const parse = (text) => realParse(String(text).replace(/^\\d{4}-\\d\\d-\\d\\d[T ][\\d:.]+$/, '$&Z'));
-  const millisOf = (args) =>
-    args.length === 0 ? now() : args.length > 1 ? RealDate.UTC(...args) : typeof args[0] === 'string' ? parse(args[0]) : args[0];
-  globalThis.Date = Date.prototype.constructor = new Proxy(RealDate, {
-    apply: () => new RealDate(now()).toString(),
-    construct: (_, args, target) => Reflect.construct(RealDate, [millisOf(args)], target),
-  });
-  Object.assign(RealDate, { now, parse });
-  const dates = Date.prototype;
-  for (const name of Object.getOwnPropertyNames(dates))
-    if (/^[gs]etUTC/.test(name)) dates[name.replace('UTC', '')] = dates[name];
-  dates.getTimezoneOffset = () => 0;
-  dates.toDateString = function () { return this.toUTCString().replace(/^(\\w+), (\\d+) (\\w+) (\\S+) .*/, '$1 $3 $2 $4'); };
-  dates.toTimeString = function () { return this.toUTCString().replace(/.* (\\S+) GMT/, '$1 GMT+0000 (Coordinated Universal Time)'); };
-  dates.toString = function () { return isNaN(this) ? 'Invalid Date' : this.toDateString() + ' ' + this.toTimeString(); };
-  const inUtc = ([locale = 'en-US', options]) => [locale, { timeZone: 'UTC', ...options }];
-  for (const name of ['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString']) {
-    const real = dates[name];
-    dates[name] = function (...args) { return real.apply(this, inUtc(args)); };
-  }
-  const formats = Intl.DateTimeFormat.prototype;
-  const { get: formatOf } = Object.getOwnPropertyDescriptor(formats, 'format');
-  const { formatToParts } = formats;
-  Object.defineProperty(formats, 'format', { get() { return (date = now()) => formatOf.call(this)(date); } });
-  formats.formatToParts = function (date = now()) { return formatToParts.call(this, date); };
-  const createFormat = (type, args) => new type(...inUtc(args));
-  Intl.DateTimeFormat = new Proxy(Intl.DateTimeFormat, { construct: createFormat, apply: (type, _, args) => createFormat(type, args) });
-  delete globalThis.Temporal;
+  // The frames of drydock would make a stack depend on where it is installed.
+  Error.prepareStackTrace = (error, frames) =>
+    [Error.prototype.toString.call(error), ...frames.filter((frame) => isGuestFile(frame.getFileName()))].join('\\n    at ');
+  // Node 20 adds these symbols only to its own realm.
+  for (const name of ['dispose', 'asyncDispose']) Symbol[name] ??= outer.Symbol[name];
 
   globalThis.WeakRef = class WeakRef {
     #target;
@@ -111,31 +92,59 @@ export function loadSharedGlobals(): Record<string, unknown> {
 export function createRealm(
   life: Lifecycle,
   allTimers: Timers,
-  globals: object,
   checkMemory: () => void,
-): Context {
+  isGuestFile: (path: string) => boolean,
+): { readonly context: Context; readonly adopt: Adopt } {
   const { promises: _, ...timers } = allTimers;
   const { clock, random } = life.environment;
   const context = createContext(constants.DONT_CONTEXTIFY);
+  timeAndLocale.runInContext(context)(() => clock.wallMillis());
   prelude.runInContext(context)({
-    now: () => clock.wallMillis(),
     random: () => random.float(),
     escape: (attempt: string) => life.escapeAndThrow(attempt),
     checkMemory,
+    isGuestFile,
+    languageTypes,
     outer: globalThis,
   });
   const unsupported = (name: string) =>
     function (): never {
       return life.escapeAndThrow(`use ${name}, which is not simulated`);
     };
-  return Object.assign(context, {
+  const adopt = createAdopt(context);
+  Object.assign(context, {
     ...Object.fromEntries(unsupportedGlobals.map((name) => [name, unsupported(name)])),
     ...timers,
-    ...globals,
+    [memoryCheckName]: checkMemory,
     global: context,
+    structuredClone: (...args: Parameters<typeof structuredClone>) => adopt(structuredClone(...args)),
+    File: class extends File {
+      constructor(...[parts, name, options]: ConstructorParameters<typeof File>) {
+        super(parts, name, { lastModified: clock.wallMillis(), ...options });
+      }
+    },
     AbortSignal: createAbortSignal(timers),
     queueMicrotask: (callback: () => void) => queueMicrotask(() => life.call(callback)),
   });
+  return { context, adopt };
+}
+
+function createAdopt(context: Context): Adopt {
+  const prototypes = new Map<object, object>(
+    languageTypes.map((name) => [Reflect.get(globalThis, name).prototype, context[name].prototype]),
+  );
+  return (root) => {
+    const pending: unknown[] = [root];
+    while (pending.length > 0) {
+      const value = pending.pop();
+      const prototype = typeof value === 'object' && value && prototypes.get(Object.getPrototypeOf(value));
+      if (!prototype) continue;
+      const isCollection = value instanceof Map || value instanceof Set;
+      for (const item of isCollection ? value : Object.values(value)) pending.push(item);
+      Object.setPrototypeOf(value, prototype);
+    }
+    return root;
+  };
 }
 
 /** Node's `timeout` uses the real clock, and its `any` depends on garbage collection. */

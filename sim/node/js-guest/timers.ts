@@ -10,32 +10,33 @@ interface SleepOptions {
 }
 
 const delayMillisMax = 2 ** 31 - 1;
-/** Each immediate in a chain takes this long, so that a loop that polls with them lets time pass. */
-const chainedImmediateMillis = 0.1;
-const immediateChainMax = 50_000;
 
 /** Returns `node:timers` on the guest's clock. `bind` ties a callback to the current asynchronous context. */
 export function createTimers(life: Lifecycle, bind: (callback: Callback) => Callback) {
   const { clock } = life.environment;
   const byId = new Map<number, Timeout>();
   let lastId = 0;
-  let chain = { atMillis: -1, length: 0 };
 
   class Timeout {
     readonly #id = ++lastId;
     readonly #fire: () => void;
-    readonly #delayMillis: number;
+    readonly #start: (fire: () => void) => Timer;
     readonly #repeats: boolean;
     #timer: Timer | undefined;
     #hasRef = true;
     #isCleared = false;
 
-    constructor(callback: Callback, args: readonly unknown[], delayMillis: number, repeats: boolean) {
+    constructor(
+      callback: Callback,
+      args: readonly unknown[],
+      start: (fire: () => void) => Timer,
+      repeats: boolean,
+    ) {
       if (typeof callback !== 'function')
         throw new TypeError('The "callback" argument must be of type function');
       const bound = bind(callback);
       this.#fire = () => Reflect.apply(bound, this, args);
-      this.#delayMillis = delayMillis;
+      this.#start = start;
       this.#repeats = repeats;
       this.refresh();
     }
@@ -43,7 +44,7 @@ export function createTimers(life: Lifecycle, bind: (callback: Callback) => Call
     refresh(): this {
       if (this.#isCleared || life.hasExited) return this;
       this.#timer?.cancel();
-      this.#timer = clock.setTimer(this.#delayMillis, () => {
+      this.#timer = this.#start(() => {
         this.#timer = undefined;
         if (this.#repeats) this.refresh();
         else byId.delete(this.#id);
@@ -85,22 +86,15 @@ export function createTimers(life: Lifecycle, bind: (callback: Callback) => Call
     }
   }
 
-  const delayOf = (value: unknown): number =>
-    Number(value) >= 1 && Number(value) <= delayMillisMax ? Math.trunc(Number(value)) : 1;
-  const setTimeout = (callback: Callback, delay?: unknown, ...args: unknown[]): Timeout =>
-    new Timeout(callback, args, delayOf(delay), false);
+  const after = (delay: unknown) => (fire: () => void) =>
+    Number(delay) < 1 ? life.setZeroTimer(1, fire) : clock.setTimer(delayOf(delay), fire);
+  const setTimeout = (callback: Callback, delay: unknown = 0, ...args: unknown[]): Timeout =>
+    new Timeout(callback, args, after(delay), false);
+  // An interval without a delay is an idiom that keeps a process alive, so it does not count as a busy loop.
   const setInterval = (callback: Callback, delay?: unknown, ...args: unknown[]): Timeout =>
-    new Timeout(callback, args, delayOf(delay), true);
-  const setImmediate = (callback: Callback, ...args: unknown[]): Timeout => {
-    const length = chain.atMillis === clock.monotonicMillis() ? chain.length + 1 : 0;
-    if (length > immediateChainMax)
-      life.escapeAndThrow(`spin: it chained ${immediateChainMax} calls of setImmediate`);
-    const run = (): void => {
-      chain = { atMillis: clock.monotonicMillis(), length };
-      callback(...args);
-    };
-    return new Timeout(run, [], length === 0 ? 0 : chainedImmediateMillis, false);
-  };
+    new Timeout(callback, args, after(delay), true);
+  const setImmediate = (callback: Callback, ...args: unknown[]): Timeout =>
+    new Timeout(callback, args, (fire) => life.setZeroTimer(0, fire), false);
   const clear = (timeout: unknown): void => {
     (timeout instanceof Timeout ? timeout : byId.get(Number(timeout)))?.close();
   };
@@ -129,7 +123,10 @@ export function createTimers(life: Lifecycle, bind: (callback: Callback) => Call
     setTimeout: sleep,
     setImmediate: <T>(value?: T, options?: SleepOptions) => wait(setImmediate, value, options),
     async *setInterval<T>(delay: unknown, value?: T, options?: SleepOptions) {
-      for (;;) yield await sleep(delay, value, options);
+      for (let dueMillis = clock.monotonicMillis(); ;) {
+        dueMillis += delayOf(delay);
+        yield await sleep(Math.round(dueMillis - clock.monotonicMillis()), value, options);
+      }
     },
     scheduler: {
       wait: (delay: unknown, options?: SleepOptions) => sleep(delay, undefined, options),
@@ -145,6 +142,10 @@ export function createTimers(life: Lifecycle, bind: (callback: Callback) => Call
     clearImmediate: clear,
     promises,
   };
+}
+
+function delayOf(value: unknown): number {
+  return Number(value) >= 1 && Number(value) <= delayMillisMax ? Math.trunc(Number(value)) : 1;
 }
 
 export type Timers = ReturnType<typeof createTimers>;

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
 import { readScenario } from '../../../sim/node/source.ts';
@@ -58,6 +58,89 @@ describe('a JavaScript guest', { timeout: 120_000 }, () => {
     });
     expect(violations).toEqual([]);
     expect(output).toEqual(['4,1,late,true,false,cjs,cjs,7,Red,6']);
+  });
+
+  it('follows tsconfig.json, and the import rules of TypeScript for CommonJS', async () => {
+    const { violations, output } = await run({
+      'src/main.ts': `
+        import * as callable from './callable.cjs';
+        import { Base } from '@lib/base';
+        import { one } from 'lib';
+        class Derived extends Base { size: number; }
+        exports.size = new Derived().size;
+        console.log('<<%s>>', [callable(), one, exports.size].join());
+        ${stayAlive}`,
+      'src/callable.cjs': `module.exports = () => 'called';`,
+      'src/lib/base.ts': 'export class Base { size = 2; }',
+      'src/lib/index.ts': 'export const one = 1;',
+      'base.json': '{"compilerOptions": {"baseUrl": "src", "paths": {"@lib/*": ["lib/*"]}}}',
+      'tsconfig.json': '{"extends": "./base.json", /* a comment */ "compilerOptions": {"target": "ES2020"}}',
+    });
+    expect([violations, output]).toEqual([[], ['called,1,2']]);
+  });
+
+  it.each(['@sealed class A {}', 'namespace A {\n  export interface B {}\n  export const c = 1;\n}'])(
+    "needs the project's compiler for: %s",
+    async (source) => {
+      await expect(run({ 'main.ts': source })).rejects.toThrow(
+        /syntax error in \S+main.ts.*install typescript/,
+      );
+      const { output } = await run({
+        'main.ts': source,
+        'tsconfig.json': '{"compilerOptions": {"experimentalDecorators": true}}',
+        'node_modules/typescript/index.js': `
+        exports.ModuleKind = {};
+        exports.convertCompilerOptionsFromJson = (options) => ({ options });
+        exports.transpileModule = (_, { compilerOptions }) =>
+          ({ outputText: 'console.log("<<' + compilerOptions.experimentalDecorators + '>>");${stayAlive}' });`,
+      });
+      expect(output).toEqual(['true']);
+    },
+  );
+
+  it('can compare copies and responses with its own objects', async () => {
+    const { violations, output } = await run({
+      'main.mjs': `
+        import { isDeepStrictEqual as equal } from 'node:util';
+        import v8 from 'node:v8';
+        const value = { list: [new Date(5), new Map([[{}, new Set([[]])]]), /a/] };
+        value.self = value;
+        const response = await fetch('https://kubernetes.default.svc/api');
+        const [first, second] = [await response.clone().json(), await response.json()];
+        const pairs = [[structuredClone(value), value], [v8.deserialize(v8.serialize(value)), value],
+          [first.versions, ['v1']], [second.versions, ['v1']]];
+        console.log('<<%s>>', pairs.map(([a, b]) => equal(a, b)).join());
+        ${stayAlive}`,
+    });
+    expect([violations, output]).toEqual([[], ['true,true,true,true']]);
+  });
+
+  it("sees neither the machine's clock and time zone, nor the frames of drydock", async () => {
+    vi.stubEnv('TZ', 'Asia/Tokyo');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { output } = await run({
+      'main.mjs': `
+        import { setInterval as ticks, setTimeout as sleep } from 'node:timers/promises';
+        const print = (...values) => console.log('<<%s>>', values.join());
+        print(...['Jan 2 2020 10:00', '2020/01/02', '2020-01-02', 'Jan 2 2020 10:00 +0100'].map((text) => new Date(text).getHours()));
+        print(new Event('a').timeStamp, new File([], 'a').lastModified === Date.now(), typeof Symbol.dispose);
+        print(new Error().stack.split('\\n').length);
+        let count = 0, start = performance.now();
+        for await (const _ of ticks(100)) if (await sleep(50, ++count === 3)) break;
+        print(Math.round((performance.now() - start) / 10));
+        ${stayAlive}`,
+    });
+    expect(output).toEqual(['10,0,0,9', '0,true,symbol', '2', '35']);
+  });
+
+  it("logs the lines of pino's transports, which would run in a thread", async () => {
+    const { violations, output } = await run({
+      'main.cjs': `
+        const stream = new (require('thread-stream'))({ filename: 'pino-pretty' });
+        stream.on('ready', () => stream.write('<<line>>\\n'));
+        ${stayAlive}`,
+    });
+    expect([violations, output]).toEqual([[], ['line']]);
   });
 
   it('starts afresh with simulated time and randomness, and never runs after its exit', async () => {
@@ -121,6 +204,12 @@ describe('a JavaScript guest', { timeout: 120_000 }, () => {
       'exception: Error: broken',
     ],
     ['memory', `const kept = []; for (;;) kept.push(new Array(1e5).fill(1))`, 'memory'],
+    ['memory', `for (let i = 0, kept; i < 500; i++) kept = [kept, new Array(1e5).fill(1)]`, 'memory'],
+    [
+      'memory',
+      `const grow = async (kept, n) => n > 0 && grow(await [kept, Buffer.alloc(1e6)], n - 1); grow(0, 500)`,
+      'memory',
+    ],
   ])('fails the run as controller-%s with: %s', async (kind, code, message) => {
     const { violations } = await run({ 'main.cjs': code }, { controller: { memoryLimit: '32Mi' } });
     expect(violations).toMatchObject([
@@ -135,6 +224,26 @@ describe('a JavaScript guest', { timeout: 120_000 }, () => {
       expect(violations).toMatchObject([{ checker: 'controller-spin' }]);
     },
   );
+
+  it.each([
+    'const spin = () => setTimeout(spin); spin();',
+    'setInterval(() => {}, 0);',
+    'const spin = () => setImmediate(spin); spin();',
+    `import fs from 'node:fs/promises'; for (;;) await fs.stat('/');`,
+  ])('fails the run if it waits only for timers of zero: %s', async (code) => {
+    const { violations } = await run({ 'main.mjs': code }, { others: { duration: '6s' } });
+    expect(violations).toMatchObject([
+      { checker: 'controller-spin', message: expect.stringContaining('without a delay') },
+    ]);
+  });
+
+  it('fails the run if it computes for longer than its timers last', async () => {
+    const { violations } = await run(
+      { 'main.cjs': `setInterval(() => require('crypto').pbkdf2Sync('', '', 200_000, 32, 'sha256'), 1)` },
+      { controller: { spinLimit: '500ms' } },
+    );
+    expect(violations).toMatchObject([{ checker: 'controller-spin' }]);
+  });
 
   it('is rejected with the place of a syntax error or a missing package', async () => {
     await expect(run({ 'main.mjs': '\nconst = 1;' })).rejects.toThrow(/syntax error in \S+main.mjs:2/);
