@@ -17,9 +17,12 @@ interface Candidate {
 
 /** Two writes that are closer than this probably belong to one reconcile. */
 const reconcileMillis = 100;
+/** A run that has reached the expected state proceeds after about this long. */
+const tailMillis = 1000;
 
 /** Returns the systematic faults. The likely ones come first, and each group gets a turn before any gets two. */
-export function systematicFaults(record: RunRecord): readonly Fault[] {
+export function systematicFaults(first: RunRecord): readonly Fault[] {
+  const record = { ...first, events: withoutHeartbeats(first.events) };
   const changes = record.checkpoints.map(({ change }) => change);
   const turns = new Map<string, number>();
   return [
@@ -35,6 +38,19 @@ export function systematicFaults(record: RunRecord): readonly Fault[] {
     })
     .toSorted((a, b) => a.rank - b.rank)
     .map(({ fault }) => fault);
+}
+
+/**
+ * Drops what follows the last effect of each change, such as a periodic update of a timestamp. Only the first run
+ * waits long enough to have those events.
+ */
+function withoutHeartbeats(events: readonly ObjectEvent[]): readonly ObjectEvent[] {
+  const ends = new Map<number, number>();
+  for (const { change, verb, field, atMillis } of events) {
+    const hasEffect = field !== undefined || (verb !== 'update' && verb !== 'status');
+    if (hasEffect || !ends.has(change)) ends.set(change, atMillis + tailMillis);
+  }
+  return events.filter(({ change, atMillis }) => atMillis <= ends.get(change)!);
 }
 
 function isSameObject(a: ObjectEvent, b: ObjectEvent): boolean {
@@ -116,10 +132,11 @@ function* hideCandidates({ events, watched }: RunRecord, changes: readonly numbe
 
 /** Returns up to four faults. As in the swarm, each seed enables only some types, and aims them at a change. */
 export function randomFaults(
-  { events, watched, checkpoints }: RunRecord,
+  { events: all, watched, checkpoints }: RunRecord,
   seed: number,
   hasHosts: boolean,
 ): readonly Fault[] {
+  const events = withoutHeartbeats(all);
   const random = new RandomStreams(seed).stream('controller faults');
   const types = [
     ...requestFaults,

@@ -1,5 +1,6 @@
 import { parseRequestInfo, type ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
 import { deferred, type Deferred } from '../../../src/base/deferred.ts';
+import type { Timer } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import { failureResponse } from '../../perturbations/write-faults.ts';
@@ -18,7 +19,16 @@ const writeDelayMillis = 3000;
 const relistMillis = 2000;
 /** The time that a change of the user takes to reach the informers. */
 const deliveryMillis = 100;
+/** Hiding ends when all objects are at rest, which they never are if the controller keeps writing a timestamp. */
+const hideMillisMax = 45_000;
 const lagRounds = 5;
+
+interface HiddenEvents {
+  readonly release: (outcome: 'drop') => void;
+  /** The revision of the latest change of each resource. */
+  readonly last: Map<string, number>;
+  readonly deadline: Timer;
+}
 
 /** Injects the faults of a plan, and sees every request of the controller. */
 export class FaultInjector {
@@ -34,7 +44,7 @@ export class FaultInjector {
   #writes = 0;
   /** Set while a fault waits for the user's next change. */
   #nextChange: Deferred<void> | undefined;
-  #hidden: { readonly release: (outcome: 'drop') => void; readonly last: Map<string, number> } | undefined;
+  #hidden: HiddenEvents | undefined;
 
   constructor(
     faults: readonly Fault[],
@@ -81,6 +91,7 @@ export class FaultInjector {
     const hidden = this.#hidden;
     if (hidden === undefined) return;
     this.#hidden = undefined;
+    hidden.deadline.cancel();
     for (const [resource, revision] of hidden.last) this.informers.compact(resource, revision);
     hidden.release('drop');
     void this.#during(this.#cluster.clock.sleep(relistMillis));
@@ -184,7 +195,8 @@ export class FaultInjector {
   #hide(fault: Fault, selects: (resource: string) => boolean): void {
     if (this.#hidden !== undefined) return;
     this.effective.add(fault);
-    this.#hidden = { release: this.informers.hold(selects), last: new Map() };
+    const deadline = this.#cluster.clock.setTimer(hideMillisMax, () => this.endHiding());
+    this.#hidden = { release: this.informers.hold(selects), last: new Map(), deadline };
   }
 
   async #lag(kind: string, millis: number): Promise<void> {

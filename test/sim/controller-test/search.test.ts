@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { searchJunit } from '../../../sim/controller-test/search-report.ts';
 import { requires } from '../../requirements.ts';
-import { account } from '../guests/scripted-guest.ts';
+import { account, configMapsPath, send } from '../guests/scripted-guest.ts';
 import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
 
 const correct = operator(async (api) => syncParts(api, await api.get('app')));
@@ -94,6 +94,34 @@ describe('the controller search', { timeout: 300_000 }, () => {
       verdict: 'error',
       error: expect.stringContaining('cannot create resource "configmaps"'),
     });
+  });
+
+  it('reports nothing on random values, generated names and heartbeats', requires('thorough'), async () => {
+    const reconciler = operator(async (api) => {
+      const app = await api.get('app');
+      if (app === undefined) return;
+      const word = () => api.environment.random.integer(2 ** 30).toString(16);
+      const secret =
+        (await api.get('secret')) ?? (await api.create('secret', { token: word(), name: word() }));
+      if (!api.cache.has(`key-${secret.data.name}`)) await api.create(`key-${secret.data.name}`);
+      await syncParts(api, app);
+    });
+    const script = async (environment) => {
+      void reconciler(environment);
+      for (let count = 1; ; count++) {
+        const annotations = { 'example.com/reconciles': String(count) };
+        const data = { syncedAt: new Date(environment.clock.wallMillis()).toISOString() };
+        const body = { metadata: { name: 'sync', annotations }, data };
+        const { status } = await send(environment, 'PUT', `${configMapsPath}/sync`, body).catch(() => ({}));
+        if (status === 404) await send(environment, 'POST', configMapsPath, body);
+        await environment.clock.sleep(800);
+      }
+    };
+    const options = { strategies: ['crash', 'hide'], settleMillis: 6000, waitMillis: 120_000 };
+    const report = await searchOf(script, [create, shrink], options).run();
+    expect(report).toMatchObject({ findings: [], verdict: 'passed', skippedFaults: 0 });
+    // Without pruning, each of the 14 heartbeats would get a run of its own.
+    expect(report.runs.crash).toBeLessThan(9);
   });
 
   it('reports nothing on a correct controller', requires('thorough'), async () => {
