@@ -82,7 +82,6 @@ function sequence(...values: readonly Uint8Array[]): Uint8Array {
   return der(tags.sequence, ...values);
 }
 
-
 function pem(type: string, bytes: Uint8Array): string {
   return `-----BEGIN ${type}-----\n${encodeBase64(bytes)}\n-----END ${type}-----\n`;
 }

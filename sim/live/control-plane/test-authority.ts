@@ -11,7 +11,6 @@ import type { Identity } from '../../../src/platform/network.ts';
 const dayMillis = 24 * 60 * 60 * 1000;
 const validDays = 30;
 
-
 const sequence = (...parts: readonly Uint8Array[]): Uint8Array => der(0x30, ...parts);
 const oid = (hex: string): Uint8Array => der(0x06, Buffer.from(hex, 'hex'));
 const yes = der(0x01, Buffer.of(0xff));

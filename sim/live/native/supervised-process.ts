@@ -91,7 +91,6 @@ export class SupervisedProcess {
   }
 }
 
-
 /** Splits output into lines. A longer line than `lineLengthMax` is passed on in parts. */
 function readLines(output: Readable, onLine: (line: string) => void): void {
   let rest = '';

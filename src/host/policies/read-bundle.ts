@@ -107,7 +107,6 @@ function compile(path: string, source: string): string {
   }
 }
 
-
 function readText(path: string): string {
   const status = statSync(path, { throwIfNoEntry: false });
   if (status === undefined) throw new Error(`${path} does not exist`);

@@ -227,4 +227,3 @@ function rejectLostLog(directory: string, name: string): void {
 function listDirectory(path: string): readonly string[] {
   return existsSync(path) && !isFile(path) ? readdirSync(path) : [];
 }
-

@@ -101,7 +101,6 @@ export class Children {
   }
 }
 
-
 /**
  * Returns the fatal error that a child printed, or undefined if it crashed or was killed. Background tasks
  * may still log after the error, so it need not be the last line.

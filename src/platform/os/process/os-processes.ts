@@ -151,4 +151,3 @@ function exitOf(child: ChildProcessByStdio<Writable | null, Readable, Readable>)
     });
   });
 }
-
