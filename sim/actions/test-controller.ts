@@ -1,11 +1,12 @@
 import { err, ok } from '../../src/base/result.ts';
 import { defaultRestartBackoff } from '../../src/kubelet/container/restart-backoff.ts';
-import type { Change } from '../controller-test/controller-test.ts';
+import type { Change, ControllerWebhooks } from '../controller-test/controller-test.ts';
 import type { TestCluster } from '../controller-test/executor.ts';
 import { faultSchema, type Disruption } from '../controller-test/plan.ts';
 import { changeActions, prepareChanges, type PreparedChange } from '../controller-test/run/prepare-test.ts';
 import { runPlan, symptomsOf } from '../controller-test/run/run-plan.ts';
 import type { RunRecord, RunRequest } from '../controller-test/run/run-record.ts';
+import { connectWebhooks } from '../controller-test/webhooks.ts';
 import { GuestError } from '../guests/guest-error.ts';
 import {
   objectSchema,
@@ -24,6 +25,7 @@ type Guest = NonNullable<ReturnType<SimulationContext['guests']['get']>>;
 export interface ControllerStep<C = Change> extends RunRequest {
   readonly controller: string;
   readonly changes: readonly C[];
+  readonly webhooks?: ControllerWebhooks;
   /** Receives the record. The step then does not fail the run. */
   readonly onRecord?: (record: RunRecord) => void;
 }
@@ -58,6 +60,7 @@ export const testController: SimulatedAction = {
     ...objectSchema(
       {
         ...required,
+        webhooks: objectSchema({ port: number, objects: listOf({ type: 'object' }) }, ['port', 'objects']),
         reference: objectSchema({ noise: { type: 'object' }, states: listOf({ type: 'object' }) }, [
           'noise',
           'states',
@@ -79,7 +82,7 @@ export const testController: SimulatedAction = {
     const step = value as ControllerStep<PreparedChange>;
     const guest = context.guests.get(step.controller);
     if (guest === undefined) throw new ScenarioError(`\`controllers\` has none named ${step.controller}`);
-    const record = await runPlan(step.changes, step, clusterOf(guest, context));
+    const record = await runPlan(step.changes, step, clusterOf(guest, step.webhooks, context));
     if (step.onRecord !== undefined) step.onRecord(record);
     else {
       const [symptom] = symptomsOf(record, step);
@@ -97,7 +100,11 @@ export function isControllerTest(timeline: readonly { readonly action: unknown }
 /** A run kills the controller several times, and would otherwise spend minutes in CrashLoopBackOff. */
 export const controllerTestTiming = { restartBackoff: { ...defaultRestartBackoff, resetMillis: 1000 } };
 
-function clusterOf(guest: Guest, context: SimulationContext): TestCluster {
+function clusterOf(
+  guest: Guest,
+  webhooks: ControllerWebhooks | undefined,
+  context: SimulationContext,
+): TestCluster {
   const { api, state, task } = context;
   return {
     api,
@@ -109,6 +116,11 @@ function clusterOf(guest: Guest, context: SimulationContext): TestCluster {
       guest.attach(observer);
       // The observer must see the requests of a process from its start.
       guest.kill();
+    },
+    async connectWebhooks() {
+      if (webhooks === undefined) return undefined;
+      const address = await guest.expose(webhooks.port);
+      return connectWebhooks(webhooks, address && { address }, { api, clock: task.clock });
     },
     sync: () => Promise.resolve(),
     killController: () => guest.kill(),

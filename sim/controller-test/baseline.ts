@@ -51,8 +51,16 @@ export class Baseline {
   }
 
   requestOf(plan: Plan, reference = this.#reference): RunRequest {
-    const { settleMillis, waitMillis, ignore } = this.#settings;
-    return { plan, nodes: this.#nodes, settleMillis, waitMillis, ignore, ...(reference && { reference }) };
+    const { settleMillis, differenceMillis, waitMillis, ignore } = this.#settings;
+    return {
+      plan,
+      nodes: this.#nodes,
+      settleMillis,
+      waitMillis,
+      ignore,
+      ...(differenceMillis !== undefined && { differenceMillis }),
+      ...(reference && { reference }),
+    };
   }
 
   /** Performs the first run, on the smallest cluster that serves. */
@@ -92,6 +100,25 @@ export class Baseline {
     const record = await this.#run({ ...this.planOf([], firstSeed), changes });
     const isComplete = record.checkpoints.length === changes.length;
     return isComplete ? referenceOf([record.checkpoints], this.#reference!.noise) : undefined;
+  }
+
+  /**
+   * Performs a fault-free run up to `change` that then waits as long as a run with a difference does. It shows what
+   * the controller does after the reference was taken. Returns undefined if all runs wait equally long.
+   */
+  async runLonger(change: number): Promise<RunRecord | undefined> {
+    const { differenceMillis } = this.#settings;
+    if (differenceMillis === undefined || change < 1) return undefined;
+    const { noise, states } = this.#reference!;
+    const longer = states.map((state) =>
+      state.change === change ? { ...state, pauseMillis: differenceMillis } : state,
+    );
+    const plan = { ...this.planOf([], firstSeed), changes: this.#changes.slice(0, change) };
+    this.runs++;
+    return this.#executor.run({
+      ...this.requestOf(plan, { noise, states: longer }),
+      settleMillis: differenceMillis,
+    });
   }
 
   get #seedCounts(): readonly [number, number] {

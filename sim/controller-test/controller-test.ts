@@ -13,6 +13,15 @@ export interface ControllerTest {
   readonly objects: readonly NewObject<ApiObject>[];
   readonly changes: readonly Change[];
   readonly behaviours: readonly Behaviour[];
+  readonly webhooks?: ControllerWebhooks;
+}
+
+/** The webhooks that the manifests direct to the controller (webhooks.ts). */
+export interface ControllerWebhooks {
+  /** The port of its container. */
+  readonly port: number;
+  /** Webhook configurations and CustomResourceDefinitions, reduced to their names and these webhooks. */
+  readonly objects: readonly NewObject<ApiObject>[];
 }
 
 export interface TestedController {

@@ -36,6 +36,8 @@ export interface TestCluster {
    * starts it again whenever it has exited.
    */
   attach(observer: RunObserver): void;
+  /** Makes the API server call the webhooks of the started controller. Resolves with a notice if it cannot. */
+  connectWebhooks(): Promise<string | undefined>;
   /** Resolves when the observer has received every change that was committed before the call. */
   sync(): Promise<void>;
   /** Sends SIGKILL to the controller, which then starts again. This exit is not reported to the observer. */
@@ -60,6 +62,8 @@ export interface RunObserver {
   logged(line: string): void;
   /** Reports a panic that the output may not show. */
   panicked(message: string): void;
+  /** Reports something that differs from a real cluster, as a sentence. There are few distinct ones. */
+  noticed(text: string): void;
   /** The controller has exited by itself. */
   exited(code: number): void;
 }

@@ -128,6 +128,7 @@ export class Search {
       this.#error = [error, ...(log.length > 0 ? ['The end of its output:', ...log] : [])].join('\n');
       return undefined;
     }
+    this.#notices.push(...first.notices);
     if (first.denials.length > 0)
       this.#notices.push(`RBAC denies events: the controller ${first.denials[0]}`);
     if (first.unschedulable.length > 0)
@@ -238,6 +239,7 @@ export class Search {
     if (!this.#findings.has(signatureOf(symptoms[0]))) {
       await baseline.confirm(plan.seed);
       this.#addFaultFreeFindings();
+      if (this.#newSymptomsOf(plan, record).length > 0) await this.#excludeLateActions(record.change);
       symptoms = this.#newSymptomsOf(plan, record);
     }
     if (symptoms[0] === undefined) return;
@@ -250,6 +252,17 @@ export class Search {
       this.#options.isOver(),
     );
     this.#addFinding(failure, this.#executor.isSimulated ? undefined : await this.#failsAgain(failure));
+  }
+
+  /** A fault prolongs a run, so the run may show an action that the fault-free runs did not wait for. */
+  async #excludeLateActions(change: number): Promise<void> {
+    const longer = await this.#baseline.runLonger(change);
+    const late = longer === undefined ? [] : this.#newSymptomsOf(this.#baseline.planOf([]), longer);
+    for (const symptom of late) this.#usual.add(signatureOf(symptom));
+    if (late[0] === undefined) return;
+    this.#notices.push(
+      `not reported, because it also happens in a longer run without faults: ${late[0].message}; raise --settle to test the changes after ${longer!.change}`,
+    );
   }
 
   async #failsAgain({ plan }: Failure): Promise<boolean> {

@@ -9,7 +9,12 @@ const capacity = { cpu: '256', memory: '1024Gi', 'ephemeral-storage': '1024Gi' }
 /** Returns the scenario that simulates one run. */
 export function testScenario(test: ControllerTest, request: RunRequest): RawScenario {
   const { name, program, args, env, image, serviceAccount } = test.controller;
-  const step: ControllerStep = { controller: name, changes: test.changes, ...request };
+  const step: ControllerStep = {
+    controller: name,
+    changes: test.changes,
+    ...(test.webhooks && { webhooks: test.webhooks }),
+    ...request,
+  };
   return {
     name: 'controller-test',
     about: `The controller ${name} reaches the same states as without faults.`,

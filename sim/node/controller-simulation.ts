@@ -43,6 +43,7 @@ export async function simulateRequest(
     denials: [],
     exits: [],
     unschedulable: [],
+    notices: [],
     log: [],
   };
 }

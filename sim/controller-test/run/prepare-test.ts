@@ -108,7 +108,7 @@ export function appliedBy(change: PreparedChange): readonly Manifest[] {
   return change.flatMap(({ action, value }) => (action === apply ? (value as readonly Manifest[]) : []));
 }
 
-function operatorOf({ clock, api }: Pick<TestCluster, 'clock' | 'api'>, seed: number): Operator {
+export function operatorOf({ clock, api }: Pick<TestCluster, 'clock' | 'api'>, seed: number): Operator {
   return {
     api,
     task: new Task(clock, operationMillisMax),

@@ -22,6 +22,8 @@ const staleMillisMax = 30_000;
 const startExitsMax = 3;
 /** The same during one change, not counting the exits while a fault lasts. */
 const changeExitsMax = 5;
+/** Activity with pauses of this length may be periodic by design. */
+const scheduleMillisMin = 10_000;
 /** A hot loop is cut short, because it would take too long to simulate until the deadline. */
 const hotLoop = { requests: 1000, millis: 50_000, eventsPerChange: 5000 };
 
@@ -46,6 +48,11 @@ export function symptomsOf(
   return sortSymptoms([...record.symptoms, ...(differences ?? [])]);
 }
 
+function scheduleHint(pauseMillis: number): string {
+  if (pauseMillis < scheduleMillisMin) return '';
+  return `. It pauses for up to ${Math.round(pauseMillis / 1000)} s; if it acts on a schedule, --ignore what it writes then, or use a longer interval than --settle`;
+}
+
 class PlanRun {
   readonly #changes: readonly PreparedChange[];
   readonly #request: RunRequest;
@@ -55,6 +62,7 @@ class PlanRun {
   readonly #faults: FaultInjector;
   readonly #checkpoints: Checkpoint[] = [];
   readonly #unschedulable = new Set<string>();
+  readonly #notices = new Set<string>();
   /** The changes since the latest checkpoint. */
   #unchecked: number[] = [];
   #unsettled: string | undefined;
@@ -78,6 +86,7 @@ class PlanRun {
       intercept: (request, send) => faults.intercept(request, send),
       logged: (line) => controller.logged(line),
       panicked: (message) => controller.panicked(message),
+      noticed: (text) => this.#notices.add(text),
       exited: (code) => controller.exited(code),
     });
     let error: string | undefined;
@@ -103,6 +112,7 @@ class PlanRun {
       denials: [...controller.denials],
       exits: [...controller.exits],
       unschedulable: [...this.#unschedulable],
+      notices: [...this.#notices],
       log: [...controller.log],
     };
   }
@@ -134,6 +144,8 @@ class PlanRun {
     }
     // Seeds start in different seconds, so that whatever is computed from the time differs between them.
     await clock.sleep(1000 + 1100 * (plan.seed % 2));
+    const notice = await this.#cluster.connectWebhooks();
+    if (notice !== undefined) this.#notices.add(notice);
     this.#controller.endStart();
     this.#objects.markCheckpoint();
   }
@@ -146,7 +158,7 @@ class PlanRun {
       const made = this.#faults.beginChange();
       await performChange(this.#changes[number - 1]!, number, this.#cluster).catch((error: unknown) => {
         throw error instanceof ScenarioError
-          ? new ScenarioError(`change ${number} failed: ${error.message}`)
+          ? new ScenarioError(`change ${number} failed: ${error.message.replace(`change ${number}: `, '')}`)
           : error;
       });
       await this.#cluster.sync();
@@ -164,7 +176,7 @@ class PlanRun {
   /** Waits until the cluster has settled or a fault needs the `next` change. Returns whether the run goes on. */
   async #settle(next: PreparedChange | undefined): Promise<boolean> {
     const [objects, controller, faults] = [this.#objects, this.#controller, this.#faults];
-    const { settleMillis, waitMillis, plan } = this.#request;
+    const { settleMillis, differenceMillis = settleMillis, waitMillis, plan } = this.#request;
     const enoughMillis = this.#quietMillisOf(this.#unchecked.length > 0 ? this.#unchecked : [objects.change]);
     const [startedAt, eventsBefore] = [this.#now, objects.events.length];
     let [quietSince, requestsBefore, pauseMillis] = [startedAt, controller.requests, 0];
@@ -196,9 +208,9 @@ class PlanRun {
         quietSince - startedAt > waitMillis ||
         objects.events.length - eventsBefore > hotLoop.eventsPerChange
       )
-        this.#unsettled = this.#describeActivity(now - startedAt);
+        this.#unsettled = this.#describeActivity(now - startedAt) + scheduleHint(pauseMillis);
       if (this.#unsettled !== undefined) return false;
-      const isFinal = quietMillis >= settleMillis;
+      const isFinal = quietMillis >= (plan.faults.length === 0 ? settleMillis : differenceMillis);
       if (!isFinal && (quietMillis < enoughMillis || comparedAt === objects.changedAtMillis)) continue;
       comparedAt = objects.changedAtMillis;
       const checkpoint = objects.describe(this.#unchecked, pauseMillis);

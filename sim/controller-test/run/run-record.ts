@@ -11,6 +11,8 @@ export interface RunRequest {
   readonly nodes: number;
   /** The cluster has settled when nothing has changed for this long. */
   readonly settleMillis: number;
+  /** Replaces `settleMillis` while a run with faults differs, because a later retry may remove the difference. */
+  readonly differenceMillis?: number;
   /** The time after a change or a fault within which the cluster must stop changing. */
   readonly waitMillis: number;
   /** The user's `--ignore` rules. */
@@ -57,6 +59,8 @@ export interface RunRecord {
   readonly exits: readonly number[];
   /** The pods that no node could take at some checkpoint, with the scheduler's reason. */
   readonly unschedulable: readonly string[];
+  /** What differed from a real cluster. */
+  readonly notices: readonly string[];
   /** The last lines of the controller's output. */
   readonly log: readonly string[];
 }

@@ -14,6 +14,7 @@ import { expandVariables, resolveEnvironment, sourcesOf } from '../../../src/kub
 import type { ControllerTest, TestedController } from '../../controller-test/controller-test.ts';
 import { argumentsOf } from '../../guests/guest-container.ts';
 import { fakeNodeCapacity } from '../control-plane/fake-nodes.ts';
+import { defaultMounts, readMounts, writeMounts, type Mounts, type TlsFiles } from './mounts.ts';
 import type { Launch } from './supervised-process.ts';
 
 /** What a program inherits: enough to find its runtime and libraries, and no credentials or proxies. */
@@ -23,30 +24,41 @@ const inherited =
 const serverVariables = /^KUBERNETES_(SERVICE_|MASTER$|PORT)/;
 /** controller-runtime reads the lease's namespace from a file that only a pod has, so `make run` omits this too. */
 const leaderElection = /^--?(leader-elect|enable-leader-election)(=true)?$/;
+/** kubebuilder's servers that nothing calls here. A free port avoids conflicts with other programs and runs. */
+const unusedServer = /(?<=^--?(metrics|health-probe)-bind-address=).*:\d+$/;
 
-/** The arguments and variables of the controller's container. */
-export interface ContainerSettings {
+interface Settings {
   readonly args: readonly string[];
   readonly env: Readonly<Record<string, string>>;
 }
 
+/** The arguments, variables and files of the controller's container. */
+export interface ContainerSettings extends Settings {
+  readonly mounts: Mounts;
+}
+
 /**
- * Writes `kubeconfig` below `directory`, and returns a launch in which every way to find a kubeconfig leads to that
+ * Writes the container's files and `kubeconfig` below `directory`, and returns a launch in which every way to find a kubeconfig leads to that
  * file: `KUBECONFIG`, the home directory and `--kubeconfig`.
  */
 export function prepareLaunch(
   command: Launch['command'],
-  settings: readonly ContainerSettings[],
+  container: ContainerSettings,
+  additions: Settings,
   { directory, kubeconfig }: { readonly directory: string; readonly kubeconfig: string },
 ): Launch {
-  const [home, temporary] = [join(directory, 'home'), join(directory, 'tmp')];
+  const root = join(directory, 'root');
+  const [home, temporary] = [join(directory, 'home'), join(root, 'tmp')];
+  const moved = writeMounts(container.mounts, root);
+  const env = Object.fromEntries(Object.entries(container.env).map(([name, value]) => [name, moved(value)]));
+  const settings = [{ args: container.args.map(moved), env }, additions];
   const path = join(home, '.kube', 'config');
   for (const each of [dirname(path), temporary]) mkdirSync(each, { recursive: true });
   writeFileSync(path, kubeconfig, { mode: 0o600 });
   const variables = [
     ...Object.entries(process.env).filter(([name]) => inherited.test(name)),
     ['TMPDIR', temporary],
-    ...settings.flatMap(({ env }) => Object.entries(env)).filter(([name]) => !serverVariables.test(name)),
+    ...settings.flatMap((each) => Object.entries(each.env)).filter(([name]) => !serverVariables.test(name)),
     ['HOME', home],
     ['KUBECONFIG', path],
   ];
@@ -68,9 +80,10 @@ export function prepareLaunch(
 export async function readContainerSettings(
   { controller, objects }: ControllerTest,
   client: ApiClient,
+  tls: TlsFiles,
 ): Promise<ContainerSettings> {
   const [found] = objects.flatMap((object) => findContainer(object, controller) ?? []);
-  if (found === undefined) return { args: [], env: {} };
+  if (found === undefined) return { args: [], env: {}, mounts: defaultMounts(tls) };
   const { pod, container } = found;
   const read = async <T extends ApiObject>(ref: ResourceRef<T>, names: readonly string[]) => {
     const byName = new Map<string, T>();
@@ -96,11 +109,11 @@ export async function readContainerSettings(
   if (!env.ok)
     throw usageError(`failed to build the environment of container ${container.name}: ${env.error}`);
   const args = argumentsOf([...(container.command ?? []), ...(container.args ?? [])], container)
-    .map((arg) => expandVariables(arg, env.value))
+    .map((arg) => expandVariables(arg, env.value).replace(unusedServer, '127.0.0.1:0'))
     .filter((arg) => !leaderElection.test(arg));
   // The image's search path does not apply to this host.
   const { PATH: _path, ...variables } = env.value;
-  return { args, env: variables };
+  return { args, env: variables, mounts: await readMounts(pod, container, client, tls) };
 }
 
 function findContainer(

@@ -1,3 +1,4 @@
+import { emptyBytes, readAllBytes } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
@@ -5,14 +6,18 @@ import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../../src/platform/http.ts';
 import type { Listener } from '../../../src/platform/network.ts';
 import { must } from '../../../src/base/assert.ts';
-import type { ControllerTest } from '../../controller-test/controller-test.ts';
+import type { ControllerTest, ControllerWebhooks } from '../../controller-test/controller-test.ts';
 import type { RunObserver, TestCluster } from '../../controller-test/executor.ts';
+import { connectWebhooks } from '../../controller-test/webhooks.ts';
 import type { TestControlPlane } from '../control-plane/control-plane.ts';
 import { issueAccountCredentials, kubeconfigText } from '../control-plane/kubeconfigs.ts';
 import { prepareLaunch, readContainerSettings } from './launch.ts';
 import { ObjectFeed } from './object-feed.ts';
 import { SupervisedProcess, type Launch } from './supervised-process.ts';
 import type { Workspace } from './workspace.ts';
+
+const containerRequest = /^\/api\/v1\/namespaces\/[^/]+\/pods\/[^/]+\/(exec|attach|portforward|log)\b/;
+const probeMillisMax = 5000;
 
 /**
  * The cluster of one native run. The controller has its own port of the API server, on which every request passes
@@ -26,6 +31,7 @@ export class NativeCluster implements TestCluster {
   readonly #failed = deferred<never>();
   #listener: Listener | undefined;
   #launch: Launch | undefined;
+  #webhooks: ControllerWebhooks | undefined;
   #attached: { observer: RunObserver; feed: ObjectFeed; controller: SupervisedProcess } | undefined;
 
   constructor(controlPlane: TestControlPlane, workspace: Workspace) {
@@ -46,7 +52,10 @@ export class NativeCluster implements TestCluster {
     const [namespace = '', name = ''] = test.controller.serviceAccount.split('/');
     const credentials = await issueAccountCredentials(controlPlane, { namespace, name });
     this.#listener = await controlPlane.serve((request) => this.#handle(request));
-    this.#launch = prepareLaunch(command, [await readContainerSettings(test, this.api), test.controller], {
+    const { cert, key } = controlPlane.authority.issueServer();
+    const tls = { 'tls.crt': cert, 'tls.key': key, 'ca.crt': controlPlane.authority.certificatePem };
+    this.#webhooks = test.webhooks;
+    this.#launch = prepareLaunch(command, await readContainerSettings(test, this.api, tls), test.controller, {
       directory: this.#workspace.directory,
       kubeconfig: kubeconfigText(controlPlane, this.#listener.address, credentials),
     });
@@ -57,6 +66,23 @@ export class NativeCluster implements TestCluster {
     const controller = new SupervisedProcess(must(this.#launch), this.#workspace, observer);
     controller.ended.catch((error: unknown) => this.#failed.reject(error));
     this.#attached = { observer, feed, controller };
+  }
+
+  async connectWebhooks(): Promise<string | undefined> {
+    if (this.#webhooks === undefined) return undefined;
+    const { platform, authority } = this.#controlPlane;
+    const address = { host: '127.0.0.1', port: this.#webhooks.port };
+    const ca = authority.certificatePem;
+    try {
+      // Only the controller has a certificate of this run's CA, so no other server receives a request.
+      const options = { tls: { ca, serverName: address.host }, timeoutMillis: probeMillisMax };
+      const request = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
+      await readAllBytes((await platform.network.http.request(address, request, options)).body, 0);
+    } catch (error) {
+      if (!(error instanceof NetworkError)) throw error;
+      return connectWebhooks(this.#webhooks, undefined, this);
+    }
+    return connectWebhooks(this.#webhooks, { address, ca }, this);
   }
 
   sync(): Promise<void> {
@@ -78,6 +104,10 @@ export class NativeCluster implements TestCluster {
     try {
       const { observer } = this.#attached ?? {};
       if (observer === undefined) throw new NetworkError('ECONNRESET', 'the run has not started');
+      if (containerRequest.test(request.path))
+        observer.noticed(
+          'exec, logs and port forwarding fail with an API error, because fake nodes run no containers',
+        );
       return await observer.intercept(request, (each) => this.#controlPlane.handle({ ...request, ...each }));
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;

@@ -8,6 +8,7 @@ import { faultText } from '../../../sim/controller-test/plan.ts';
 import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
 import { fileReader } from '../../../sim/node/manifest-files.ts';
 import { parsePlan } from '../../../src/cli/commands/sim/controller-options.ts';
+import { clientConfig, testWithWebhook } from './webhook-manifests.ts';
 
 function catalogOf(): ObjectCatalog {
   const readFile = fileReader(join(import.meta.dirname, '../../../examples/go-operator'));
@@ -75,5 +76,35 @@ describe('the input of a controller test', () => {
     });
     expect(() => parsePlan({ plan: [faultText(fault)] }, 1, 2)).toThrow('there is no change 3');
     expect(() => parsePlan({ plan: ['{fault: crash, change: 1}'] }, 1, 2)).toThrow('missing the key after');
+  });
+});
+
+it("finds the webhooks that lead to the controller's container, and reports the others", () => {
+  const conversion = {
+    strategy: 'Webhook',
+    webhook: { conversionReviewVersions: ['v1'], clientConfig: clientConfig('app') },
+  };
+  const definition = {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: 'widgets.example.com' },
+    spec: {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { kind: 'Widget', plural: 'widgets' },
+      versions: [
+        { name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } },
+      ],
+      conversion,
+    },
+  };
+  expect(testWithWebhook(8443, {}, [definition])).toMatchObject({
+    webhooks: {
+      port: 8443,
+      objects: [{ spec: { conversion } }, { webhooks: [{ name: 'app.example.com' }] }],
+    },
+    notices: [
+      expect.stringContaining('some webhooks of ValidatingWebhookConfiguration checks are not called'),
+    ],
   });
 });

@@ -1,9 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
 import { searchJunit } from '../../../sim/controller-test/search-report.ts';
+import { testScenario } from '../../../sim/controller-test/test-scenario.ts';
+import { simulateRequest } from '../../../sim/node/controller-simulation.ts';
 import { requires } from '../../requirements.ts';
-import { account, configMapsPath, send } from '../guests/scripted-guest.ts';
+import { account, configMapsPath, listConfigMaps, parseScripted, send } from '../guests/scripted-guest.ts';
 import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
+import { request, testWithWebhook } from './webhook-manifests.ts';
 
 const correct = operator(async (api) => syncParts(api, await api.get('app')));
 
@@ -129,4 +132,47 @@ describe('the controller search', { timeout: 300_000 }, () => {
     const report = await searchOf(correct, [create, shrink, create], options).run();
     expect(report).toMatchObject({ verdict: 'passed', skippedFaults: 0, runs: { crash: 2, random: 5 } });
   });
+});
+
+describe(
+  'a controller that acts after the settle time',
+  { ...requires('thorough'), timeout: 300_000 },
+  () => {
+    const options = { strategies: ['crash'], settleMillis: 1000, differenceMillis: 4000, waitMillis: 10_000 };
+
+    it('has time to remove a difference', async () => {
+      const script = operator(async (api, event) => {
+        if (!api.cache.has('app') || api.cache.has('second')) return;
+        if (event === undefined) await api.environment.clock.sleep(2500);
+        await api.create('first');
+        await api.create('second');
+      });
+      const report = await searchOf(script, [create], options).run();
+      expect(report).toMatchObject({ verdict: 'passed', injectedFaults: 2 });
+    });
+
+    it('is not blamed for what it also does later without faults', async () => {
+      const script = operator(async (api, event) => {
+        if (!api.cache.has('app') || api.cache.has('late')) return;
+        if (event !== undefined) await api.create('first');
+        if (event !== undefined) await api.environment.clock.sleep(2500);
+        await api.create('late');
+      });
+      expect(await searchOf(script, [create], options).run()).toMatchObject({
+        verdict: 'passed',
+        notices: [expect.stringMatching(/longer run without faults: ConfigMap default\/late .*--settle/)],
+      });
+    });
+  },
+);
+
+it('goes on with a notice if the controller has no webhook server', { timeout: 120_000 }, async () => {
+  const test = testWithWebhook(9443);
+  const scenario = testScenario({ ...test, controller: { ...test.controller, program: './app' } }, request);
+  const parsed = parseScripted(JSON.stringify(scenario), async (guest) => void (await listConfigMaps(guest)));
+  const { error, notices } = await simulateRequest(parsed.value, request);
+  expect([error, notices]).toEqual([
+    undefined,
+    [expect.stringContaining('no server of the controller was found on port 9443')],
+  ]);
 });

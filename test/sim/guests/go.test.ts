@@ -4,9 +4,11 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
+import { loadTestScenario, simulateRequest } from '../../../sim/node/controller-simulation.ts';
 import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
 import { readScenario } from '../../../sim/node/source.ts';
 import { requires } from '../../requirements.ts';
+import { request, testWithWebhook } from '../controller-test/webhook-manifests.ts';
 import { scenarioWith } from './scripted-guest.ts';
 
 const goPackage = join(import.meta.dirname, 'go-program');
@@ -88,6 +90,25 @@ describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
   it('can use a custom dialer, and cancel a watch, if it is built from its package', async () => {
     const { violations, output } = await run({ program: goPackage, args: ['dialer'] });
     expect([violations, output]).toEqual([[], [...workOutput, 'timed out: 2026 2s true']]);
+  });
+
+  it('serves its webhooks in a controller test, also after a restart', async () => {
+    const test = testWithWebhook(9443, { args: ['webhook'] });
+    const changes = [
+      [{ apply: { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } } }],
+      ...test.changes,
+    ];
+    const scenario = loadTestScenario(
+      { ...test, changes, controller: { ...test.controller, program: goPackage } },
+      1,
+    );
+    const plan = { seed: 1, changes: [1, 2], faults: [{ fault: 'kill', change: 2, at: 0, millis: 0 }] };
+    const reference = { noise: { masks: [], exceptions: [], counts: [], fields: {} }, states: [] };
+    const { error, ineffective } = await simulateRequest(scenario, { ...request, plan, reference });
+    expect([error, ineffective]).toEqual([
+      expect.stringContaining('denied the request: settings at /check'),
+      [],
+    ]);
   });
 
   it('receives SIGTERM if it is built from its package', async () => {

@@ -4,10 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
+import { installObjects, prepareTest } from '../../../sim/controller-test/run/prepare-test.ts';
+import { runPlan } from '../../../sim/controller-test/run/run-plan.ts';
 import { openNativeExecutor } from '../../../sim/live/native/native-executor.ts';
 import { serviceAccounts } from '../../../src/client/resources.ts';
+import { freePorts } from '../../../src/host/ports.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
+import { request, testWithWebhook } from '../controller-test/webhook-manifests.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-native-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -78,8 +82,8 @@ describe('the native executor', { timeout: 90_000 }, () => {
         cluster.attach({
           objectChanged: ({ kind, metadata }, isRemoval) =>
             changes.push(`${kind} ${metadata.name} ${isRemoval}`),
-          intercept: (request, send) =>
-            request.path === '/reset' ? Promise.reject(new NetworkError('ECONNRESET', '')) : send(request),
+          intercept: (sent, send) =>
+            sent.path === '/reset' ? Promise.reject(new NetworkError('ECONNRESET', '')) : send(sent),
           logged: (line) => reports.push(JSON.parse(line)),
           exited: (code) => exits.push(code),
         });
@@ -111,6 +115,68 @@ describe('the native executor', { timeout: 90_000 }, () => {
     expect(exits).toEqual([143]);
     await eventually(() => reports.flatMap(({ pids }) => pids).filter(isRunning)).toEqual([]);
     expect(existsSync(env.HOME)).toBe(false);
+  });
+
+  it("provides the container's files and a certificate, and calls its webhooks", async () => {
+    const server = join(directory, 'webhook.cjs');
+    writeFileSync(
+      server,
+      `const read = (path) => require('fs').readFileSync(path, 'utf8');
+      const [certs, address] = process.argv.slice(2).map((arg) => arg.split('=')[1]);
+      const { clusters, users } = JSON.parse(read(process.env.KUBECONFIG));
+      const { server, 'certificate-authority-data': ca } = clusters[0].cluster;
+      const options = { ca: Buffer.from(ca, 'base64'), headers: { authorization: 'Bearer ' + users[0].user.token } };
+      require('https').createServer({ cert: read(certs + '/tls.crt'), key: read(certs + '/tls.key') }, async (request, response) => {
+        const review = await require('stream/consumers').json(request).catch(() => ({}));
+        const message = [request.url.split('?')[0], read(process.env.GREETING), address].join(' ');
+        response.end(JSON.stringify({ ...review, response: { uid: review.request?.uid, status: { message } } }));
+      }).listen(process.env.PORT, '127.0.0.1', () => require('https').get(server + '/api/v1/namespaces/default/configmaps', options));`,
+    );
+    const [port] = await freePorts(1);
+    const own = testWithWebhook(
+      port,
+      {
+        args: ['--certs=/certs', '--metrics-bind-address=:8443'],
+        env: [
+          { name: 'GREETING', value: '/etc/app/greeting' },
+          { name: 'PORT', value: String(port) },
+        ],
+        volumeMounts: [
+          { name: 'certs', mountPath: '/certs' },
+          { name: 'texts', mountPath: '/etc/app/greeting', subPath: 'en' },
+        ],
+      },
+      [
+        {
+          apiVersion: 'cert-manager.io/v1',
+          kind: 'Certificate',
+          metadata: { name: 'a' },
+          spec: { secretName: 'tls' },
+        },
+        {
+          apiVersion: 'v1',
+          kind: 'ConfigMap',
+          metadata: { name: 'texts' },
+          data: { en: 'hello', de: 'hallo' },
+        },
+      ],
+      {
+        volumes: [
+          { name: 'certs', secret: { secretName: 'tls' } },
+          { name: 'texts', configMap: { name: 'texts' } },
+        ],
+      },
+    );
+    const prepared = prepareTest(own);
+    const executor = await openNativeExecutor(
+      { ...own, controller: { ...own.controller, program: server } },
+      {
+        install: (cluster) => installObjects(prepared, cluster),
+        run: (run, cluster) => runPlan(prepared.changes, run, cluster),
+      },
+    );
+    const { error } = await executor.run(request).finally(() => executor.close());
+    expect(error).toContain('denied the request: /check hello 127.0.0.1:0');
   });
 
   it('kills the program and removes its files if drydock is killed', async () => {

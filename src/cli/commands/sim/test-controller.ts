@@ -24,6 +24,7 @@ import {
 import { Search } from '../../../../sim/controller-test/search.ts';
 import { isIgnoreRule } from '../../../../sim/controller-test/state/ignore-rules.ts';
 import { testScenario } from '../../../../sim/controller-test/test-scenario.ts';
+import { findWebhooks } from '../../../../sim/controller-test/webhooks.ts';
 import { isNativeProgram } from '../../../../sim/live/native/program.ts';
 import type { ObjectCatalog } from '../../../../sim/manifests/object-catalog.ts';
 import { loadBehaviours, type ApplicationInput } from '../../../../sim/node/application-input.ts';
@@ -56,6 +57,8 @@ import {
 const randomSeedsDefault = '1..20';
 /** A real container does not exit at once, and a controller may count on seeing its pod terminate. */
 const stopDefault = '500ms';
+/** Native runs settle quickly, but a difference must outlast the usual intervals after which controllers retry. */
+const nativeDifferenceMillis = 35_000;
 const nodesMax = 50;
 const progressIntervalMillis = 10_000;
 const ignoredShownMax = 3;
@@ -151,6 +154,7 @@ function parseSearchSettings(options: TestOptions, isNative: boolean) {
     strategies: parseStrategies(faults),
     nodes: options.nodes === undefined ? undefined : integerOption('--nodes', options.nodes, 1, nodesMax),
     settleMillis: Math.round(durationMillis(settle)),
+    ...(isNative && options.settle === undefined && { differenceMillis: nativeDifferenceMillis }),
     waitMillis: Math.round(durationMillis(parseSettings(others).wait)),
     ignore,
     failFast: options.failFast === true,
@@ -162,10 +166,11 @@ function loadTest(
   input: ApplicationInput,
   options: TestOptions,
 ): { readonly test: ControllerTest; readonly notices: readonly string[] } {
-  const { catalog, notices } = input.load(options.namespace, { hasControllers: true });
+  const { catalog, notices } = input.load(options.namespace, { hasControllers: true, callsWebhooks: true });
   const placed = placeController(catalog.versions, options);
   if (!placed.ok) throw usageError(placed.error);
   const { objects, notice, ...identity } = placed.value;
+  const { webhooks, notices: uncalled } = findWebhooks(catalog.versions, identity.image);
   const resources = catalog.versions.filter(({ resource }) => resource.isCustom === true);
   if (resources.length === 0 && options.changes === undefined)
     throw usageError(
@@ -186,13 +191,14 @@ function loadTest(
     test: {
       controller,
       objects,
+      ...(webhooks && { webhooks }),
       changes: [...(resources.length > 0 ? [creationOf(resources)] : []), ...changes],
       behaviours: [
         ...(options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog)),
         { image: '*', stop: stopDefault },
       ],
     },
-    notices: [...notices, ...(notice === undefined ? [] : [notice])],
+    notices: [...notices, ...uncalled, ...(notice === undefined ? [] : [notice])],
   };
 }
 
