@@ -67,6 +67,8 @@ const earlyFlushBytes = 239 * 1024;
 const largeResponseBytes = 65_536;
 /** After writing this much, a connection yields, so that a large response to a fast client stalls nothing. */
 const burstBytesMax = 4_194_304;
+/** Sending a message that was queued costs as much as writing this many more bytes. */
+const queuedMessageBytes = 1024;
 /** After receiving this much, a server's connection yields, because Node would read 2 MiB in one iteration. */
 const receiveBurstBytesMax = 131_072;
 /** Limits the responses to control frames that may queue up for a peer that does not read. */
@@ -177,8 +179,7 @@ export class Http2Connection implements StreamEvents {
     this.#output = new Output({
       write: (bytes) => {
         if (!transport.write(bytes)) this.#blocked = true;
-        this.#burstBytes += bytes.length;
-        if (this.#burstBytes >= burstBytesMax && !this.#isYielding) this.#yield();
+        this.#addToBurst(bytes.length);
       },
       get isWrittenOut() {
         return transport.isWrittenOut;
@@ -765,6 +766,11 @@ export class Http2Connection implements StreamEvents {
     this.#output.range(bytes, start, end);
   }
 
+  /** Called for each message that leaves a queue, so that a long queue of tiny ones also makes it yield. */
+  queuedMessageSent(): void {
+    this.#addToBurst(queuedMessageBytes);
+  }
+
   /** Adds a stream to the send queue. */
   scheduleStream(stream: Http2Stream): void {
     if (stream.isScheduled) return;
@@ -882,7 +888,9 @@ export class Http2Connection implements StreamEvents {
     else queueMicrotask(flush);
   }
 
-  #yield(): void {
+  #addToBurst(bytes: number): void {
+    this.#burstBytes += bytes;
+    if (this.#burstBytes < burstBytesMax || this.#isYielding) return;
     this.#isYielding = true;
     this.#clock.setTimer(0, () => {
       this.#isYielding = false;

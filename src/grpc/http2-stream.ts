@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { Fifo } from '../base/fifo.ts';
 import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import type { Http2Connection } from './http2-connection.ts';
@@ -43,7 +44,7 @@ export class Http2Stream implements ResponseQueue {
   /** Whether the stream is in the connection's send queue. */
   isScheduled = false;
   queuedBytes = 0;
-  readonly #queue: Queued[] = [];
+  readonly #queue = new Fifo<Queued>();
   /** The send position within the first queued item. */
   #piece = 0;
   #offset = 0;
@@ -126,7 +127,7 @@ export class Http2Stream implements ResponseQueue {
   flushQueue(): boolean {
     const { connection } = this;
     while (this.#queue.length > 0 && connection.mayWrite) {
-      const head = this.#queue[0]!;
+      const head = this.#queue.first!;
       if (head.isHeaders) {
         connection.writeHeaders(this.id, head.pieces[0]!, head.endStream);
         this.#queue.shift();
@@ -138,8 +139,7 @@ export class Http2Stream implements ResponseQueue {
   }
 
   dropQueue(): void {
-    for (const item of this.#queue) this.#release(item);
-    this.#queue.length = 0;
+    for (const item of this.#queue.takeAll()) this.#release(item);
     this.queuedBytes = 0;
     this.#piece = 0;
     this.#offset = 0;
@@ -171,6 +171,7 @@ export class Http2Stream implements ResponseQueue {
     }
     if (last) {
       this.#release(head);
+      connection.queuedMessageSent();
       this.#queue.shift();
       this.#piece = 0;
       this.#offset = 0;

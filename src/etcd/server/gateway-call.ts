@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { type Deferred, deferred } from '../../base/deferred.ts';
+import { Fifo } from '../../base/fifo.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
@@ -36,7 +37,7 @@ export class GatewayCall implements ServerCall {
   /** The events of a streaming method, once it is open. */
   events: CallEvents | undefined;
   readonly held: HeldMessages;
-  readonly #queue: Message[] = [];
+  readonly #queue = new Fifo<Message>();
   readonly #containment: Containment;
   #queuedBytes = 0;
   #full = false;
@@ -137,7 +138,7 @@ export class GatewayCall implements ServerCall {
 
   /** Cancels the call because the client has disconnected. */
   cancel(reason: string): void {
-    this.#queue.length = 0;
+    this.#queue.takeAll();
     this.held.close();
     this.#cancel(reason, okStatus);
   }
@@ -145,7 +146,7 @@ export class GatewayCall implements ServerCall {
   #cancel(reason: string, status: GrpcStatus): void {
     if (this.ended) return;
     this.#cancelled = true;
-    this.#queue.length = 0;
+    this.#queue.takeAll();
     this.#queuedBytes = 0;
     this.#end(status);
     this.#notifyCancelled(reason);

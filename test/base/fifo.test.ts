@@ -1,0 +1,21 @@
+import * as fc from 'fast-check';
+import { expect, it } from 'vitest';
+
+import { Fifo } from '../../src/base/fifo.ts';
+
+it('behaves as an array that is pushed and shifted', () => {
+  const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'takeAll');
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+      const fifo = new Fifo<number>();
+      const model: number[] = [];
+      for (const [i, action] of steps.entries()) {
+        if (action === 'push') for (const queue of [fifo, model]) queue.push(i);
+        else if (action === 'shift') expect(fifo.shift()).toBe(model.shift());
+        else expect(fifo.takeAll()).toEqual(model.splice(0));
+        expect([fifo.length, fifo.first]).toEqual([model.length, model[0]]);
+      }
+    }),
+    { numRuns: 30 },
+  );
+});
