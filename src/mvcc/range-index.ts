@@ -29,6 +29,15 @@ export class RangeIndex<T> {
     this.#root = remove(must(this.#root), from, end, item);
   }
 
+  /** Reports whether any range contains `key`, in O(log ranges). */
+  contains(key: Key): boolean {
+    let node = this.#root;
+    // If the left subtree ends after the key and has no match, all ranges to its right start after the key.
+    while (node !== undefined && !(node.from <= key && key < node.end))
+      node = node.left !== undefined && key < node.left.endMax ? node.left : node.right;
+    return node !== undefined;
+  }
+
   /**
    * Visits the items whose range contains `key`, ordered by range and then by insertion. `visit` must not add
    * or delete items.

@@ -1,3 +1,4 @@
+import { RangeIndex } from './range-index.ts';
 import {
   type DeleteRangeRequest,
   type Key,
@@ -103,8 +104,13 @@ function checkOverlap(ops: readonly RequestOp[]): boolean {
 /** Returns the keys that `ops` may write, or undefined if two operations that can both run overlap. */
 function footprintOf(ops: readonly RequestOp[]): Footprint | undefined {
   const deletes: Span[] = [];
+  const deleted = new RangeIndex<void>();
+  const addDelete = (span: Span): void => {
+    deletes.push(span);
+    deleted.add(span[0], span[1]);
+  };
   for (const op of ops) {
-    if (op.type === 'delete-range') deletes.push(writtenSpan(op.request));
+    if (op.type === 'delete-range') addDelete(writtenSpan(op.request));
   }
   const puts = new Set<Key>();
   for (const op of ops) {
@@ -114,19 +120,19 @@ function footprintOf(ops: readonly RequestOp[]): Footprint | undefined {
     if (success === undefined || failure === undefined) return undefined;
     // Only one of the two branches runs, so they may overlap each other.
     const either = new Set([...success.puts, ...failure.puts]);
-    if (!addPuts(puts, either, deletes)) return undefined;
-    deletes.push(...success.deletes, ...failure.deletes);
+    if (!addPuts(puts, either, deleted)) return undefined;
+    for (const span of [...success.deletes, ...failure.deletes]) addDelete(span);
   }
   for (const op of ops) {
-    if (op.type === 'put' && !addPuts(puts, [op.request.key], deletes)) return undefined;
+    if (op.type === 'put' && !addPuts(puts, [op.request.key], deleted)) return undefined;
   }
   return { puts, deletes };
 }
 
 /** Adds keys to `puts`. Returns false if one is already put or deleted. */
-function addPuts(puts: Set<Key>, added: Iterable<Key>, deletes: readonly Span[]): boolean {
+function addPuts(puts: Set<Key>, added: Iterable<Key>, deleted: RangeIndex<void>): boolean {
   for (const key of added) {
-    if (puts.has(key) || deletes.some(([from, end]) => from <= key && key < end)) return false;
+    if (puts.has(key) || deleted.contains(key)) return false;
     puts.add(key);
   }
   return true;

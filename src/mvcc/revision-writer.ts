@@ -1,12 +1,12 @@
 import { assert, must } from '../base/assert.ts';
 import type { IncrementalHash } from './incremental-hash.ts';
 import type { Change, KeyHistory } from './key-index.ts';
-import { contains } from './key-range.ts';
 import { encodeRecord, encodeTombstone } from './key-value-codec.ts';
 import type { Keyspace } from './keyspace.ts';
 import { type KvFormat, prevKvsField } from './kv-format.ts';
 import { leaseKeysPerBatch } from './lease-keys.ts';
 import type { Lessor } from './lessor.ts';
+import type { RangeIndex } from './range-index.ts';
 import { type Budget, costs, type Sliced } from './slices.ts';
 import {
   type DeleteRangeRequest,
@@ -80,12 +80,12 @@ export class RevisionWriter {
    * Checks that the key exists if the put needs it to. `deleted` has the earlier deletes of the same
    * transaction.
    */
-  checkPutKey(request: PutRequest, deleted: readonly DeleteRangeRequest[] = []): MvccErrorCode | undefined {
+  checkPutKey(request: PutRequest, deleted?: RangeIndex<void>): MvccErrorCode | undefined {
     if (request.ignoreValue !== true && request.ignoreLease !== true) return undefined;
     if (this.#keyspace.index.get(request.key)?.exists !== true) return 'key-not-found';
     // etcd checks only the state before the transaction, applies half of it, and then crashes on every
     // member.
-    return deleted.some((range) => contains(range, request.key)) ? 'key-not-found' : undefined;
+    return deleted?.contains(request.key) === true ? 'key-not-found' : undefined;
   }
 
   /** Applies a validated put. */

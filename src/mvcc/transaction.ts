@@ -1,13 +1,14 @@
 import { err, ok, type Result } from '../base/result.ts';
 import { evaluateCompares } from './compare.ts';
+import { endOf } from './key-range.ts';
 import type { Keyspace } from './keyspace.ts';
 import { type KvFormat, kvsField } from './kv-format.ts';
+import { RangeIndex } from './range-index.ts';
 import { readRange } from './range-read.ts';
 import { checkTxn } from './request-check.ts';
 import type { RevisionWriter, StoreTotals } from './revision-writer.ts';
 import type { Budget, Sliced } from './slices.ts';
 import type {
-  DeleteRangeRequest,
   MvccError,
   MvccErrorCode,
   RangeRequest,
@@ -85,9 +86,9 @@ export class Transaction<List> {
   /** Validates the operations that will run: first all puts and then all reads, as etcd does. */
   #checkOperations(txn: TxnRequest): MvccErrorCode | undefined {
     const { writer } = this.#parts;
-    const deleted: DeleteRangeRequest[] = [];
+    const deleted = new RangeIndex<void>();
     const errorCode = firstError(txn, this.#path.values(), (op) => {
-      if (op.type === 'delete-range') deleted.push(op.request);
+      if (op.type === 'delete-range') deleted.add(op.request.key, endOf(op.request));
       if (op.type !== 'put') return undefined;
       return writer.checkPutKey(op.request, deleted) ?? writer.checkPutLease(op.request);
     });

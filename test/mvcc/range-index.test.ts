@@ -30,6 +30,7 @@ it('finds the same items as a linear search', () => {
             .filter((range) => range.from <= key && key < range.end)
             .map(({ item }) => item);
           expect(hits.toSorted((a, b) => a - b)).toEqual(expected);
+          expect(index.contains(key)).toBe(expected.length > 0);
         }
       },
     ),
