@@ -41,7 +41,7 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from './types.ts';
-import { WatchHub } from './watch-hub.ts';
+import { WatchHub, type WatchSource } from './watch-hub.ts';
 import type { StoreWatchRequest, Watcher, WatchSink } from './watcher.ts';
 
 export interface StoreOptions {
@@ -93,7 +93,7 @@ export class Store {
   readonly #writer: RevisionWriter;
   readonly #hash: IncrementalHash;
   readonly #lessor: Lessor;
-  readonly #hub: WatchHub;
+  #hub: WatchHub;
   readonly #compaction: Compaction;
   /** Used for metrics. Not part of the replicated state. */
   readonly #totals: StoreTotals = { ranges: 0, puts: 0, putBytes: 0, deletes: 0, txns: 0 };
@@ -115,12 +115,7 @@ export class Store {
     this.#keyspace = new Keyspace(backend, this.#index, cache, loaded);
     this.#hash = new IncrementalHash(this.#keyspace);
     this.#writer = new RevisionWriter(this.#keyspace, this.#lessor, this.#hash, this.#totals, loaded);
-    this.#hub = new WatchHub({
-      revision: () => this.revision,
-      compactRevision: () => this.compactRevision,
-      kvAt: (key, main, held) => this.#kvAt(key, main, held),
-      scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
-    });
+    this.#hub = new WatchHub(this.#watchSource());
   }
 
   /** The current revision. An empty store is at 1. */
@@ -145,6 +140,11 @@ export class Store {
   /** The number of watchers that are unsynced or paused. */
   get slowWatcherCount(): number {
     return this.#hub.slowWatcherCount;
+  }
+
+  /** The number of events that writes have matched to watchers, as a measure of that work. */
+  get watchMatchCount(): number {
+    return this.#hub.matchCount;
   }
 
   /** Whether `syncWatchers` has work to do. */
@@ -393,7 +393,10 @@ export class Store {
    * reaches it.
    */
   adoptWatchers(previous: Store): void {
-    this.#hub.adopt(previous.#hub);
+    assert(this.watcherCount === 0, 'a store must have no watchers before it adopts others');
+    this.#hub = previous.#hub;
+    this.#hub.switchTo(this.#watchSource());
+    previous.#hub = new WatchHub(previous.#watchSource());
   }
 
   /** Checks the invariants by reading the whole store, for tests and simulation. @throws AssertionError */
@@ -414,6 +417,15 @@ export class Store {
       !this.#hash.isMaintained || this.#hash.recompute(newest) === this.#hash.sumAt(newest),
       'M6: incremental hash must match the state',
     );
+  }
+
+  #watchSource(): WatchSource {
+    return {
+      revision: () => this.revision,
+      compactRevision: () => this.compactRevision,
+      kvAt: (key, main, held) => this.#kvAt(key, main, held),
+      scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
+    };
   }
 
   #readable(): Readable {

@@ -34,7 +34,7 @@ const groupsInsideRevisionMax = 2;
 const heldRevisionsMax = 100_000;
 
 class HubWatcher extends Subscription implements Watcher {
-  hub: WatchHub;
+  readonly hub: WatchHub;
 
   constructor(hub: WatchHub, request: StoreWatchRequest, sink: WatchSink, next: number) {
     super(request, sink, next);
@@ -65,7 +65,7 @@ class HubWatcher extends Subscription implements Watcher {
  * paused watcher is in no group and costs nothing.
  */
 export class WatchHub {
-  readonly #source: WatchSource;
+  #source: WatchSource;
   #synced = new WatchGroup(0);
   /** The unsynced groups, with the one that has waited longest first. None is empty. */
   readonly #unsynced = new Set<WatchGroup>();
@@ -76,6 +76,7 @@ export class WatchHub {
   #servedOldest = false;
   /** About how many changes were made since the last step, while watchers were unsynced. */
   #newChanges = 0;
+  #matchCount = 0;
   readonly #readPrevious: ReadPrevious = (key, main) => this.#source.kvAt(key, main - 1, false);
 
   constructor(source: WatchSource) {
@@ -90,6 +91,11 @@ export class WatchHub {
     let count = this.#paused.size;
     for (const group of this.#unsynced) count += group.size;
     return count;
+  }
+
+  /** The number of pairs of a change and a watcher that `notify` has handled so far. */
+  get matchCount(): number {
+    return this.#matchCount;
   }
 
   /** Whether `sync` has work to do. */
@@ -144,8 +150,10 @@ export class WatchHub {
     const group = this.#synced;
     if (group.size === 0) return;
     let offered = 0;
-    for (let matches = 0; offered < changes.length && matches < notifiedMatchesMax; offered++)
+    let matches = 0;
+    for (; offered < changes.length && matches < notifiedMatchesMax; offered++)
       matches += group.offer(changes[offered]!, this.#readPrevious, false);
+    this.#matchCount += matches;
     if (offered < changes.length) {
       this.#unsync(this.#source.revision(), offered);
       return;
@@ -182,21 +190,20 @@ export class WatchHub {
     return this.hasUnsynced;
   }
 
-  /** Takes over all watchers of `other`. Each resumes from its position. */
-  adopt(other: WatchHub): void {
-    for (const group of [other.#synced, ...other.#unsynced]) {
-      for (const watcher of group.members) {
-        other.#leave(watcher);
-        watcher.sink.parts?.discard();
-        (watcher as HubWatcher).hub = this;
-        this.#join(watcher);
-      }
+  /**
+   * Continues on another store with the same history. The groups keep their positions, so this takes no work
+   * per watcher. Only a hub without unsynced watchers can switch to an older store.
+   */
+  switchTo(source: WatchSource): void {
+    const next = this.#source.revision() + 1;
+    this.#source = source;
+    if (source.revision() >= next) this.#unsync(next, 0);
+    else if (source.revision() < next - 1) {
+      assert(!this.hasUnsynced, 'unsynced watchers must not move to an older store');
+      for (const watcher of this.#synced.members) watcher.next = Math.max(watcher.next, next);
     }
-    for (const watcher of other.#paused) {
-      (watcher as HubWatcher).hub = this;
-      this.#paused.add(watcher);
-    }
-    other.#paused.clear();
+    // The other store may have scrubbed what `heldRevision` protected in this one.
+    for (const group of this.#unsynced) group.wasSynced = false;
   }
 
   checkInvariants(): void {

@@ -1,11 +1,12 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { emptyBytes } from '../../src/base/bytes.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { RangeIndex } from '../../src/mvcc/range-index.ts';
 import type { StoreEvent } from '../../src/mvcc/store-event.ts';
 import { Store } from '../../src/mvcc/store.ts';
+import { WatchGroup } from '../../src/mvcc/watch-group.ts';
 import type { WatchSink } from '../../src/mvcc/watcher.ts';
 
 const everything = { key: '\0', rangeEnd: '\0' };
@@ -182,6 +183,23 @@ describe('catching up', () => {
     expect(new Set(newest)).toEqual(new Set([5]));
     expect(watchers.every(({ synced }) => synced)).toBe(true);
     store.checkInvariants();
+  });
+
+  it('moves its watchers to the store of a snapshot without work per watcher', () => {
+    const [lagging, restored] = [new Counted(), new Counted()];
+    lagging.fill(2, 1);
+    restored.fill(4, 1);
+    const sinks = Array.from({ length: 100 }, () => new Sink());
+    for (const [i, sink] of sinks.entries())
+      lagging.store.watch({ ...everything, startRevision: i % 2 === 0 ? 0 : 3 }, sink);
+    const add = vi.spyOn(WatchGroup.prototype, 'add');
+    restored.store.adoptWatchers(lagging.store);
+    expect(add).not.toHaveBeenCalled();
+    add.mockRestore();
+    restored.syncAll();
+    expect(sinks.map(({ deliveries }) => deliveries.flat().map(({ modRevision }) => modRevision))).toEqual(
+      sinks.map((_, i) => (i % 2 === 0 ? [4, 5] : [3, 4, 5])),
+    );
   });
 });
 

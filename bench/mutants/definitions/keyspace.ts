@@ -44,9 +44,8 @@ export const keyspaceMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/mvcc/watch-hub.ts',
-        find: '        other.#leave(watcher);\n',
-        replace:
-          '        const { next } = watcher;\n        other.#leave(watcher);\n        watcher.next = next;\n',
+        find: 'this.#unsync(next, 0);',
+        replace: 'this.#unsync(Math.min(next, ...[...this.#synced.members].map((each) => each.next)), 0);',
       },
     ],
     witnesses: ['scenarios/watch-time-travel.yaml'],

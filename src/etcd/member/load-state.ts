@@ -1,6 +1,7 @@
+import { loadAuthTables } from '../../mvcc/auth/auth-tables.ts';
 import type { Backend } from '../../mvcc/backend.ts';
-import { type LoadedIndex, loadIndex } from '../../mvcc/index-loader.ts';
-import { Budget } from '../../mvcc/slices.ts';
+import { loadIndex } from '../../mvcc/index-loader.ts';
+import { Budget, type Sliced } from '../../mvcc/slices.ts';
 import { cacheBytesDefault } from '../../mvcc/store.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { StateMachine } from '../storage/state-machine.ts';
@@ -18,17 +19,20 @@ export function loadState(
   memoryQuotaBytes: number,
 ): StateMachine | Promise<StateMachine> {
   const cacheBytesMax = Math.min(cacheBytesDefault, memoryQuotaBytes / 2);
-  const open = (loaded: LoadedIndex): StateMachine => new StateMachine(backend, { loaded, cacheBytesMax });
   const budget = new Budget(unitsPerSlice);
-  const loading = loadIndex(backend, budget);
+  function* load(): Sliced<StateMachine> {
+    const loaded = yield* loadIndex(backend, budget);
+    return new StateMachine(backend, { loaded, cacheBytesMax }, yield* loadAuthTables(backend, budget));
+  }
+  const loading = load();
   const resume = async (): Promise<StateMachine> => {
     for (;;) {
       await clock.sleep(0);
       budget.refill(unitsPerSlice);
       const step = loading.next();
-      if (step.done === true) return open(step.value);
+      if (step.done === true) return step.value;
     }
   };
   const first = loading.next();
-  return first.done === true ? open(first.value) : resume();
+  return first.done === true ? first.value : resume();
 }

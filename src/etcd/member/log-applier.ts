@@ -83,6 +83,7 @@ export class LogApplier {
 
   #runSlice(): void {
     const { platform, lifecycle } = this.#context;
+    this.#parts.state.watches.startSlice();
     for (let batch = this.#batches[0]; batch !== undefined; batch = this.#batches[0]) {
       if (batch.operation.next().done !== true) {
         if (lifecycle.stopped) return;
@@ -107,7 +108,7 @@ export class LogApplier {
     const { state, raft } = this.#parts;
     const { budget } = this.#pacer;
     for (const entry of entries) {
-      if (budget.isSpent) {
+      if (budget.isSpent || state.watches.isSliceFull) {
         this.#commit();
         yield;
       }
@@ -127,7 +128,9 @@ export class LogApplier {
             yield* applyInSlices(state.machine, request, auth, entry, own ?? discardedKvs, budget),
           );
         } else {
+          const authWork = state.machine.auth.workUnits;
           this.#applied(proposal, apply(state.machine, request, auth, entry));
+          budget.spend(state.machine.auth.workUnits - authWork);
         }
       }
       state.machine.advance(entry, state.confState);

@@ -1,7 +1,7 @@
 import type { LeaseId } from '../../mvcc/types.ts';
 import type { Index } from '../../raft/types.ts';
 import type { LocalState } from './local-state.ts';
-import { decodeProposal } from './proposal-codec.ts';
+import { decodeProposal, isKeyProposal } from './proposal-codec.ts';
 
 /**
  * Finds the leases that committed entries will revoke once they are applied. A renewal of any other lease need
@@ -27,7 +27,7 @@ export class PendingRevocations {
     for (const entry of this.#scanned < index ? log.entries(this.#scanned + 1) : []) {
       if (entry.index > index) break;
       this.#scanned = entry.index;
-      if (entry.type !== 'normal' || entry.data.length === 0) continue;
+      if (entry.type !== 'normal' || entry.data.length === 0 || isKeyProposal(entry.data)) continue;
       const { request } = decodeProposal(entry.data);
       if (request.type === 'lease-revoke') this.#leases.add(request.id);
     }

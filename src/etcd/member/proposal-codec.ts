@@ -83,6 +83,11 @@ export function decodeProposal(bytes: Uint8Array): Proposal {
   };
 }
 
+/** Reports whether a proposal is a put, a delete or a transaction, without decoding it. */
+export function isKeyProposal(bytes: Uint8Array): boolean {
+  return bytes[0] !== kinds.other;
+}
+
 function encodeRequest(request: Request): Uint8Array {
   switch (request.type) {
     case 'put':

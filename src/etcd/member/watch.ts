@@ -32,6 +32,8 @@ function eventsOf(deliveries: Deliveries): readonly StoreEvent[] {
 
 export interface MemberWatchOwner {
   readonly ended: (watch: MemberWatch) => void;
+  /** Called when a watch starts a batch of events, each of which becomes a response. */
+  readonly startedBatch: () => void;
   /** Called when the watch has resumed and must catch up (Store.syncWatchers). */
   readonly behind: () => void;
   /** Called when a progress notification has to wait, and whenever that watch resumes. */
@@ -184,6 +186,7 @@ export class MemberWatch implements Watch {
     const batch = { deliveries: noDeliveries.append(events) };
     const rewinds = this.#rewinds;
     this.#batch = batch;
+    this.#owner.startedBatch();
     this.#enqueue(() => {
       noDeliveries.clearSuccessors();
       if (this.#batch === batch) this.#batch = undefined;

@@ -8,6 +8,15 @@ import { MemberWatch, type MemberWatchOwner } from './watch.ts';
  * Unsynced watches catch up in steps of about this many records or KiB, so that other work can run in between.
  */
 const costPerSyncMax = 1000;
+/**
+ * A slice of applied entries ends once it has caused this many responses. It is more than one revision causes
+ * at once, so that a response can still carry many revisions.
+ */
+export const responsesPerSliceMax = 6000;
+/** Matching this many events to watches costs as much as one response. */
+const matchesPerResponse = 50;
+/** The most progress notifications that are sent in one iteration of the event loop. */
+const progressPerStepMax = 2000;
 /** How long fault injection holds watches back. */
 const holdMillis = 20;
 
@@ -21,6 +30,8 @@ export class MemberWatches {
   /** The store revision at which to check them again. */
   #progressRevision = Infinity;
   #store: Store;
+  /** The batches that watches have started since `startSlice`, and the store's count of matches then. */
+  #slice = { batches: 0, matchCount: 0 };
   #catchingUp = false;
   #isSuspended = false;
   /** The reason for closing, once the member has stopped. */
@@ -30,6 +41,7 @@ export class MemberWatches {
       this.#watches.delete(watch);
       this.#awaitingProgress.delete(watch);
     },
+    startedBatch: () => void this.#slice.batches++,
     behind: () => this.#catchUp(),
     awaitsProgress: (watch) => {
       this.#awaitingProgress.add(watch);
@@ -41,6 +53,16 @@ export class MemberWatches {
     this.#clock = clock;
     this.#faults = faults;
     this.#store = store;
+  }
+
+  /** Whether the entries applied since `startSlice` have caused as much delivery as one iteration may. */
+  get isSliceFull(): boolean {
+    const { batches, matchCount } = this.#slice;
+    return batches + (this.#store.watchMatchCount - matchCount) / matchesPerResponse >= responsesPerSliceMax;
+  }
+
+  startSlice(): void {
+    this.#slice = { batches: 0, matchCount: this.#store.watchMatchCount };
   }
 
   open(request: WatchRequest, events: WatchEvents): Watch {
@@ -85,7 +107,10 @@ export class MemberWatches {
 
   #sendProgress(): void {
     this.#progressRevision = Infinity;
+    const restCount = this.#awaitingProgress.size - progressPerStepMax;
     for (const watch of this.#awaitingProgress) {
+      // The next step of catching up continues with the rest.
+      if (this.#awaitingProgress.size === restCount) return this.#catchUp();
       watch.progressIfSynced();
       const revision = watch.progressRevision;
       if (revision === undefined) this.#awaitingProgress.delete(watch);

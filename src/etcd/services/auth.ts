@@ -1,20 +1,25 @@
+import { encodeUtf8 } from '../../base/bytes.ts';
 import { byteStringOf, bytesOfByteString } from '../../base/protobuf.ts';
 import type { GrpcMethod, GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { AuthRequest } from '../../mvcc/auth/auth-request.ts';
 import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
+import type { Message } from '../../grpc/message.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import { fromAuthError } from '../errors.ts';
-import type { EtcdServer } from '../member/etcd-server.ts';
+import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
+import { awaitRead } from '../member/sliced-reads.ts';
 import * as pb from '../proto/rpc.ts';
-import { type MethodResult, tableMethod } from './unary-method.ts';
-import type { ServiceContext } from './service.ts';
+import { encodeList, encodeResult, type MethodResult, requireServing, tableMethod } from './unary-method.ts';
+import { type ServiceContext, unary } from './service.ts';
 
 /**
  * The maximum number of attempts per Authenticate. Only a concurrent change to users or roles causes a retry.
  */
 const authenticateAttemptsMax = 10;
+/** The field number of AuthUserListResponse.users and AuthRoleListResponse.roles. */
+const namesField = 2;
 
 export interface AuthServiceOptions {
   readonly passwords: Passwords;
@@ -77,10 +82,7 @@ function userMethods(context: ServiceContext, passwords: Passwords): MethodsByNa
       if (user === undefined) throw fromAuthError('user-not-found');
       return { roles: user.roles };
     }),
-    UserList: query(context, pb.AuthUserListRequest, pb.AuthUserListResponse, (_, call) => {
-      requireAdmin(context, call);
-      return { users: member.auth.userNames() };
-    }),
+    UserList: nameList(context, pb.AuthUserListRequest, pb.AuthUserListResponse, 'userNames'),
     UserDelete: mutation(context, pb.AuthUserDeleteRequest, pb.AuthUserDeleteResponse, ({ name }) => ({
       type: 'user-delete',
       name,
@@ -138,10 +140,7 @@ function roleMethods(context: ServiceContext): MethodsByName {
         })),
       };
     }),
-    RoleList: query(context, pb.AuthRoleListRequest, pb.AuthRoleListResponse, (_, call) => {
-      requireAdmin(context, call);
-      return { roles: member.auth.roleNames() };
-    }),
+    RoleList: nameList(context, pb.AuthRoleListRequest, pb.AuthRoleListResponse, 'roleNames'),
     RoleDelete: mutation(context, pb.AuthRoleDeleteRequest, pb.AuthRoleDeleteResponse, ({ role }) => ({
       type: 'role-delete',
       name: role,
@@ -201,6 +200,31 @@ function query<Q extends object, S extends object>(
   return tableMethod(context, request, response, async (decoded, call) => {
     await context.member.linearizableRead();
     return { body: read(decoded, call) };
+  });
+}
+
+/** Returns a method that lists all users or all roles in slices, after a linearizable read. */
+function nameList<Q extends object, S extends object>(
+  context: ServiceContext,
+  request: MessageType<Q>,
+  response: MessageType<S>,
+  list: 'userNames' | 'roleNames',
+): GrpcMethod {
+  const { member } = context;
+  return unary(async (bytes, call) => {
+    request.decode(bytes);
+    requireServing(context, call);
+    await member.linearizableRead();
+    requireAdmin(context, call);
+    const read: StoreRead<Message> = (_, budget) =>
+      encodeList(encodeResult(context, response, {}), namesField, function* (add) {
+        for (const name of yield* member.auth[list](budget)) {
+          if (budget.isSpent) yield;
+          budget.spend(1);
+          add(encodeUtf8(name));
+        }
+      });
+    return await awaitRead(member, read, call);
   });
 }
 

@@ -1,39 +1,59 @@
+import { Fifo } from '../../base/fifo.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-/** The most tasks that run in one iteration of the event loop. */
-const tasksPerIterationMax = 5000;
+/** The total cost of the tasks that run in one iteration of the event loop. An ordinary task costs 1. */
+export const costPerIterationMax = 1000;
+/** Above this total cost of waiting tasks, the oldest ones run at once, which bounds their memory. */
+const waitingCostMaxDefault = 500_000;
+
+interface Task {
+  readonly run: () => void;
+  readonly cost: number;
+}
 
 /**
- * Runs small tasks at once, except in a burst: a connection with 100,000 watches that closes would otherwise
- * stall the member. Tasks run in order.
+ * Runs small tasks at once, except in a burst: clients that create 50,000 watches, or a connection with that
+ * many that closes, would otherwise stall the member. Tasks run in order.
  */
 export class PacedTasks {
   readonly #clock: Clock;
-  /** The tasks that wait for a later iteration, or undefined if there is no burst. */
-  #waiting: (() => void)[] | undefined;
-  #count = 0;
+  readonly #waitingCostMax: number;
+  readonly #waiting = new Fifo<Task>();
+  #waitingCost = 0;
+  /** The cost of the tasks that have run since the last iteration that this class scheduled. */
+  #spent = 0;
+  #isScheduled = false;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, waitingCostMax = waitingCostMaxDefault) {
     this.#clock = clock;
+    this.#waitingCostMax = waitingCostMax;
   }
 
-  run(task: () => void): void {
-    if (this.#waiting !== undefined) {
-      this.#waiting.push(task);
-      return;
-    }
-    if (++this.#count === tasksPerIterationMax) this.#defer([]);
-    task();
+  run(run: () => void, cost = 1): void {
+    this.#waiting.push({ run, cost });
+    this.#waitingCost += cost;
+    this.#runDue();
   }
 
-  #defer(waiting: (() => void)[]): void {
-    this.#waiting = waiting;
-    this.#count = 0;
+  /** Adds to the cost of the running task. */
+  spend(cost: number): void {
+    this.#spent += cost;
+    if (this.#spent < costPerIterationMax || this.#isScheduled) return;
+    this.#isScheduled = true;
     this.#clock.setTimer(0, () => {
-      const tasks = waiting.splice(0, tasksPerIterationMax);
-      if (waiting.length > 0) this.#defer(waiting);
-      else this.#waiting = undefined;
-      for (const task of tasks) task();
+      this.#isScheduled = false;
+      this.#spent = 0;
+      this.#runDue();
     });
+  }
+
+  #runDue(): void {
+    while (this.#spent < costPerIterationMax || this.#waitingCost > this.#waitingCostMax) {
+      const task = this.#waiting.shift();
+      if (task === undefined) return;
+      this.#waitingCost -= task.cost;
+      this.spend(task.cost);
+      task.run();
+    }
   }
 }

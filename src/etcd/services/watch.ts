@@ -18,7 +18,7 @@ import type { WatchId } from '../wire/ids.ts';
 import { decodeWatchRequest, type WatchCall } from '../wire/requests.ts';
 import { encodeWatchHead, encodeWatchNotice, type WatchResponseHead } from '../wire/responses.ts';
 import { requiresLeader } from './leader.ts';
-import { PacedTasks } from './paced-tasks.ts';
+import { costPerIterationMax, PacedTasks } from './paced-tasks.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 import { SharedEncoding, WatchBatch } from './watch-batch.ts';
 
@@ -35,6 +35,9 @@ const compactedReason = 'etcdserver: mvcc: required revision has been compacted'
 const leaderlessTimeoutsMax = 3;
 /** The allowance for a fragment beyond the request size limit. */
 const fragmentOverheadBytes = 512 * 1024;
+/** Each of these adds 1 to the cost of a request: its bytes, and the watches that a progress request checks. */
+const requestBytesPerCost = 256;
+const checkedWatchesPerCost = 200;
 
 /** Returns the methods of etcdserverpb.Watch. */
 export function watchService(context: ServiceContext): GrpcMethods {
@@ -93,15 +96,25 @@ class WatchStream implements CallEvents {
 
   message(bytes: Uint8Array): void {
     if (this.#ended) return;
-    let request: WatchCall | undefined;
+    // The copy does not keep the connection's whole buffer in memory while the request waits.
+    const request = bytes.slice();
+    this.#tasks.run(() => this.#serve(request), 1 + Math.floor(bytes.length / requestBytesPerCost));
+  }
+
+  /** Serves a request, possibly in a later iteration of the event loop. An exception ends the stream. */
+  #serve(bytes: Uint8Array): void {
+    if (this.#ended) return;
     try {
-      request = decodeWatchRequest(bytes);
+      const request = decodeWatchRequest(bytes);
+      if (request !== undefined) this.#handle(request);
     } catch (error) {
       this.#finish();
       this.#call.end(streamStatusOf(error));
-      return;
     }
-    switch (request?.type) {
+  }
+
+  #handle(request: WatchCall): void {
+    switch (request.type) {
       case 'create':
         this.#create(request);
         return;
@@ -109,10 +122,8 @@ class WatchStream implements CallEvents {
         this.#cancel(request.watchId);
         return;
       case 'progress':
+        this.#tasks.spend(this.#watches.size / checkedWatchesPerCost);
         this.#sendStreamProgress();
-        return;
-      case undefined:
-        return;
     }
   }
 
@@ -292,7 +303,8 @@ class WatchStream implements CallEvents {
     // Adds up to 10% of jitter, so that watches do not all notify at once.
     const jitter = 1 + member.platform.random.float() / 10;
     entry.progressTimer = member.platform.clock.setTimer(options.progressNotifyMillis * jitter, () => {
-      if (!entry.busy) entry.watch.requestProgress();
+      if (this.#ended) return;
+      if (!entry.busy) this.#tasks.run(() => entry.watch.requestProgress());
       entry.busy = false;
       this.#scheduleProgress(entry);
     });
@@ -316,6 +328,20 @@ class WatchStream implements CallEvents {
   #finish(): void {
     this.#ended = true;
     this.#leaderTimer?.cancel();
-    for (const [id, entry] of this.#watches) this.#tasks.run(() => this.#drop(id, entry));
+    this.#dropAll(this.#watches.entries());
+  }
+
+  /** Drops the watches in batches, so that even queueing them is no work per watch. */
+  #dropAll(rest: Iterator<[WatchId, StreamWatch]>): void {
+    const count = Math.min(this.#watches.size, costPerIterationMax);
+    if (count === 0) return;
+    this.#tasks.run(() => {
+      for (let i = 0; i < count; i++) {
+        const next = rest.next();
+        if (next.done === true) return;
+        this.#drop(...next.value);
+      }
+      this.#dropAll(rest);
+    }, count);
   }
 }

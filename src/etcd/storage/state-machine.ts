@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { AuthStore } from '../../mvcc/auth/auth-store.ts';
+import type { AuthTables } from '../../mvcc/auth/auth-tables.ts';
 import type { Backend } from '../../mvcc/backend.ts';
 import { Store, type StoreOptions } from '../../mvcc/store.ts';
 import type { ConfState, Entry, SnapshotMetadata } from '../../raft/types.ts';
@@ -24,10 +25,10 @@ export class StateMachine {
   #applied: SnapshotMetadata;
 
   /** Loads the state from `backend`. */
-  constructor(backend: Backend, storeOptions: StoreOptions = {}) {
+  constructor(backend: Backend, storeOptions: StoreOptions = {}, authTables?: AuthTables) {
     this.backend = backend;
     this.store = new Store(backend, storeOptions);
-    this.auth = new AuthStore(backend);
+    this.auth = new AuthStore(backend, authTables);
     this.membership = new Membership(backend);
     this.alarms = new Alarms(backend);
     this.replacedClusters = readReplaced(backend);

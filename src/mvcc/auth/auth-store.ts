@@ -3,12 +3,12 @@ import { compareBytes, encodeUtf8 } from '../../base/bytes.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import type { Backend } from '../backend.ts';
 import { endOf } from '../key-range.ts';
+import { type Budget, costs, finish, type Sliced, unlimited } from '../slices.ts';
+import { sortByBytes } from '../sort-table.ts';
 import type { KeyRange, LeaseId } from '../types.ts';
 import {
   authStateName,
   decodeAuthState,
-  decodeRole,
-  decodeUser,
   encodeAuthState,
   encodeRole,
   encodeUser,
@@ -16,6 +16,7 @@ import {
   userPrefix,
 } from './auth-codec.ts';
 import type { AuthRequest, AuthResponse } from './auth-request.ts';
+import { type AuthTables, authValueCost, loadAuthTables } from './auth-tables.ts';
 import {
   type AuthErrorCode,
   type Permission,
@@ -74,30 +75,25 @@ interface MergedPermissions {
  */
 export class AuthStore {
   readonly #backend: Backend;
-  readonly #users = new Map<string, User>();
-  readonly #roles = new Map<string, Role>();
-  readonly #userNumbers = new NameNumbers();
-  readonly #roleNumbers = new NameNumbers();
+  readonly #users: AuthTables['users'];
+  readonly #roles: AuthTables['roles'];
+  readonly #userNumbers: AuthTables['userNumbers'];
+  readonly #roleNumbers: AuthTables['roleNumbers'];
   /** A cache of merged permissions by user. Entries are dropped when the user or a role changes. */
   readonly #merged = new Map<string, MergedPermissions>();
   #enabled: boolean;
   #revision: number;
+  #workUnits = 0;
   /** The holder of simple tokens, if any. */
   observer: TokenObserver | undefined;
 
-  /** Loads the users and roles from `backend`. */
-  constructor(backend: Backend) {
+  /** Without `tables`, it loads the users and roles from `backend` in one step. */
+  constructor(backend: Backend, tables = finish(loadAuthTables(backend, unlimited))) {
     this.#backend = backend;
-    for (const [name, value] of backend.values(userPrefix)) {
-      const user = decodeUser(value);
-      this.#users.set(user.name, user);
-      this.#userNumbers.restore(user.name, Number(name.slice(userPrefix.length)));
-    }
-    for (const [name, value] of backend.values(rolePrefix)) {
-      const role = decodeRole(value);
-      this.#roles.set(role.name, role);
-      this.#roleNumbers.restore(role.name, Number(name.slice(rolePrefix.length)));
-    }
+    this.#users = tables.users;
+    this.#roles = tables.roles;
+    this.#userNumbers = tables.userNumbers;
+    this.#roleNumbers = tables.roleNumbers;
     const state = decodeAuthState(backend.value(authStateName));
     this.#enabled = state.enabled;
     this.#revision = state.revision;
@@ -111,6 +107,11 @@ export class AuthStore {
     return this.#revision;
   }
 
+  /** The work of all changes so far, in units of a Budget. A change cannot pause, but can end a slice. */
+  get workUnits(): number {
+    return this.#workUnits;
+  }
+
   user(name: string): User | undefined {
     return this.#users.get(name);
   }
@@ -121,14 +122,14 @@ export class AuthStore {
     return role !== undefined && name === rootName ? { name, permissions: [everything] } : role;
   }
 
-  /** Returns the user names in byte order. */
-  userNames(): string[] {
-    return [...this.#users.keys()].toSorted(compareNames);
+  /** Returns the user names at the first slice, in byte order. */
+  userNames(budget: Budget): Sliced<string[]> {
+    return sortByBytes([...this.#users.keys()], encodeUtf8, budget);
   }
 
-  /** Returns the role names in byte order. */
-  roleNames(): string[] {
-    return [...this.#roles.keys()].toSorted(compareNames);
+  /** Returns the role names at the first slice, in byte order. */
+  roleNames(budget: Budget): Sliced<string[]> {
+    return sortByBytes([...this.#roles.keys()], encodeUtf8, budget);
   }
 
   /**
@@ -348,6 +349,7 @@ export class AuthStore {
     if (this.#enabled && name === rootName) return 'auth-management-invalid';
     if (!this.#roles.delete(name)) return 'role-not-found';
     this.#backend.setValue(rolePrefix + this.#roleNumbers.release(name), undefined);
+    this.#workUnits += this.#users.size * costs.comparison;
     for (const user of this.#users.values()) {
       if (!user.roles.includes(name)) continue;
       this.#putUser({ ...user, roles: user.roles.filter((held) => held !== name) });
@@ -384,12 +386,17 @@ export class AuthStore {
   #putUser(user: User): void {
     this.#users.set(user.name, user);
     this.#merged.delete(user.name);
-    this.#backend.setValue(userPrefix + this.#userNumbers.of(user.name), encodeUser(user));
+    this.#save(userPrefix + this.#userNumbers.of(user.name), encodeUser(user));
   }
 
   #putRole(role: Role): void {
     this.#roles.set(role.name, role);
-    this.#backend.setValue(rolePrefix + this.#roleNumbers.of(role.name), encodeRole(role));
+    this.#save(rolePrefix + this.#roleNumbers.of(role.name), encodeRole(role));
+  }
+
+  #save(name: string, value: Uint8Array): void {
+    this.#workUnits += authValueCost(value);
+    this.#backend.setValue(name, value);
   }
 
   #changed(): void {
@@ -412,36 +419,6 @@ export class AuthStore {
 
 const noToken: AuthResponse = { token: '' };
 const everything: Permission = { type: permissionTypes.readWrite, key: '', rangeEnd: '\0' };
-
-/**
- * Assigns small numbers to user or role names. Backend keys use the numbers, because names can be any text of
- * any length.
- */
-class NameNumbers {
-  readonly #numbers = new Map<string, number>();
-
-  restore(name: string, number: number): void {
-    this.#numbers.set(name, number);
-  }
-
-  /**
-   * Returns the name's number. A new number depends only on those in use, so it is the same on every member.
-   */
-  of(name: string): number {
-    const known = this.#numbers.get(name);
-    if (known !== undefined) return known;
-    let highest = 0;
-    for (const number of this.#numbers.values()) highest = Math.max(highest, number);
-    this.#numbers.set(name, highest + 1);
-    return highest + 1;
-  }
-
-  release(name: string): number {
-    const number = this.of(name);
-    this.#numbers.delete(name);
-    return number;
-  }
-}
 
 /**
  * Returns `permissions` with `added`. As in etcd, it replaces an entry with the same range only if that is

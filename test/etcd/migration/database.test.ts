@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { EtcdDatabase } from '../../../src/etcd/migration/database-reader.ts';
+import { finish, unlimited } from '../../../src/mvcc/slices.ts';
 import { writeDatabase } from '../../../src/etcd/migration/database-writer.ts';
 import { encodeRevisionKey } from '../../../src/etcd/migration/schema.ts';
 import { loadEntries, SnapshotFileError } from '../../../src/etcd/storage/snapshot-parser.ts';
@@ -66,8 +67,8 @@ function stateOf(backend: MemoryBackend) {
     hash: run.hash,
     leases: store.leases().map((lease) => ({ ...lease, keys: store.leaseKeys(lease.id) })),
     auth: [auth.enabled, auth.revision],
-    users: auth.userNames().map((name) => auth.user(name)),
-    roles: auth.roleNames().map((name) => auth.role(name)),
+    users: finish(auth.userNames(unlimited)).map((name) => auth.user(name)),
+    roles: finish(auth.roleNames(unlimited)).map((name) => auth.role(name)),
   };
 }
 

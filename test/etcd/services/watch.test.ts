@@ -3,9 +3,11 @@ import { describe, expect, test, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { MemberWatch } from '../../../src/etcd/member/watch.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';
+import { costPerIterationMax, PacedTasks } from '../../../src/etcd/services/paced-tasks.ts';
 import { decodeWatchResponse } from '../../../src/etcd/wire/responses.ts';
 import { encodeWatchRequest } from '../../../src/etcd/wire/requests.ts';
 import type { WatchId } from '../../../src/etcd/wire/ids.ts';
+import { FakeClock } from '../../client/fake-platform.ts';
 import { TestServices, settled, type TestCall } from './single-member.ts';
 
 const openWatch = (services: TestServices): TestCall =>
@@ -151,12 +153,44 @@ describe('a watch stream', () => {
     if (fragment) expect(Math.abs(call.messages[0]!.length - 2_097_152)).toBeLessThan(1100);
   });
 
-  test('cancels a burst of watches in several steps', async () => {
+  test('creates and cancels bursts of watches in steps, in order, however many streams send them', async () => {
     const services = new TestServices();
-    const call = openWatch(services);
-    for (let id = 1; id <= 6000; id++) call.send(create(id, 'a'));
-    call.cancel();
-    expect(services.member.store.watcherCount).toBe(1000);
-    await vi.waitFor(() => expect(services.member.store.watcherCount).toBe(0));
+    const { store } = services.member;
+    const calls = [openWatch(services), openWatch(services), openWatch(services)];
+    const ids = Array.from({ length: costPerIterationMax }, (_, i) => i + 1);
+    /** Waits for a number of watchers, and returns its largest change in one iteration of the event loop. */
+    const largestStep = async (from: number, to: number): Promise<number> => {
+      let most = Math.abs(store.watcherCount - from);
+      while (store.watcherCount !== to) {
+        const before = store.watcherCount;
+        await services.member.platform.clock.sleep(0);
+        most = Math.max(most, Math.abs(store.watcherCount - before));
+      }
+      return most;
+    };
+    for (const call of calls) for (const id of ids) call.send(create(id, 'a'));
+    expect(await largestStep(0, 3 * ids.length)).toBe(costPerIterationMax);
+    for (const call of calls) expect(await received(call)).toEqual(ids.map((id) => `${id} created`));
+    for (const id of ids) calls[0]!.send(cancel(id));
+    for (const call of calls.slice(1)) call.cancel();
+    expect(await largestStep(3 * ids.length, 0)).toBe(costPerIterationMax);
+    expect(await received(calls[0]!)).toEqual(ids.map((id) => `${id} canceled`));
   });
+
+  test('drops the waiting requests of a stream that has ended', async () => {
+    const services = new TestServices();
+    const [gone, next] = [openWatch(services), openWatch(services)];
+    for (let id = 1; id <= 1.5 * costPerIterationMax; id++) gone.send(create(id, 'a'));
+    gone.cancel();
+    next.send(create(1, 'a'));
+    await vi.waitFor(() => expect(next.messages).toHaveLength(1));
+    expect(services.member.store.watcherCount).toBe(1);
+  });
+});
+
+test('paced tasks run at once, oldest first, rather than exceed the limit of their queue', () => {
+  const tasks = new PacedTasks(new FakeClock(), 2 * costPerIterationMax);
+  const ran: number[] = [];
+  for (let i = 0; i < 5; i++) tasks.run(() => void ran.push(i), costPerIterationMax);
+  expect(ran).toEqual([0, 1, 2]);
 });

@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 
 import { emptyBytes } from '../../../src/base/bytes.ts';
+import { finish, unlimited } from '../../../src/mvcc/slices.ts';
 import type { AuthRequest } from '../../../src/mvcc/auth/auth-request.ts';
 import { type AuthInfo, AuthStore } from '../../../src/mvcc/auth/auth-store.ts';
 import { type Permission, permissionTypes } from '../../../src/mvcc/auth/auth-types.ts';
@@ -122,7 +123,7 @@ describe('users, roles and enabling auth, as in etcd 3.5', () => {
     }
     // U+FF5E is before U+1F600 in UTF-8, but not in UTF-16.
     expect(world.store.user('u')?.roles).toEqual(['a', 'b', '\uff5e', '\u{1f600}']);
-    expect(world.store.roleNames()).toEqual(['a', 'b', '\uff5e', '\u{1f600}']);
+    expect(finish(world.store.roleNames(unlimited))).toEqual(['a', 'b', '\uff5e', '\u{1f600}']);
     world.all({ type: 'role-delete', name: 'b' });
     expect(world.store.user('u')?.roles).toEqual(['a', '\uff5e', '\u{1f600}']);
     const before = world.store.revision;
@@ -479,7 +480,7 @@ function stateOf(store: AuthStore): unknown {
   return {
     enabled: store.enabled,
     revision: store.revision,
-    users: store.userNames().map((name) => store.user(name)),
-    roles: store.roleNames().map((name) => store.role(name)),
+    users: finish(store.userNames(unlimited)).map((name) => store.user(name)),
+    roles: finish(store.roleNames(unlimited)).map((name) => store.role(name)),
   };
 }
