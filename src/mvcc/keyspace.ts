@@ -17,7 +17,7 @@ export const allKeys: KeyRange = { key: '', rangeEnd: '\0' };
 export type VisitKey = (history: KeyHistory, at: number) => boolean | void;
 
 /** Receives `count` consecutive records, encoded as the `kvs` field of a RangeResponse. */
-export type VisitRun = (run: Uint8Array, count: number, lastKey: Key) => void;
+export type VisitRun = (run: Uint8Array, count: number) => void;
 
 /** The fields of a put that are neither its key, its value nor its revision. */
 export interface PutFields {
@@ -59,8 +59,7 @@ export class Keyspace {
 
   /** Counts the keys in a range at revision `main`, or returns undefined if only a scan can count them. */
   quickCount(range: KeyRange, main: number): number | undefined {
-    if (isSingleKey(range) || !this.isNewest(main)) return undefined;
-    return this.index.existingCount(range.key, endOf(range));
+    return this.isNewest(main) ? this.index.existingCount(range.key, endOf(range)) : undefined;
   }
 
   /** Visits the keys of `range` that exist at revision `main`, in order. */
@@ -115,7 +114,7 @@ export class Keyspace {
       const run = this.#cache.run(leaf, to, read)?.part(first, to);
       if (run !== undefined) {
         budget.spend(recordCost(run));
-        visit(run, to - first, leaf.history(to - 1).key);
+        visit(run, to - first);
       } else {
         // The records may be large, so the slice can end inside the leaf.
         const builder = new RunBuilder();
@@ -124,7 +123,7 @@ export class Keyspace {
           const history = leaf.history(next++);
           builder.addRecord(this.read(history, history.length - 1, budget));
         } while (next < to && !budget.isSpent);
-        visit(builder.finish(), next - first, leaf.history(next - 1).key);
+        visit(builder.finish(), next - first);
         if (next < to) return leaf.history(next).key;
       }
       left -= to - first;

@@ -1,14 +1,14 @@
 import { putVarint, varintBytes } from '../base/protobuf.ts';
 import { Slab } from '../base/slab.ts';
 import { decodeKey, decodeKeyValue } from './key-value-codec.ts';
-import type { Key, KeyValue, KvRuns } from './types.ts';
+import type { KeyValue, KvRuns } from './types.ts';
 
 /** Collects the kvs of one result, in order. */
 export interface KvCollector<List> {
   /** Adds a record. `main` is its revision. */
   add(record: Uint8Array, main: number): void;
   /** If present, accepts `count` records that are already encoded as the `kvs` field of a RangeResponse. */
-  addRun?(run: Uint8Array, count: number, lastKey: Key): void;
+  addRun?(run: Uint8Array, count: number): void;
   finish(): List;
 }
 
@@ -112,8 +112,7 @@ class RunCollector implements KvCollector<KvRuns> {
   readonly #runs: Uint8Array[] = [];
   #length = 0;
   #kvCount = 0;
-  /** The last key, or the record that has it. */
-  #last: Key | Uint8Array = '';
+  #lastRun: Uint8Array | undefined;
 
   constructor(field: number, reserve: (bytes: number) => boolean) {
     this.#writer = new RunWriter(field, (run) => this.#push(run));
@@ -123,25 +122,38 @@ class RunCollector implements KvCollector<KvRuns> {
   add(record: Uint8Array): void {
     this.#writer.add(record);
     this.#kvCount++;
-    this.#last = record;
   }
 
-  addRun(run: Uint8Array, count: number, lastKey: Key): void {
+  addRun(run: Uint8Array, count: number): void {
     this.#writer.flush();
     this.#push(run);
     this.#kvCount += count;
-    this.#last = lastKey;
   }
 
   finish(): KvRuns {
     this.#writer.flush();
-    const lastKey = typeof this.#last === 'string' ? this.#last : decodeKey(this.#last);
+    const lastKey = this.#lastRun === undefined ? '' : decodeKey(lastElementOf(this.#lastRun));
     return { runs: this.#runs, length: this.#length, kvCount: this.#kvCount, lastKey };
   }
 
   #push(run: Uint8Array): void {
     this.#length += run.length;
+    this.#lastRun = run;
     // A short list is always complete, because it is copied into its response instead of being counted.
     if (this.#reserve(run.length) || this.#length <= runBytes) this.#runs.push(run);
+  }
+}
+
+/** Returns the last element of a run, which must not be empty. Each has a tag of one byte and a length. */
+function lastElementOf(run: Uint8Array): Uint8Array {
+  for (let at = 0; ;) {
+    let length = 0;
+    let byte = 0x80;
+    for (let scale = 1; byte >= 0x80; scale *= 0x80) {
+      byte = run[++at]!;
+      length += (byte & 0x7f) * scale;
+    }
+    at += 1 + length;
+    if (at >= run.length) return run.subarray(at - length);
   }
 }

@@ -5,7 +5,7 @@ import { decodeKeyValue, withoutValue } from './key-value-codec.ts';
 import type { Keyspace, VisitKey, VisitRun } from './keyspace.ts';
 import { type KvCollector, type KvFormat, kvsField } from './kv-format.ts';
 import { hasFilters, isInKeyOrder, limitOf, passesFilters, sortedMax } from './range-selection.ts';
-import { type Budget, recordCost, type Sliced } from './slices.ts';
+import { type Budget, costs, recordCost, type Sliced } from './slices.ts';
 import { SortTable } from './sort-table.ts';
 import type { Key, RangeRequest, RangeResponse } from './types.ts';
 
@@ -14,17 +14,42 @@ import type { Key, RangeRequest, RangeResponse } from './types.ts';
  *
  * @param current the revision to read at if the request names none
  */
-export function readRange<List>(
+export function* readRange<List>(
   keyspace: Keyspace,
   request: RangeRequest,
   current: number,
   format: KvFormat<List>,
   budget: Budget,
 ): Sliced<RangeResponse<List>> {
-  const main = (request.revision ?? 0) > 0 ? request.revision! : current;
-  const read = new RangeRead(keyspace, request, main, format.collect(kvsField), budget);
-  if (request.countOnly === true) return read.countOnly();
-  return isInKeyOrder(request) ? read.inKeyOrder() : read.sorted();
+  if (isSingleKey(request)) return readKey(keyspace, request, current, format, budget);
+  const read = new RangeRead(keyspace, request, mainOf(request, current), format.collect(kvsField), budget);
+  if (request.countOnly === true) return yield* read.countOnly();
+  return yield* isInKeyOrder(request) ? read.inKeyOrder() : read.sorted();
+}
+
+/** Like `readRange`, for a single key. It never pauses, so a get needs no generator. */
+export function readKey<List>(
+  keyspace: Keyspace,
+  request: RangeRequest,
+  current: number,
+  format: KvFormat<List>,
+  budget: Budget,
+): RangeResponse<List> {
+  const kvs = format.collect(kvsField);
+  const history = keyspace.index.get(request.key);
+  const at = history?.at(mainOf(request, current)) ?? -1;
+  budget.spend(costs.key);
+  if (history === undefined || at < 0) return { kvs: kvs.finish(), count: 0, more: false };
+  if (request.countOnly !== true && passesFilters(request, keyspace, history, at, budget)) {
+    const record = keyspace.record(history, at);
+    budget.spend(recordCost(record));
+    kvs.add(request.keysOnly === true ? withoutValue(record) : record, history.mainAt(at));
+  }
+  return { kvs: kvs.finish(), count: 1, more: false };
+}
+
+function mainOf({ revision = 0 }: RangeRequest, current: number): number {
+  return revision > 0 ? revision : current;
 }
 
 /** One read of a range, with a method for each kind of result. */
@@ -72,8 +97,8 @@ class RangeRead<List> {
     let from: Key | undefined = request.key;
 
     if (quickCount !== undefined && !isFiltered && request.keysOnly !== true && kvs.addRun !== undefined) {
-      const addRun: VisitRun = (run, count, lastKey) => {
-        kvs.addRun!(run, count, lastKey);
+      const addRun: VisitRun = (run, count) => {
+        kvs.addRun!(run, count);
         matched += count;
       };
       // Runs have only the newest records. After a write, the rest is read key by key.
@@ -89,7 +114,7 @@ class RangeRead<List> {
       if (matched > limit || (isFiltered && !passesFilters(request, keyspace, history, at, budget)))
         return true;
       if (++matched > limit) return mustCount;
-      this.#add(this.#recordOf(history, at), history.mainAt(at));
+      this.#add(keyspace.read(history, at, budget), history.mainAt(at));
       return true;
     };
     while ((from = keyspace.scanSlice(request, from, main, budget, visit)) !== undefined) yield;
@@ -143,15 +168,13 @@ class RangeRead<List> {
       case 'version':
         return table.add(main, sub, this.#keyspace.fields(history, at, this.#budget).version);
       case 'value':
-        return table.add(main, sub, 0, decodeKeyValue(this.#recordOf(history, at), main).value);
+        return table.add(
+          main,
+          sub,
+          0,
+          decodeKeyValue(this.#keyspace.read(history, at, this.#budget), main).value,
+        );
     }
-  }
-
-  #recordOf(history: KeyHistory, at: number): Uint8Array {
-    if (!isSingleKey(this.#request)) return this.#keyspace.read(history, at, this.#budget);
-    const record = this.#keyspace.record(history, at);
-    this.#budget.spend(recordCost(record));
-    return record;
   }
 
   #add(record: Uint8Array, main: number): void {

@@ -6,7 +6,7 @@ import { HashKvRun, type KvHash } from './hash-kv.ts';
 import { IncrementalHash } from './incremental-hash.ts';
 import { type LoadedIndex, loadIndex } from './index-loader.ts';
 import type { KeyIndex } from './key-index.ts';
-import { unboundedEnd } from './key-range.ts';
+import { isSingleKey, unboundedEnd } from './key-range.ts';
 import { Keyspace } from './keyspace.ts';
 import { decodedKvs, EncodedKvs, type KvFormat, recordKvs } from './kv-format.ts';
 import { compareLeaseIds } from './lease-codec.ts';
@@ -14,7 +14,7 @@ import { visitLeaseKeys } from './lease-keys.ts';
 import { type ExpiryOf, visitLeases } from './lease-list.ts';
 import type { Lease, Lessor } from './lessor.ts';
 import { MemoryBackend } from './memory-backend.ts';
-import { readRange } from './range-read.ts';
+import { readKey, readRange } from './range-read.ts';
 import { RecordCache } from './record-cache.ts';
 import { checkDeleteRange, checkPut, checkRange, isReadOnly } from './request-check.ts';
 import { RevisionWriter, type StoreTotals } from './revision-writer.ts';
@@ -170,12 +170,12 @@ export class Store {
    * Reads a range, in key order unless `sort` is set. Errors: key-not-provided, compacted, future-revision.
    */
   range(request: RangeRequest): Result<RangeResponse, MvccError> {
-    return finish(this.rangeInSlices(request, decodedKvs, unlimited));
+    return this.#rangeAtOnce(request, decodedKvs);
   }
 
   /** Like `range`, but returns the encoded KeyValues without decoding them. Callers must not modify them. */
   rangeRecords(request: RangeRequest): Result<RangeRecords, MvccError> {
-    const result = finish(this.rangeInSlices(request, recordKvs, unlimited));
+    const result = this.#rangeAtOnce(request, recordKvs);
     if (!result.ok) return result;
     const { kvs: records, count, more } = result.value;
     return ok({ records, count, more });
@@ -183,7 +183,7 @@ export class Store {
 
   /** Like `rangeRecords`, but returns runs of records that can be sent with no work per key. */
   rangeRuns(request: RangeRequest): Result<RangeRuns, MvccError> {
-    const result = finish(this.rangeInSlices(request, new EncodedKvs(), unlimited));
+    const result = this.#rangeAtOnce(request, new EncodedKvs());
     if (!result.ok) return result;
     const { kvs, count, more } = result.value;
     return ok({ ...kvs, count, more });
@@ -195,9 +195,8 @@ export class Store {
     format: KvFormat<List>,
     budget: Budget,
   ): Sliced<Result<RangeResponse<List>, MvccError>> {
-    const errorCode = checkRange(request) ?? checkRevision(request.revision ?? 0, this.#readable());
+    const errorCode = this.#admitRange(request);
     if (errorCode !== undefined) return err({ code: errorCode });
-    this.#totals.ranges++;
     return ok(yield* this.#read(readRange(this.#keyspace, request, this.revision, format, budget)));
   }
 
@@ -426,6 +425,20 @@ export class Store {
       kvAt: (key, main, held) => this.#kvAt(key, main, held),
       scan: (fromMain, endMain, visit, fromSub) => this.#backend.scan(fromMain, endMain, visit, fromSub),
     };
+  }
+
+  #rangeAtOnce<List>(request: RangeRequest, format: KvFormat<List>): Result<RangeResponse<List>, MvccError> {
+    if (!isSingleKey(request)) return finish(this.rangeInSlices(request, format, unlimited));
+    const errorCode = this.#admitRange(request);
+    if (errorCode !== undefined) return err({ code: errorCode });
+    return ok(readKey(this.#keyspace, request, this.revision, format, unlimited));
+  }
+
+  /** Validates a range request, and counts it if it is valid. */
+  #admitRange(request: RangeRequest): MvccError['code'] | undefined {
+    const errorCode = checkRange(request) ?? checkRevision(request.revision ?? 0, this.#readable());
+    if (errorCode === undefined) this.#totals.ranges++;
+    return errorCode;
   }
 
   #readable(): Readable {
