@@ -156,7 +156,7 @@ export class LogApplier {
     raft.reads.applied(last.index);
     state.watches.progress();
     const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
-    const isLarge = this.#appliedBytes >= logBytesMaxOf(options);
+    const isLarge = this.#appliedBytes >= logBytesMaxOf(options, state.confState);
     if (sinceSnapshot >= options.snapshotEntries || isLarge || faults.rare('log.truncate-early'))
       this.#startTruncation(options.catchUpEntries);
   }
@@ -304,7 +304,11 @@ export class LogApplier {
       await machine.backend.flush();
       // A leader's snapshot may have replaced the state during the flush, or be about to.
       if (lifecycle.stopped || state.machine !== machine || disk.installing) return;
-      const fitting = state.log.countFitting(applied.index, entriesKept, logBytesMaxOf(options));
+      const fitting = state.log.countFitting(
+        applied.index,
+        entriesKept,
+        logBytesMaxOf(options, state.confState),
+      );
       await state.log.compact(applied, fitting);
     });
   }

@@ -1,5 +1,6 @@
 import type { Backends } from '../../mvcc/backend.ts';
 import type { Address } from '../../platform/network.ts';
+import type { ConfState } from '../../raft/types.ts';
 import type { AutoCompaction } from './auto-compaction.ts';
 import { etcdVersion } from '../membership/cluster-version.ts';
 import type { ClusterConfig } from '../membership/cluster.ts';
@@ -83,6 +84,8 @@ export interface MemberOptions {
 
 export const segmentBytesDefault = 16 * 1024 * 1024;
 
+const soleLogBytesMax = 8 * 1024 * 1024;
+
 export type ResolvedOptions = MemberOptions &
   Required<Omit<MemberOptions, 'listenPeer' | 'announcedPeerUrl' | 'autoCompaction' | 'observer'>>;
 
@@ -128,9 +131,13 @@ export function roundTicksMaxOf(options: ResolvedOptions): number {
 /**
  * Returns the size of applied entries after which the log is truncated, and the most that a truncation
  * retains. The log is in memory, so its limits on the number of entries do not suffice for large values.
+ * A sole member keeps much less, because it has no follower to serve and reads the whole log at startup.
  */
-export function logBytesMaxOf({ memoryQuotaBytes }: ResolvedOptions): number {
-  return memoryQuotaBytes / 8;
+export function logBytesMaxOf(
+  { memoryQuotaBytes }: ResolvedOptions,
+  { voters, learners }: ConfState,
+): number {
+  return Math.min(memoryQuotaBytes / 8, voters.length + learners.length > 1 ? Infinity : soleLogBytesMax);
 }
 
 /**
