@@ -17,7 +17,8 @@ import { dnsSubdomainProblems } from '../../../api/validation/names.ts';
 import { formatIp, parseStrictIp } from '../../../base/ip.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { ServerSettings } from '../../../cluster/settings.ts';
-import { readConfig, writeConfig } from '../../files/config-file.ts';
+import { writeConfig } from '../../files/config-file.ts';
+import { readConfig } from '../../files/read-config.ts';
 
 const accessFile = 'api-access.json';
 /** Keeps the certificate well below the size that TLS clients accept. */
