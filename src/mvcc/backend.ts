@@ -19,6 +19,11 @@ export interface Backend extends BackendReader {
   /** The size on disk, including free pages. */
   readonly fileBytes: number;
   readonly recordCount: number;
+  /**
+   * Like `scan` from the given revision to the end, but without a copy or a view per record. `visit` must not use
+   * any backend, because a read may overwrite the bytes. Only a backend that gains from this has the method.
+   */
+  scanInPlace?(fromMain: number, fromSub: number, visit: VisitInPlace): void;
   /** Stores a record. Revisions must be put in ascending order. */
   put(main: number, sub: number, record: Uint8Array): void;
   /** Deletes a record, which must exist. */
@@ -79,6 +84,15 @@ export interface BackendReader {
 export type NamedValue = readonly [name: string, value: Uint8Array];
 
 export type VisitRecord = (main: number, sub: number, record: Uint8Array) => boolean | void;
+
+/** Receives the record `bytes[start..end)`, which is valid only during the call. Returning false ends the scan. */
+export type VisitInPlace = (
+  main: number,
+  sub: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+) => boolean | void;
 
 export interface BackendView extends BackendReader {
   close(): void;

@@ -1,12 +1,11 @@
 import { emptyBytes } from '../base/bytes.ts';
 import { ProtoError, ProtoReader } from '../base/protobuf.ts';
-import type { Backend } from './backend.ts';
-import { type Change, KeyIndex } from './key-index.ts';
+import type { Backend, VisitInPlace, VisitRecord } from './backend.ts';
+import { KeyIndex, type LoadedChange } from './key-index.ts';
 import { unboundedEnd } from './key-range.ts';
 import { createTag, keyTag, leaseTag, modTag, valueTag, versionTag } from './key-value-codec.ts';
 import { Lessor } from './lessor.ts';
-import { scanSlice, startOf } from './sliced-scan.ts';
-import { type Budget, costs, recordCost, type Sliced } from './slices.ts';
+import { type Budget, costs, type Sliced } from './slices.ts';
 import { type LeaseId, noLease } from './types.ts';
 
 /** The in-memory part of a store. */
@@ -20,17 +19,9 @@ export interface LoadedIndex {
 /** Builds the key index and the leases from `backend`, which must not change meanwhile. */
 export function* loadIndex(backend: Backend, budget: Budget): Sliced<LoadedIndex> {
   const index = new KeyIndex();
-  const fields = new FieldScanner();
-  let lastMain = 0;
-  const visit = (main: number, sub: number, record: Uint8Array): number => {
-    lastMain = main;
-    addRecord(index, fields, { main, sub }, record);
-    const cost = recordCost(record);
-    budget.spend(cost);
-    return cost;
-  };
-  let next: Change | undefined = startOf(0);
-  while ((next = scanSlice(backend, next, Number.MAX_SAFE_INTEGER, Math.max(1, budget.left), visit))) yield;
+  const loader = new RecordLoader(index, budget);
+  while (!loader.loadSlice(backend)) yield;
+  const lastMain = loader.main;
 
   const lessor = yield* Lessor.load(backend, budget);
   if (lessor.size === 0) return { index, lessor, lastMain };
@@ -45,56 +36,94 @@ export function* loadIndex(backend: Backend, budget: Budget): Sliced<LoadedIndex
 }
 
 /**
- * Reads the fields of records in the order in which key-value-codec.ts and etcd write them. It allocates
- * nothing, because reading records dominates a restart.
+ * Adds the records of a backend to an index. It reads their fields in the order in which key-value-codec.ts and
+ * etcd write them, and allocates nothing, because reading records dominates a restart.
  */
-class FieldScanner {
-  record = emptyBytes;
-  at = 0;
+class RecordLoader implements LoadedChange {
+  /** The revision and the fields of the last record that was added. */
+  main = 0;
+  sub = -1;
+  createRevision = 0;
+  version = 0;
+  lease = noLease;
+  readonly #index: KeyIndex;
+  readonly #budget: Budget;
+  /** The unread part of the current record is `#bytes[#at..#end)`. */
+  #bytes = emptyBytes;
+  #at = 0;
+  #end = 0;
+  #isPaused = false;
+
+  constructor(index: KeyIndex, budget: Budget) {
+    this.#index = index;
+    this.#budget = budget;
+  }
+
+  /** Adds records until the budget is spent. Reports whether it has added the last. */
+  loadSlice(backend: Backend): boolean {
+    const { main: fromMain } = this;
+    const fromSub = this.sub + 1;
+    this.#isPaused = false;
+    if (backend.scanInPlace !== undefined) backend.scanInPlace(fromMain, fromSub, this.#visit);
+    else {
+      // A backend may ignore `fromSub`.
+      const visit: VisitRecord = (main, sub, record) =>
+        (main === fromMain && sub < fromSub) || this.#visit(main, sub, record, 0, record.length);
+      backend.scan(fromMain, Number.MAX_SAFE_INTEGER, visit, fromSub);
+    }
+    return !this.#isPaused;
+  }
+
+  readonly #visit: VisitInPlace = (main, sub, bytes, start, end) => {
+    if (this.#budget.isSpent) {
+      this.#isPaused = true;
+      return false;
+    }
+    this.#budget.spend(1 + (end - start) * costs.byte);
+    this.main = main;
+    this.sub = sub;
+    this.#bytes = bytes;
+    this.#at = start;
+    this.#end = end;
+    const keyLength = this.#skipBytes(keyTag);
+    const keyEnd = this.#at;
+    this.createRevision = this.#varint(createTag);
+    this.#varint(modTag);
+    this.version = this.#varint(versionTag);
+    this.#skipBytes(valueTag);
+    this.lease = this.#at === end ? noLease : decodeLease(bytes.subarray(this.#at, end));
+    this.#index.load(bytes, keyEnd - keyLength, keyEnd, this);
+    return true;
+  };
 
   /** Reads a varint field. Returns 0, the default, if the next field has another tag. */
-  varint(tag: number): number {
-    const { record } = this;
-    let { at } = this;
-    if (at >= record.length || record[at++] !== tag) return 0;
+  #varint(tag: number): number {
+    const bytes = this.#bytes;
+    let at = this.#at;
+    if (at >= this.#end || bytes[at++] !== tag) return 0;
     let value = 0;
     let byte = 0x80;
     for (let scale = 1; byte >= 0x80; scale *= 0x80) {
-      if (at === record.length) throw new ProtoError('record is truncated');
-      byte = record[at++]!;
+      if (at === this.#end) throw new ProtoError('record is truncated');
+      byte = bytes[at++]!;
       value += (byte & 0x7f) * scale;
     }
-    this.at = at;
+    this.#at = at;
     return value;
   }
 
   /** Skips a field of bytes, and returns its length. */
-  skipBytes(tag: number): number {
-    const length = this.varint(tag);
-    this.at += length;
-    if (this.at > this.record.length) throw new ProtoError('record is truncated');
+  #skipBytes(tag: number): number {
+    const length = this.#varint(tag);
+    this.#at += length;
+    if (this.#at > this.#end) throw new ProtoError('record is truncated');
     return length;
   }
 }
 
-function addRecord(index: KeyIndex, fields: FieldScanner, change: Change, record: Uint8Array): void {
-  fields.record = record;
-  fields.at = 0;
-  const keyLength = fields.skipBytes(keyTag);
-  const keyEnd = fields.at;
-  const createRevision = fields.varint(createTag);
-  fields.varint(modTag);
-  const version = fields.varint(versionTag);
-  fields.skipBytes(valueTag);
-  const lease = fields.at === record.length ? noLease : decodeLease(record, fields.at);
-  const history = index.openBytes(record, keyEnd - keyLength, keyEnd);
-  if (version === 0) index.delete(history, change);
-  else index.put(history, change, createRevision, version, lease);
-}
-
 /** Decodes the rest of a record, which must start with the lease. */
-function decodeLease(record: Uint8Array, start: number): LeaseId {
-  const reader = new ProtoReader(record, undefined, start);
+function decodeLease(rest: Uint8Array): LeaseId {
+  const reader = new ProtoReader(rest);
   if (reader.tag() !== leaseTag >> 3) throw new ProtoError('record has an unexpected field');
   return reader.int64Big() as LeaseId;
 }

@@ -14,6 +14,13 @@ export interface Change {
   readonly sub: number;
 }
 
+/** A change with the fields of its record. They are all 0 for a tombstone. */
+export interface LoadedChange extends Change {
+  readonly createRevision: number;
+  readonly version: number;
+  readonly lease: LeaseId;
+}
+
 /**
  * The estimated memory of a key apart from its bytes, and of each change. test/mvcc/key-index.test.ts
  * compares them with the real allocations.
@@ -139,21 +146,26 @@ export class KeyIndex {
 
   /** Returns the history of `key`, creating it if necessary. The caller then adds a change to it. */
   open(key: Key): KeyHistory {
-    return this.#open(sought.setText(key), key);
+    const leaf = this.#tree.open(sought.setText(key));
+    return new KeyHistory(leaf, this.#tree.openedAt, key);
   }
 
-  /** Like `open`, for the key `bytes[start..end)`. It saves the creation of a string. */
-  openBytes(bytes: Uint8Array, start: number, end: number): KeyHistory {
-    return this.#open(sought.setBytes(bytes, start, end), undefined);
+  /**
+   * Adds the change of a stored record, whose key is `bytes[start..end)`. It creates neither a string nor a
+   * handle, because it runs for every record at startup.
+   */
+  load(bytes: Uint8Array, start: number, end: number, change: LoadedChange): void {
+    const leaf = this.#tree.open(sought.setBytes(bytes, start, end));
+    this.#add(leaf, this.#tree.openedAt, change, change.createRevision, change.version, change.lease);
   }
 
   put(history: KeyHistory, change: Change, createRevision: number, version: number, lease: LeaseId): void {
-    this.#add(history, change, createRevision, version, lease);
+    this.#add(history.leaf, history.row, change, createRevision, version, lease);
   }
 
   /** Adds a tombstone. The key stays in the index, so handles and cursors stay valid. */
   delete(history: KeyHistory, change: Change): void {
-    this.#add(history, change, 0, 0, noLease);
+    this.#add(history.leaf, history.row, change, 0, 0, noLease);
   }
 
   /**
@@ -212,7 +224,10 @@ export class KeyIndex {
       );
       memoryBytes += memoryBytesOf(history.leaf, history.row);
       for (let i = 1; i < length; i++) {
-        assert(isBefore(history, i - 1, history.change(i)), 'changes must be in revision order');
+        assert(
+          isBefore(history.leaf.rows, history.row, i - 1, history.change(i)),
+          'changes must be in revision order',
+        );
         assert(
           !(history.isTombstone(i - 1) && history.isTombstone(i)),
           'tombstone must not follow a tombstone',
@@ -222,24 +237,28 @@ export class KeyIndex {
     assert(memoryBytes === this.#memoryBytes, 'memory estimate must match the contents');
   }
 
-  #open(key: KeyBuffer, text: Key | undefined): KeyHistory {
-    const leaf = this.#tree.open(key);
-    return new KeyHistory(leaf, this.#tree.openedAt, text);
-  }
-
   /** Adds a change, which is a tombstone if `version` is 0. */
-  #add(history: KeyHistory, change: Change, createRevision: number, version: number, lease: LeaseId): void {
-    const { leaf, row } = history;
-    const length = leaf.rows.length(row);
-    const exists = leaf.rows.isLive(row);
+  #add(
+    leaf: Leaf<HistoryRows>,
+    row: number,
+    change: Change,
+    createRevision: number,
+    version: number,
+    lease: LeaseId,
+  ): void {
+    const { rows } = leaf;
+    const length = rows.length(row);
+    const existed = rows.isLive(row);
+    const exists = version > 0;
     assert(
-      length === 0 ? change.main > 0 : isBefore(history, length - 1, change),
+      length === 0 ? change.main > 0 : isBefore(rows, row, length - 1, change),
       'changes to a key must be added in revision order',
     );
-    this.#memoryBytes -= memoryBytesOf(leaf, row);
-    leaf.rows.add(row, change.main * 2 + (version === 0 ? 1 : 0), change.sub, createRevision, version, lease);
-    if (exists !== version > 0) leaf.addLive(exists ? -1 : 1);
-    this.#memoryBytes += memoryBytesOf(leaf, row);
+    rows.add(row, change.main * 2 + (exists ? 0 : 1), change.sub, createRevision, version, lease);
+    if (exists !== existed) leaf.addLive(exists ? 1 : -1);
+    const keyBytes = leaf.keys.lengthAt(row);
+    this.#memoryBytes +=
+      estimateBytes(keyBytes, length + 1, exists) - estimateBytes(keyBytes, length, existed);
   }
 }
 
@@ -336,14 +355,17 @@ export class LeafCursor {
  * compaction. Otherwise a delete and a compaction at its revision could not resolve the NOSPACE alarm, which
  * prevents the puts that would create a later revision.
  */
-function memoryBytesOf({ keys, rows }: Leaf<HistoryRows>, row: number): number {
-  const length = rows.length(row);
-  if (length === 0 || (length === 1 && !rows.isLive(row))) return 0;
-  return keyOverheadBytes + keys.lengthAt(row) + length * changeBytes;
+function estimateBytes(keyBytes: number, changes: number, exists: boolean): number {
+  if (changes === 0 || (changes === 1 && !exists)) return 0;
+  return keyOverheadBytes + keyBytes + changes * changeBytes;
 }
 
-/** Reports whether change `at` of `history` precedes `change`. */
-function isBefore(history: KeyHistory, at: number, { main, sub }: Change): boolean {
-  const own = history.mainAt(at);
-  return own < main || (own === main && history.subAt(at) < sub);
+function memoryBytesOf({ keys, rows }: Leaf<HistoryRows>, row: number): number {
+  return estimateBytes(keys.lengthAt(row), rows.length(row), rows.isLive(row));
+}
+
+/** Reports whether change `at` of a row precedes `change`. */
+function isBefore(rows: HistoryRows, row: number, at: number, { main, sub }: Change): boolean {
+  const own = Math.floor(rows.stamp(row, at) / 2);
+  return own < main || (own === main && rows.sub(row, at) < sub);
 }

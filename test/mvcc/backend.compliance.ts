@@ -93,6 +93,15 @@ export function expectSame(reader: BackendReader, model: NaiveBackend): void {
   ] as const) {
     expect(scanned(reader, from, end)).toEqual(model.records.filter(([main]) => main >= from && main < end));
   }
+  if ('scanInPlace' in reader) {
+    const from = model.records.length >> 2;
+    const [fromMain = 0, fromSub = 0] = model.records[from] ?? [];
+    const found: unknown[] = [];
+    (reader as Backend).scanInPlace!(fromMain, fromSub, (main, sub, bytes, start, end) => {
+      found.push([main, sub, bytes.slice(start, end)]);
+    });
+    expect(found).toEqual(model.records.slice(from));
+  }
   for (const [main, sub, record] of model.records) {
     expect(reader.get(main, sub)).toEqual(record);
     // Also checks the next sub revision, which may not exist.

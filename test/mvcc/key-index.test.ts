@@ -54,12 +54,16 @@ class Pair {
     own.changes.push({ ...change, tombstone: false });
     if (own.version++ === 0) own.createRevision = this.main;
     own.lease = lease;
-    const history =
-      key.length % 2 === 0
-        ? this.index.open(key)
-        : this.index.openBytes(bytesOfByteString(`<${key}>`), 1, key.length + 1);
-    this.index.put(history, change, own.createRevision, own.version, lease);
-    if (digest > 0) history.digest = own.digest = digest;
+    const { createRevision, version } = own;
+    if (key.length % 2 === 0) this.index.put(this.index.open(key), change, createRevision, version, lease);
+    else
+      this.index.load(bytesOfByteString(`<${key}>`), 1, key.length + 1, {
+        ...change,
+        createRevision,
+        version,
+        lease,
+      });
+    if (digest > 0) must(this.index.get(key)).digest = own.digest = digest;
   }
 
   delete(key: string): void {

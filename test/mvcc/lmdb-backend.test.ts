@@ -264,11 +264,12 @@ describe('LMDB on a real disk', () => {
     await backend.close();
     return `${directory}/db/data.mdb`;
   };
-  const failure = async (): Promise<unknown> => {
+  const failure = async (isInPlace = false): Promise<unknown> => {
     try {
       const backend = await new LmdbBackends().open(`${directory}/db`);
       try {
-        backend.scan(0, Infinity, () => {});
+        if (isInPlace) backend.scanInPlace(0, 0, () => {});
+        else backend.scan(0, Infinity, () => {});
       } finally {
         await backend.close();
       }
@@ -321,6 +322,7 @@ describe('LMDB on a real disk', () => {
       expect(error).toBeInstanceOf(DiskError);
       expect((error as Error).message).toContain(`${file} ${reason}`);
       expect((error as Error).message).toContain('etcdctl member remove');
+      expect(await failure(true)).toHaveProperty('message', (error as Error).message);
     }
     writeFileSync(file, whole);
     expect(await failure()).toBeUndefined();

@@ -206,7 +206,8 @@ export class KeyTree<R extends Rows<R>> {
   }
 
   #splitLeaf(leaf: Leaf<R>, from: number, separator: KeyBuffer): Leaf<R> {
-    const right = new Leaf(leaf.keys.splitOff(from), leaf.rows.splitOff(from));
+    const keys = from === leaf.keys.count ? leaf.keys.successor(separator) : leaf.keys.splitOff(from);
+    const right = new Leaf(keys, leaf.rows.splitOff(from));
     right.live = right.rows.countLive(right.keys.count);
     leaf.live -= right.live;
     leaf.layout++;

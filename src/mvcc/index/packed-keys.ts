@@ -67,10 +67,8 @@ export class PackedKeys {
     const bytes = this.#bytes;
     const ends = this.#ends;
     const prefix = ends[0]!;
-    for (let i = 0; i < prefix; i++) {
-      if (i === length || units[i]! < bytes[i]!) return ~0;
-      if (units[i]! > bytes[i]!) return ~this.count;
-    }
+    const shared = sharedStart(bytes, units, Math.min(prefix, length));
+    if (shared < prefix) return shared === length || units[shared]! < bytes[shared]! ? ~0 : ~this.count;
     let low = 0;
     let high = this.count;
     while (low < high) {
@@ -93,11 +91,10 @@ export class PackedKeys {
     const skipped = this.#ends[at]! - prefix;
     const ownLength = this.#ends[at + 1]! - skipped;
     const common = Math.min(ownLength, length);
-    for (let i = 0; i < common; i++) {
-      const order = bytes[i < prefix ? i : i + skipped]! - units[i]!;
-      if (order !== 0) return order;
-    }
-    return ownLength - length;
+    let i = sharedStart(bytes, units, Math.min(prefix, common));
+    if (i < prefix && i < common) return bytes[i]! - units[i]!;
+    while (i < common && bytes[i + skipped] === units[i]) i++;
+    return i < common ? bytes[i + skipped]! - units[i]! : ownLength - length;
   }
 
   text(at: number): Key {
@@ -142,10 +139,22 @@ export class PackedKeys {
     if (this.#bytes.length > 2 * (this.#usedBytes + nodeBytesMax)) this.#repack(this, 0, this.count);
   }
 
+  /**
+   * Returns an empty node for `key` and the ascending keys after it. It expects them to resemble the keys of this
+   * node, so that it rarely has to be repacked while it fills.
+   */
+  successor(key: KeyBuffer): PackedKeys {
+    const next = new PackedKeys();
+    const prefix = this.#sharedLength(0, this.count, key);
+    next.#allocate(nodeKeysMax, prefix + Math.min((key.length - prefix + 2) * nodeKeysMax, nodeBytesMax));
+    for (let i = 0; i < prefix; i++) next.#bytes[i] = key.units[i]!;
+    next.#ends[0] = prefix;
+    return next;
+  }
+
   /** Moves the keys from position `from` on to a new node. */
   splitOff(from: number): PackedKeys {
     const right = new PackedKeys();
-    if (from === this.count) return right;
     right.#repack(this, from, this.count);
     this.#repack(this, 0, from);
     return right;
@@ -168,7 +177,7 @@ export class PackedKeys {
   #hasRoomFor({ units, length }: KeyBuffer): boolean {
     const prefix = this.#ends[0]!;
     if (this.count + 1 === this.#ends.length || length < prefix) return false;
-    for (let i = 0; i < prefix; i++) if (units[i] !== this.#bytes[i]) return false;
+    if (sharedStart(this.#bytes, units, prefix) < prefix) return false;
     return this.#usedBytes + length - prefix <= this.#bytes.length;
   }
 
@@ -197,12 +206,12 @@ export class PackedKeys {
     const slots = count < nodeKeysInitial ? nodeKeysInitial : nodeKeysMax;
     // Assumes that the keys to come are slightly longer than the average.
     const spareBytes = Math.ceil((suffixBytes / (count + 1) + 2) * (slots - count));
-    const endsBytes = 4 * (slots + 1);
-    const buffer = new ArrayBuffer(endsBytes + prefix + suffixBytes + Math.min(spareBytes, nodeBytesMax));
-    const ends = new Uint32Array(buffer, 0, slots + 1);
-    const bytes = new Uint8Array(buffer, endsBytes);
+    this.#allocate(slots, prefix + suffixBytes + Math.min(spareBytes, nodeBytesMax));
+    const ends = this.#ends;
+    const bytes = this.#bytes;
     let end = 0;
-    for (; end < prefix; end++) bytes[end] = source.#byteAt(from, end);
+    for (; end < prefix; end++)
+      bytes[end] = sourceBytes[end < sourcePrefix ? end : sourceEnds[from]! + end - sourcePrefix]!;
     ends[0] = end;
     const skipped = Math.max(0, prefix - sourcePrefix);
     for (let at = from; at < to; at++) {
@@ -210,8 +219,21 @@ export class PackedKeys {
       for (let i = sourceEnds[at]! + skipped; i < sourceEnds[at + 1]!; i++) bytes[end++] = sourceBytes[i]!;
       ends[at - from + 1] = end;
     }
-    this.#bytes = bytes;
-    this.#ends = ends;
     this.count = count;
   }
+
+  /** Replaces the buffer with an empty one. */
+  #allocate(slots: number, keyBytes: number): void {
+    const endsBytes = 4 * (slots + 1);
+    const buffer = new ArrayBuffer(endsBytes + keyBytes);
+    this.#ends = new Uint32Array(buffer, 0, slots + 1);
+    this.#bytes = new Uint8Array(buffer, endsBytes);
+  }
+}
+
+/** Returns the length of the common start of `bytes` and `units`, up to `lengthMax`. */
+function sharedStart(bytes: Uint8Array, units: Uint16Array, lengthMax: number): number {
+  let length = 0;
+  while (length < lengthMax && bytes[length] === units[length]) length++;
+  return length;
 }

@@ -27,12 +27,19 @@ import { assert, must } from '../../../base/assert.ts';
 import { deferred } from '../../../base/deferred.ts';
 import type { Deferred } from '../../../base/deferred.ts';
 import { Format } from '../../../base/format.ts';
-import type { Backend, Backends, BackendView, NamedValue, VisitRecord } from '../../../mvcc/backend.ts';
+import type {
+  Backend,
+  Backends,
+  BackendView,
+  NamedValue,
+  VisitInPlace,
+  VisitRecord,
+} from '../../../mvcc/backend.ts';
 import { recordKeyBytes } from '../../../mvcc/memory-backend.ts';
 
 import type { DiskLock } from '../../disk.ts';
 import { DiskError } from '../../errors.ts';
-import { Block, blockPosition, scanBlocks } from './lmdb-block-list.ts';
+import { Block, blockPosition, scanBlocks, withViews } from './lmdb-block-list.ts';
 import { BlockReader, encodeBlocks } from './lmdb-block.ts';
 import type { RevisionRecord } from './lmdb-block.ts';
 import {
@@ -238,22 +245,18 @@ export class LmdbBackend implements Backend {
     if (inTail > 0) return undefined;
     const block = this.#blocks[blockPosition(this.#blocks, main, sub)];
     if (block === undefined) return undefined;
-    const reader = this.#transientReader(block);
+    const reader = this.#transientReader(block, false);
     const i = reader.find(main, sub);
     if (i === undefined || block.dead?.[i] === 1) return undefined;
     return reader.copy(i);
   }
 
   scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
-    const checked: VisitRecord = (main, sub, record) =>
-      this.#isStepDeleted(main, sub) ? undefined : visit(main, sub, record);
-    if (!scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, checked))
-      return;
-    for (let i = this.#tailPosition(fromMain, fromSub); i < this.#tail.length; i++) {
-      const { main, sub, record, deleted } = this.#tail[i]!;
-      if (main >= endMain) return;
-      if (!deleted && checked(main, sub, record) === false) return;
-    }
+    this.#scan((block) => this.#reader(block), fromMain, fromSub, endMain, withViews(visit));
+  }
+
+  scanInPlace(fromMain: number, fromSub: number, visit: VisitInPlace): void {
+    this.#scan((block) => this.#transientReader(block, true), fromMain, fromSub, Infinity, visit);
   }
 
   value(name: string): Uint8Array | undefined {
@@ -458,6 +461,26 @@ export class LmdbBackend implements Backend {
     const reader = this.#reader(last);
     this.#lastMain = reader.main(reader.count - 1);
     this.#lastSub = reader.sub(reader.count - 1);
+  }
+
+  #scan(
+    readerOf: (block: Block) => BlockReader,
+    fromMain: number,
+    fromSub: number,
+    endMain: number,
+    visit: VisitInPlace,
+  ): void {
+    const checked: VisitInPlace =
+      this.#stepDeletes.size === 0
+        ? visit
+        : (main, sub, bytes, start, end) =>
+            this.#isStepDeleted(main, sub) || visit(main, sub, bytes, start, end);
+    if (!scanBlocks(this.#blocks, readerOf, fromMain, fromSub, endMain, checked)) return;
+    for (let i = this.#tailPosition(fromMain, fromSub); i < this.#tail.length; i++) {
+      const { main, sub, record, deleted } = this.#tail[i]!;
+      if (main >= endMain) return;
+      if (!deleted && checked(main, sub, record, 0, record.length) === false) return;
+    }
   }
 
   #isStepDeleted(main: number, sub: number): boolean {
@@ -712,16 +735,15 @@ export class LmdbBackend implements Backend {
     return reader;
   }
 
-  /**
-   * Returns a reader that skips the checksum and is valid only until the next read, because LMDB reuses its
-   * buffer.
-   */
-  #transientReader(block: Block): BlockReader {
+  /** Returns a reader that is valid only until the next read, because LMDB reuses its buffer. */
+  #transientReader(block: Block, verifies: boolean): BlockReader {
     if (block.bytes !== undefined || this.#last?.block === block) return this.#reader(block);
     const bytes = must(this.#environment.blocks.getBinaryFast(blockKey(block, scratchKey)));
     // LMDB usually returns the same buffer, so the reader can be reused.
     if (this.#transient?.from !== bytes) this.#transient = { from: bytes, reader: new BlockReader(bytes) };
-    return this.#transient.reader;
+    const { reader } = this.#transient;
+    // An ordinary read reports the damage.
+    return verifies && !reader.isIntact(bytes.length) ? this.#reader(block) : reader;
   }
 
   /** Reads a block from LMDB. @throws DiskError if it is missing or corrupt */

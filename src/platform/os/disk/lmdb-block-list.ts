@@ -1,6 +1,6 @@
 /** The in-memory list of a backend's blocks, which is sorted by revision (L4 in lmdb-backend.ts). */
 
-import type { VisitRecord } from '../../../mvcc/backend.ts';
+import type { VisitInPlace, VisitRecord } from '../../../mvcc/backend.ts';
 import type { BlockReader } from './lmdb-block.ts';
 
 /** An immutable run of consecutive records (L2 in lmdb-backend.ts). */
@@ -57,7 +57,7 @@ export function scanBlocks(
   fromMain: number,
   fromSub: number,
   endMain: number,
-  visit: VisitRecord,
+  visit: VisitInPlace,
 ): boolean {
   for (
     let position = Math.max(0, blockPosition(blocks, fromMain, fromSub));
@@ -67,11 +67,18 @@ export function scanBlocks(
     const block = blocks[position]!;
     if (block.main >= endMain) return true;
     const reader = readerOf(block);
-    for (let i = reader.search(fromMain, fromSub); i < reader.count; i++) {
+    const { bytes, count } = reader;
+    for (let i = reader.search(fromMain, fromSub); i < count; i++) {
       const main = reader.main(i);
       if (main >= endMain) return true;
-      if (block.dead?.[i] !== 1 && visit(main, reader.sub(i), reader.record(i)) === false) return false;
+      if (block.dead?.[i] === 1) continue;
+      if (visit(main, reader.sub(i), bytes, reader.start(i), reader.end(i)) === false) return false;
     }
   }
   return true;
+}
+
+/** Adapts a visitor of records to `scanBlocks`. */
+export function withViews(visit: VisitRecord): VisitInPlace {
+  return (main, sub, bytes, start, end) => visit(main, sub, bytes.subarray(start, end));
 }

@@ -91,11 +91,9 @@ export class BlockReader {
     return this.#view.getUint32(4, true);
   }
 
-  /** Verifies the checksum, which reads the whole block. */
-  isIntact(): boolean {
-    return (
-      this.bytes.length >= headerBytes && crc32(this.bytes.subarray(4)) === this.#view.getUint32(0, true)
-    );
+  /** Verifies the checksum, which reads the whole block. `length` is its size, if the buffer is larger. */
+  isIntact(length = this.bytes.length): boolean {
+    return length >= headerBytes && crc32(this.bytes.subarray(4, length)) === this.#view.getUint32(0, true);
   }
 
   main(i: number): number {
@@ -108,7 +106,7 @@ export class BlockReader {
 
   /** Returns a view of record `i`. */
   record(i: number): Uint8Array {
-    return this.bytes.subarray(this.#start(i), this.#end(i));
+    return this.bytes.subarray(this.start(i), this.end(i));
   }
 
   /**
@@ -116,8 +114,8 @@ export class BlockReader {
    * read.
    */
   copy(i: number): Uint8Array {
-    const start = this.#start(i);
-    const end = this.#end(i);
+    const start = this.start(i);
+    const end = this.end(i);
     const length = end - start;
     if (length > slabBytes / 4) return this.bytes.slice(start, end);
     if (slabUsed + length > slabBytes) {
@@ -131,7 +129,7 @@ export class BlockReader {
   }
 
   recordLength(i: number): number {
-    return this.#end(i) - this.#start(i);
+    return this.end(i) - this.start(i);
   }
 
   /** Returns the position of the first record at or after the revision, or `count` if there is none. */
@@ -156,11 +154,12 @@ export class BlockReader {
     return i < this.count && this.main(i) === main && this.sub(i) === sub ? i : undefined;
   }
 
-  #start(i: number): number {
-    return i === 0 ? headerBytes + this.count * entryBytes : this.#end(i - 1);
+  /** Returns the offset in `bytes` at which record `i` starts. */
+  start(i: number): number {
+    return i === 0 ? headerBytes + this.count * entryBytes : this.end(i - 1);
   }
 
-  #end(i: number): number {
+  end(i: number): number {
     return this.#view.getUint32(headerBytes + i * entryBytes + 12, true);
   }
 }

@@ -1,13 +1,16 @@
 /** Opens and copies the LMDB files of a backend (lmdb-backend.ts). */
 
 import { rmSync, statSync } from 'node:fs';
+import { createRequire } from 'node:module';
 
-import { open } from 'lmdb';
 import type { Database, RootDatabase } from 'lmdb';
 
 import type { DiskFile } from '../../disk.ts';
 import { DiskError, replaceMemberRemedy } from '../../errors.ts';
 import { OsDisk } from './os-disk.ts';
+
+// The CommonJS build is one file, which loads faster than the 20 files of the ES module.
+const { open } = createRequire(import.meta.url)('lmdb') as typeof import('lmdb');
 
 export const dataFile = 'data.mdb';
 /** The file into which a backend is copied before it replaces `dataFile`. */

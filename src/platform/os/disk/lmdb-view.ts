@@ -2,7 +2,7 @@ import type { Transaction } from 'lmdb';
 
 import { assert } from '../../../base/assert.ts';
 import type { BackendView, NamedValue, VisitRecord } from '../../../mvcc/backend.ts';
-import { type Block, blockPosition, scanBlocks } from './lmdb-block-list.ts';
+import { type Block, blockPosition, scanBlocks, withViews } from './lmdb-block-list.ts';
 import { BlockReader } from './lmdb-block.ts';
 import type { Environment } from './lmdb-environment.ts';
 import { LmdbValues, type ValueChanges } from './lmdb-values.ts';
@@ -51,7 +51,7 @@ export class LmdbView implements BackendView {
   }
 
   scan(fromMain: number, endMain: number, visit: VisitRecord, fromSub = 0): void {
-    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, visit);
+    scanBlocks(this.#blocks, (block) => this.#reader(block), fromMain, fromSub, endMain, withViews(visit));
   }
 
   value(name: string): Uint8Array | undefined {
