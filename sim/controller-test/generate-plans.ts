@@ -77,7 +77,8 @@ function* writeCandidates({ events }: RunRecord, changes: readonly number[]): It
       yield {
         fault: { fault: 'interrupt', change, after: write.point },
         rank: write.verb === 'status' ? 3 : 1,
-        group,
+        // The effect depends less on the write than on the two changes that meet.
+        group: `${change}`,
       };
     }
   }
