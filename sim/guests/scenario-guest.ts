@@ -68,6 +68,8 @@ export interface GuestLookup {
 
 const memoryPollMillis = 1000;
 const urlHost = /^https?:\/\/(?:[^/?#@]*@)?([^/?#:@]*)(?::\d+)?(?:[/?#]|$)/;
+/** A line that is indented, a single word, or one of the other lines of a Go stack trace. */
+const stackTraceLine = /^(\s.*|\S*|\S+\([^()]*\)|goroutine \d+ .*:|created by .*)$/;
 const refusalMillis = 1;
 const homeDefault = '/home/guest';
 /** client-go logs this at every start, because the simulated cluster has no CA. */
@@ -136,8 +138,7 @@ export class Guest {
     let lastLine = '';
     const output = new GuestOutput((line) => {
       if (line.includes(missingCaMessage)) return;
-      // The frames of a stack trace are indented, or are a single word.
-      if (/^\S+\s/.test(line)) lastLine = line;
+      if (!stackTraceLine.test(line)) lastLine = line;
       this.#log(hostname, 'info', line);
       this.#observer?.logged(line);
     });

@@ -2,7 +2,7 @@
 
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { OutputStream } from '../../../src/platform/processes.ts';
-import { listDirectory } from '../guest-files.ts';
+import { isOptionalPath, listDirectory, outputFiles } from '../guest-files.ts';
 import type { GuestEnvironment } from '../guest.ts';
 
 type Callback = (error: { readonly code: string } | null, result?: unknown) => void;
@@ -17,7 +17,7 @@ const changingCalls =
 
 /** The files that the standard library and client-go look for by themselves. Opening one is not an escape. */
 const optionalFiles =
-  /^\/(etc\/(resolv\.conf|nsswitch\.conf|services|protocols|mime\.types|(apache2?|httpd)\/|ssl\/|pki\/)|usr\/(local\/)?share\/mime\/|var\/run\/secrets\/)|\/(zoneinfo|locale\/TZ|\.kube)[/.]/;
+  /^\/(etc\/(resolv\.conf|nsswitch\.conf|services|protocols|mime\.types|(apache2?|httpd)\/|ssl\/|pki\/)|usr\/(local\/)?share\/mime\/)|\/(zoneinfo|locale\/TZ|\.kube)[/.]/;
 
 /** Every container has this file. Go needs it to listen on `localhost`. */
 const hostsFile = ['/etc/hosts', encodeUtf8('127.0.0.1 localhost\n')] as const;
@@ -32,12 +32,16 @@ export function resolvePath(path: string): string {
   return `/${names.join('/')}`;
 }
 
+/** `isExpected` reports whether the standard library is opening a path for its own purposes. */
 export function goFileSystem(
-  environment: Pick<GuestEnvironment, 'files' | 'escape'>,
+  environment: Pick<GuestEnvironment, 'files' | 'env' | 'escape'>,
   write: (stream: OutputStream, bytes: Uint8Array) => void,
+  isExpected: (path: string) => boolean,
 ): object {
   const files = new Map([hostsFile, ...environment.files]);
-  const open = new Map<number, { readonly path: string; position: number }>();
+  const open = new Map<number, { readonly path: string; position: number }>(
+    ['/dev/stdout', '/dev/stderr'].map((path, i) => [i + 1, { path, position: 0 }]),
+  );
   let lastDescriptor = 2;
   const entriesOf = (directory: string): readonly string[] => listDirectory(files, directory);
   const isDirectory = (path: string): boolean => entriesOf(path).length > 0;
@@ -60,22 +64,19 @@ export function goFileSystem(
     lstat: stat,
     fstat(descriptor: number, done: Callback) {
       const path = open.get(descriptor)?.path;
-      // The standard streams are pipes.
-      if (path === undefined) done(null, statusOf(0o010_600, 0));
+      // Standard input and the outputs are pipes.
+      if (path === undefined || outputFiles.has(path)) done(null, statusOf(0o010_600, 0));
       else stat(path, done);
     },
     open(given: string, flags: number, _mode: number, done: Callback) {
       const path = resolvePath(given);
-      if ((flags & writeMask) !== 0) return change(path, done);
-      if (files.has(path) || isDirectory(path)) {
+      if ((flags & writeMask) !== 0 && !outputFiles.has(path)) return change(path, done);
+      if (files.has(path) || outputFiles.has(path) || isDirectory(path)) {
         open.set(++lastDescriptor, { path, position: 0 });
         return done(null, lastDescriptor);
       }
-      // A file that is missing from a mounted directory is also missing on a real cluster.
-      const parent = resolvePath(`${path}/..`);
-      const isMounted =
-        !['/', '/etc'].includes(parent) && entriesOf(parent).some((name) => files.has(`${parent}/${name}`));
-      if (!isMounted && !optionalFiles.test(path)) environment.escape(`read the file ${path}`);
+      if (!isExpected(path) && !optionalFiles.test(path) && !isOptionalPath(environment, path))
+        environment.escape(`read the file ${path}`);
       return done({ code: 'ENOENT' });
     },
     close(descriptor: number, done: Callback) {
@@ -92,7 +93,7 @@ export function goFileSystem(
     ) {
       const file = open.get(descriptor);
       // Standard input is empty.
-      if (file === undefined) return done(null, 0);
+      if (file === undefined || outputFiles.has(file.path)) return done(null, 0);
       const start = at ?? file.position;
       const bytes = files.get(file.path)?.subarray(start, start + length);
       if (bytes === undefined) return done({ code: 'EISDIR' });
@@ -108,8 +109,9 @@ export function goFileSystem(
       _at: unknown,
       done: Callback,
     ) {
-      if (descriptor !== 1 && descriptor !== 2) return done({ code: 'EBADF' });
-      write(descriptor === 1 ? 'stdout' : 'stderr', buffer);
+      const stream = outputFiles.get(open.get(descriptor)?.path ?? '');
+      if (stream === undefined) return done({ code: 'EBADF' });
+      if (stream !== 'discarded') write(stream, buffer);
       return done(null, length);
     },
     readdir: (path: string, done: Callback) => done(null, entriesOf(resolvePath(path))),

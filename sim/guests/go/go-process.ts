@@ -91,6 +91,8 @@ export class GoProcess implements GuestProcess {
   #isTransportDialing = false;
   /** Set from a dial that is being refused until the program is idle. */
   #isRefusing = false;
+  /** Set by `user.Current`, which loggers call at startup, until it has looked for /etc/passwd. */
+  #isLookingUpUser = false;
   /** The start of what Go's runtime has printed, which is where it reports a panic. */
   #runtimeOutput = '';
 
@@ -200,7 +202,11 @@ export class GoProcess implements GuestProcess {
       const recovered = text.indexOf('Observed a panic');
       if (recovered >= 0) environment.panic(text.slice(recovered, recovered + panicLengthMax).trim());
     };
-    // With an unknown user ID, package os/user does not read /etc/passwd.
+    const isExpected = (path: string): boolean => {
+      const wasLookingUpUser = this.#isLookingUpUser;
+      this.#isLookingUpUser = false;
+      return wasLookingUpUser && path === '/etc/passwd';
+    };
     const ids = ['getuid', 'getgid', 'geteuid', 'getegid'].map((name) => [name, () => -1]);
     return {
       ...goFetch(environment, (url, abort) => this.#fetched(url, abort)),
@@ -209,7 +215,7 @@ export class GoProcess implements GuestProcess {
       Uint8Array: (length: number) => new Uint8Array(length),
       Date: () => ({ getTimezoneOffset: () => 0 }),
       console: { error: (text: unknown) => environment.write('stderr', `${String(text)}\n`) },
-      fs: goFileSystem(environment, write),
+      fs: goFileSystem(environment, write, isExpected),
       path: { resolve: resolvePath },
       process: {
         ...Object.fromEntries(ids),
@@ -217,6 +223,7 @@ export class GoProcess implements GuestProcess {
         pid: 1,
         ppid: 0,
         cwd: () => '/',
+        chdir: (path: string) => environment.escape(`change its working directory to ${path}`),
         umask: () => 0o022,
         getgroups: () => [],
       },
@@ -345,6 +352,11 @@ export class GoProcess implements GuestProcess {
       case 'net.__Dialer_.DialContext':
         // The address follows the receiver, the context and the network.
         return this.#dialed(m, at + 40);
+      case 'net.__UDPConn_.writeTo':
+        return this.#escape('send a UDP datagram');
+      case 'os_user.current':
+        this.#isLookingUpUser = true;
+        return;
       case 'net.fakeConnect':
         return this.#isRefusing ? undefined : this.#escape('open a network connection');
       case 'net_http.__Server_.Serve':

@@ -21,12 +21,14 @@ const skippedFunctions: Readonly<Record<string, readonly [offset: number, size: 
 /** The hooked functions, named as in the module's name section. */
 export const hookedFunctions = [
   'net.__Dialer_.DialContext',
+  'net.__UDPConn_.writeTo',
   'net.fakeConnect',
   'net_http.__Server_.Serve',
   'net_http.__Transport_.RoundTrip',
   'net_http.__Transport_.dialConn',
   'os_exec.__Cmd_.Start',
   'os_signal.signal_enable',
+  'os_user.current',
 ] as const;
 
 export type HookedFunction = (typeof hookedFunctions)[number];

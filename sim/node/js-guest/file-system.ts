@@ -4,7 +4,7 @@ import { posix } from 'node:path';
 import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
-import { listDirectory } from '../../guests/guest-files.ts';
+import { isOptionalPath, listDirectory, outputFiles } from '../../guests/guest-files.ts';
 import type { Lifecycle, Operation } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
 
@@ -13,21 +13,14 @@ type Options =
   | { readonly encoding?: BufferEncoding | null; readonly [key: string]: unknown }
   | undefined;
 
-const streamOf: Readonly<Record<string, 'stdout' | 'stderr' | undefined>> = {
-  1: 'stdout',
-  2: 'stderr',
-  '/dev/stdout': 'stdout',
-  '/dev/stderr': 'stderr',
-  '/dev/termination-log': 'stderr',
-};
+const descriptorPaths = ['/dev/stdin', '/dev/stdout', '/dev/stderr'];
 
 /** Returns `node:fs` with the guest's read-only files. Any other read or write is an escape. */
 export function createFileSystem(life: Lifecycle, program: ProgramFiles): Record<string, unknown> {
-  const { files, env } = life.environment;
-  const home = env['HOME'] ?? '/root';
+  const { files } = life.environment;
   const pathOf = (path: unknown): string =>
     typeof path === 'number'
-      ? String(path)
+      ? (descriptorPaths[path] ?? String(path))
       : posix.resolve('/', path instanceof URL ? fileURLToPath(path) : String(path));
   const fileAt = (path: string): Uint8Array | undefined => files.get(path) ?? program.manifest(path);
   const namesIn = (path: string): readonly string[] => listDirectory(files, path);
@@ -37,18 +30,14 @@ export function createFileSystem(life: Lifecycle, program: ProgramFiles): Record
     const message = `ENOENT: no such file or directory, ${syscall} '${path}'`;
     throw Object.assign(new Error(message), { code: 'ENOENT', errno: -2, syscall, path });
   };
-  /** Programs look for optional settings in these places, and a volume may lack an optional key. */
-  const isOptional = (path: string): boolean =>
-    /^\/(proc|sys|var\/run\/secrets)\/|^\/\.env[^/]*$/.test(path) ||
-    path.startsWith(`${home}/`) ||
-    [...files.keys()].some((name) => posix.dirname(name) === posix.dirname(path));
   const missing = (syscall: string, path: string, what: string): never =>
-    isOptional(path) ? notFound(syscall, path) : life.escapeAndThrow(`read the ${what} ${path}`);
+    isOptionalPath(life.environment, path)
+      ? notFound(syscall, path)
+      : life.escapeAndThrow(`read the ${what} ${path}`);
   const write = (target: unknown, data: string | Uint8Array): number => {
     const path = pathOf(target);
-    const stream = streamOf[path];
-    if (stream !== undefined) life.write(stream, Buffer.from(data).toString());
-    else if (path !== '/dev/null') life.escapeAndThrow(`write the file ${path}`);
+    const stream = outputFiles.get(path) ?? life.escapeAndThrow(`write the file ${path}`);
+    if (stream !== 'discarded') life.write(stream, Buffer.from(data).toString());
     return Buffer.byteLength(data);
   };
   const readFile = (target: unknown, options?: Options): Buffer | string => {

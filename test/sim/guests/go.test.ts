@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -65,6 +65,8 @@ describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
     ['read', 'escape', 'tried to read the file /opt/example/settings,'],
     ['write', 'escape', 'tried to write the file /opt/example/state,'],
     ['exec', 'escape', 'tried to start the program example-tool,'],
+    ['datagram', 'escape', 'tried to send a UDP datagram,'],
+    ['chdir', 'escape', 'tried to change its working directory to /var,'],
     ['panic', 'panic', 'panicked: assignment to entry in nil map'],
     ['grow', 'memory', 'exceeded its memory limit of 64 MiB'],
     ['spin', 'spin', 'computed for 1 s of real time'],
@@ -74,6 +76,20 @@ describe('a Go guest', { ...requires('go'), timeout: 300_000 }, () => {
     expect(violations).toMatchObject([
       { checker: `controller-${kind}`, message: expect.stringContaining(message) },
     ]);
+  });
+
+  it('can look up its user and optional settings, and write to devices', async () => {
+    const { violations, output } = await run({ program: module, args: ['startup'] });
+    expect(output).toEqual(['written: yes']);
+    expect(violations).toMatchObject([{ message: expect.stringContaining('read the file /etc/group,') }]);
+  });
+
+  it('is loaded again after its file has changed', async () => {
+    writeFiles({ 'changing.wasm': 'text' });
+    await expect(run({ program: 'changing.wasm' })).rejects.toThrow('it is not a WebAssembly module');
+    writeFiles({ 'changing.wasm': '\0asm\x01\0\0\0' });
+    utimesSync(join(scratch, 'changing.wasm'), 1, 1);
+    await expect(run({ program: 'changing.wasm' })).rejects.toThrow('Go did not build it');
   });
 
   it('gets an error for its own connection to the API server or a Service', async () => {

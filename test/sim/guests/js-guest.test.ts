@@ -193,6 +193,7 @@ describe('a JavaScript guest', { timeout: 120_000 }, () => {
 
   it.each([
     ['escape', `try { require('fs').readFileSync('/etc/hosts'); } catch {}`, 'read the file /etc/hosts'],
+    ['escape', `require('fs').readFile('/proc/uptime', () => {})`, 'read the file /proc/uptime'],
     ['escape', `require('fs').writeFileSync(__dirname + '/out', '')`, 'write the file /'],
     ['escape', `require('child_process').execSync('true')`, 'start a child process'],
     ['escape', `require('net').connect(21500, '127.0.0.1')`, 'use the real network'],

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
+	"os/user"
 	"strings"
 	"syscall"
 	"time"
@@ -90,6 +91,16 @@ func main() {
 		os.ReadFile("/opt/example/settings")
 	case "write":
 		os.WriteFile("/opt/example/state", nil, 0o600)
+	case "datagram":
+		must(net.ListenPacket("udp", "127.0.0.1:0")).WriteTo(nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 21500})
+	case "chdir":
+		os.Chdir("/var")
+	case "startup":
+		user.Current()
+		os.ReadFile(".env")
+		os.WriteFile(os.DevNull, []byte("discarded: yes\n"), 0o600)
+		os.WriteFile("/dev/termination-log", []byte("written: yes\n"), 0o600)
+		os.ReadFile("/etc/group")
 	case "exec":
 		exec.Command("example-tool").Run()
 	case "panic":
