@@ -253,7 +253,7 @@ describe('the data of etcd', { ...requires('etcd', 'etcdctl', 'etcdutl'), timeou
     }
   });
 
-  it('is not restored from a damaged file, or with half of a revision bump', async () => {
+  it('is not restored from a damaged file, or with invalid flags', async () => {
     const sound = readFileSync(path('etcd.db'));
     writeFileSync(
       path('changed.db'),
@@ -264,6 +264,7 @@ describe('the data of etcd', { ...requires('etcd', 'etcdctl', 'etcdutl'), timeou
     await expectRejected('has no SHA-256 at its end', 'cut.db');
     await expectRejected('corrupt or truncated (it has 40960 of', 'cut.db', '--skip-hash-check');
     await expectRejected('--bump-revision requires --mark-compacted', 'etcd.db', '--bump-revision=1');
+    await expectRejected('listed twice', 'etcd.db', '--initial-cluster=default=http://a:1,b=http://a:1');
     await expectRejected('must not exceed', 'etcd.db', `--bump-revision=${2 ** 51}`, '--mark-compacted');
   });
 

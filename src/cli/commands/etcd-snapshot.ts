@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 
 import type { ClusterConfig } from '../../etcd/membership/cluster.ts';
 import { integerOption, usageError } from '../../host/options.ts';
+import { quoteAll } from '../../kubelet/runtime/shell.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { statusFormats } from '../output/snapshot-status-text.ts';
 
@@ -100,8 +101,17 @@ Examples:
         etcdWalDirectory: etcdWalDir,
         skipHash: options.skipHashCheck === true,
       });
-      const start = `drydock etcd${name === 'default' ? '' : ` --name ${name}`} --data-dir ${options.dataDir ?? directory}${walDir ? ` --wal-dir ${walDir}` : ''}`;
-      const lines = [`${directory}: ${records} records restored; start it with \`${start}\``, ...notes];
+      const start = quoteAll([
+        ...(name === 'default' ? [] : ['--name', name]),
+        '--data-dir',
+        options.dataDir ?? directory,
+        ...(walDir ? ['--wal-dir', walDir] : []),
+      ]);
+      const urls = settings.cluster.members.length > 1 ? " and this member's URL flags" : '';
+      const lines = [
+        `${directory}: ${records} records restored; start it with \`drydock etcd ${start}\`${urls}`,
+        ...notes,
+      ];
       process.stdout.write(`${lines.join('\n')}\n`);
     });
   const parseOptions = command.parseOptions.bind(command);
@@ -130,6 +140,10 @@ function readCluster(options: RestoreOptions): ClusterConfig {
   }));
   if (!members.some(({ name }) => name === own))
     throw usageError(`--initial-cluster ${text} does not include this member (--name ${own})`);
+  const urls = members.flatMap(({ peerUrls }) => peerUrls);
+  const repeated = urls.find((url, i) => urls.indexOf(url) !== i);
+  if (repeated !== undefined)
+    throw usageError(`invalid --initial-cluster "${text}": the URL ${repeated} is listed twice`);
   return { token, members };
 }
 

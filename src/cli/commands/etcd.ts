@@ -112,7 +112,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const walDirectory = resolve(String(flags['wal-dir'] ?? defaultWalDirectory(dataDirectory)));
   const plainDisk = new OsDisk();
   // Check this before --auto-tls writes its certificates into the directory.
-  await rejectEtcdDirectory(plainDisk, dataDirectory);
+  await rejectEtcdDirectory(plainDisk, dataDirectory, walDirectory);
   const hasData = await Wal.exists(plainDisk, walDirectory);
   const clientTls = clientSecure
     ? await readClientTls(flags, dataDirectory, hostsOf([...clientUrls, ...clientHttpUrls]))

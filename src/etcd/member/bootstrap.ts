@@ -43,8 +43,8 @@ export async function openMember(platform: Platform, options: MemberOptions): Pr
   const { cluster, name, backends } = options;
   const { dataDirectory: directory, walDirectory, segmentBytes, release } = withDefaults(options);
   const forced = options.forceNewCluster === true;
-  if ((await findEtcdData(platform.disk, directory)) !== undefined) {
-    await rejectEtcdDirectory(platform.disk, directory);
+  if ((await findEtcdData(platform.disk, directory, walDirectory)) !== undefined) {
+    await rejectEtcdDirectory(platform.disk, directory, walDirectory);
     platform.logger.warn("ignoring etcd's files in the data directory", { directory });
   }
   const stored = await DurableLog.readIdentity(platform, directory, walDirectory);

@@ -39,6 +39,10 @@ const recordTypes = { metadata: 1, entry: 2, state: 3, crc: 4, snapshot: 5 } as 
 const lengthBytes = 8;
 const sectorBytes = 512;
 
+export function isEtcdSegment(name: string): boolean {
+  return /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name);
+}
+
 /**
  * Returns the entries after index `after`. `names` are the files in the log's directory, in order.
  *
@@ -49,7 +53,7 @@ export function readEtcdLog(
   read: (name: string) => Uint8Array,
   after: number,
 ): EtcdLog {
-  const all = names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/.test(name));
+  const all = names.filter(isEtcdSegment);
   const first = all.findLastIndex((name) => Number.parseInt(name.slice(17), 16) <= after);
   const segments = all.slice(Math.max(0, first));
   if (segments.length === 0) throw new EtcdLogError('it has no segment');

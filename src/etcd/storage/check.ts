@@ -80,7 +80,7 @@ export async function verifyDataDirectory(
   if (!(await disk.exists(directory))) {
     throw new DataDirectoryError(`data directory ${directory} does not exist: check the path`);
   }
-  await rejectEtcdDirectory(disk, directory);
+  await rejectEtcdDirectory(disk, directory, walDirectory);
   const lock = await disk.lock(directory).catch((error: unknown) => {
     if (!(error instanceof DiskError) || error.code !== 'ELOCKED') throw error;
     throw new DataDirectoryError(`data directory ${directory} is in use by a running member: stop it first`, {
