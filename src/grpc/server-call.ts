@@ -105,11 +105,16 @@ export class StreamCall implements ServerCall, StreamOwner, MessageReceiver {
     return this.#stream.queuedBytes < (this.#stream.connection.unread?.queueBytesMax ?? queueBytesMaxDefault);
   }
 
-  whenSendable(respond: () => void): void {
+  get isCongested(): boolean {
     const { connection } = this.#stream;
-    if (connection.unread === undefined || connection.heldMessages === 0) return respond();
-    connection.unread.whenRoom(
-      () => !this.#finished && connection.heldMessages > 0,
+    return !this.#finished && connection.heldMessages > 0 && connection.unread?.isFull === true;
+  }
+
+  whenSendable(respond: () => void): void {
+    const { unread } = this.#stream.connection;
+    if (unread === undefined || !this.isCongested) return respond();
+    unread.wait(
+      () => this.isCongested,
       () => this.#guard(respond),
     );
   }

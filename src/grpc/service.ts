@@ -65,6 +65,8 @@ export interface ServerCall {
    * its earlier ones. It is also called if the call is cancelled meanwhile.
    */
   whenSendable?(respond: () => void): void;
+  /** Whether a large response should not be built now, because too many earlier ones are unread. */
+  readonly isCongested?: boolean;
   /** The bytes that are queued and not yet written to the connection. */
   readonly queuedBytes: number;
   /** Ends a stream after its queued messages. The status defaults to OK. */

@@ -47,7 +47,7 @@ interface Waiter {
  * that many streams share, such as the events of one put, counts once.
  *
  * - Above a quarter of the limit, a stream signals backpressure at a shorter queue.
- * - Above the limit, `whenRoom` delays the reads of connections that have a queue.
+ * - Above the limit, calls are congested (`ServerCall.isCongested`), which delays their reads.
  * - While the streams whose clients have stopped reading hold more than the limit, the largest is evicted. A
  *   client that reads is never evicted.
  */
@@ -73,6 +73,11 @@ export class UnreadResponses {
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Whether all queues together exceed the limit. */
+  get isFull(): boolean {
+    return this.#bytes > this.#bytesMax;
   }
 
   /** The bytes that a stream may queue now. */
@@ -108,10 +113,9 @@ export class UnreadResponses {
     this.#clock.setTimer(0, () => this.#wake());
   }
 
-  /** Calls `run` as soon as the total is within the limit, or `mustWait` returns false. */
-  whenRoom(mustWait: () => boolean, run: () => void): void {
-    if (this.#bytes > this.#bytesMax && mustWait()) this.#waiters.push({ mustWait, run });
-    else run();
+  /** Calls `run` once a message has been released and `mustWait` returns false. */
+  wait(mustWait: () => boolean, run: () => void): void {
+    this.#waiters.push({ mustWait, run });
   }
 
   /** The newest call goes first, so that it does not wait for all those that its client has abandoned. */
@@ -120,7 +124,7 @@ export class UnreadResponses {
     const waiters = this.#waiters;
     this.#waiters = [];
     const kept = waiters.toReversed().filter(({ mustWait, run }) => {
-      if (this.#bytes > this.#bytesMax && mustWait()) return true;
+      if (mustWait()) return true;
       run();
       return false;
     });
@@ -159,7 +163,7 @@ export class UnreadResponses {
         account.idleMillis = 0;
       } else if ((account.idleMillis += checkMillis) >= stalledMillis) stalled.push([queue, account]);
     }
-    if (this.#bytes > this.#bytesMax) this.#evictLargest(stalled);
+    if (this.isFull) this.#evictLargest(stalled);
   }
 
   #evictLargest(stalled: readonly (readonly [ResponseQueue, Account])[]): void {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { errorCode, frameType, setting, windowBytesMax } from '../../src/grpc/frame.ts';
 import { GrpcServer } from '../../src/grpc/server.ts';
-import type { GrpcMethod } from '../../src/grpc/service.ts';
+import type { GrpcMethod, ServerCall } from '../../src/grpc/service.ts';
 import { stalledMillis, UnreadResponses } from '../../src/grpc/unread-responses.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { data, describeFrames, frame, headers, hello, message, Recorder, settings, uint32 } from './wire.ts';
@@ -11,7 +11,7 @@ import { data, describeFrames, frame, headers, hello, message, Recorder, setting
 const mebibyte = 1024 * 1024;
 const bytesMax = 4 * mebibyte;
 
-/** A server with a manual clock, whose method `/t.T/N` responds with `respond()`. */
+/** A server with a manual clock, whose method `Read` responds with `respond()`, and `Keep` not at all. */
 function serve(respond: () => Uint8Array) {
   let now = 0;
   const timers = new Set<{ at: number; fire: () => void }>();
@@ -25,7 +25,9 @@ function serve(respond: () => Uint8Array) {
   };
   const platform = { ...createOsPlatform({ hostname: 'test' }), clock, logger: { warn: () => {} } };
   const unread = new UnreadResponses(platform, bytesMax);
+  const kept: ServerCall[] = [];
   const methods = new Map<string, GrpcMethod>([
+    ['/t.T/Keep', { handle: (_, call) => void kept.push(call) }],
     ['/t.T/Read', { handle: (_, call) => call.whenSendable!(() => call.reply(respond())) }],
   ]);
   const server = new GrpcServer(platform, { methods, unread });
@@ -35,6 +37,7 @@ function serve(respond: () => Uint8Array) {
   };
   return {
     unread,
+    kept,
     tick,
     wait(millis: number, each = (): void => {}): void {
       for (let i = 0; i < millis; i += 250) {
@@ -108,6 +111,18 @@ describe('responses that clients do not read', () => {
     server.wait(1000);
     expect([built, server.unread.bytes, slow.resets()]).toEqual([9, 0, []]);
   });
+});
+
+it('a call is congested while its own connection has unread responses and the total exceeds the limit', () => {
+  const server = serve(() => new Uint8Array(2 * bytesMax));
+  const [slow, other] = [server.connect(), server.connect()];
+  for (const client of [slow, other]) client.send(headers(1, '/t.T/Keep'), data(1, message('')));
+  const congested = () => server.kept.map((call) => call.isCongested);
+  slow.read(3);
+  expect(congested()).toEqual([true, false]);
+  slow.allow(3, 3 * bytesMax);
+  server.wait(1000);
+  expect(congested()).toEqual([false, false]);
 });
 
 it('a client that reads slowly receives a response above the limit', () => {

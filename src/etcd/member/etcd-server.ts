@@ -133,6 +133,8 @@ export type StoreRead<T> = (store: Store, budget: Budget) => Sliced<T>;
 /** The client's call. A read stops before its next slice once this is cancelled. */
 export interface Cancellable {
   readonly cancelled: boolean;
+  /** While this is true, a read of more than one slice does not start. */
+  readonly isCongested?: boolean;
 }
 
 export interface Done<T> {

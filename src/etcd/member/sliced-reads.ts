@@ -10,6 +10,8 @@ import { SlicePacer, sliceUnits } from './slice-pacer.ts';
 export const largeReadsMax = 4;
 /** The number of reads that may wait to start. They hold no results. Further reads are rejected. */
 export const waitingReadsMax = 10_000;
+/** How often the reads of congested calls check whether they may start. */
+const congestedPollMillis = 50;
 
 interface Read {
   readonly start: StoreRead<unknown>;
@@ -37,6 +39,9 @@ export class SlicedReads {
   #running: RunningRead[] = [];
   /** Large reads that wait for a place in `#running`. They start again then, at a later revision. */
   #waiting: Read[] = [];
+  /** Large reads that wait until clients have read earlier responses, which bounds the memory of responses. */
+  #congested: Read[] = [];
+  #congestedTimer: Timer | undefined;
   /** The work of first slices since the last iteration that this class scheduled. */
   #spentUnits = 0;
   #timer: Timer | undefined;
@@ -77,14 +82,17 @@ export class SlicedReads {
   stop(): void {
     this.suspend();
     this.#phase = 'stopped';
-    const reads = [...this.#waiting, ...this.#deferred];
+    this.#congestedTimer?.cancel();
+    const reads = [...this.#congested, ...this.#waiting, ...this.#deferred];
+    this.#congested = [];
     this.#waiting = [];
     this.#deferred = [];
     for (const { done } of reads) done.failed(stoppedError());
   }
 
   #enqueue(queue: Read[], read: Read): void {
-    if (this.#deferred.length + this.#waiting.length < waitingReadsMax) queue.push(read);
+    const count = this.#deferred.length + this.#waiting.length + this.#congested.length;
+    if (count < waitingReadsMax) queue.push(read);
     else read.done.failed(tooManyRequestsError());
   }
 
@@ -96,7 +104,7 @@ export class SlicedReads {
     const isPaused = this.#step(running);
     this.#spentUnits += pacer.spentUnits;
     if (!isPaused) return;
-    if (this.#running.length < largeReadsMax) {
+    if (this.#running.length < largeReadsMax && read.call?.isCongested !== true) {
       this.#running.push(running);
       return;
     }
@@ -141,9 +149,26 @@ export class SlicedReads {
       running.pacer.startSlice();
       if (this.#step(running)) this.#running.push(running);
     }
-    while (this.#waiting.length > 0 && this.#running.length < largeReadsMax && this.#spentUnits < sliceUnits)
-      this.#start(this.#waiting.shift()!);
+    while (
+      this.#waiting.length > 0 &&
+      this.#running.length < largeReadsMax &&
+      this.#spentUnits < sliceUnits
+    ) {
+      const read = this.#waiting.shift()!;
+      if (read.call?.isCongested === true) this.#postpone(read);
+      else this.#start(read);
+    }
     while (this.#deferred.length > 0 && this.#spentUnits < sliceUnits) this.#start(this.#deferred.shift()!);
+  }
+
+  #postpone(read: Read): void {
+    this.#congested.push(read);
+    this.#congestedTimer ??= this.#platform.clock.setTimer(congestedPollMillis, () => {
+      this.#congestedTimer = undefined;
+      this.#waiting = [...this.#waiting, ...this.#congested];
+      this.#congested = [];
+      this.#schedule();
+    });
   }
 }
 

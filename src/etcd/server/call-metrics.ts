@@ -239,6 +239,10 @@ class CountedCall implements ServerCall {
     return this.#call.send(message);
   }
 
+  get isCongested(): boolean {
+    return this.#call.isCongested === true;
+  }
+
   whenSendable(respond: () => void): void {
     if (this.#call.whenSendable === undefined) respond();
     else this.#call.whenSendable(respond);

@@ -71,6 +71,11 @@ export class GatewayCall implements ServerCall {
     return this.#cancelled;
   }
 
+  /** All gateway calls count as one connection, because a client can open one for each call. */
+  get isCongested(): boolean {
+    return !this.ended && this.held.isFull;
+  }
+
   /** Whether the method or the client has ended the call. */
   get ended(): boolean {
     return this.#status !== undefined;

@@ -23,6 +23,11 @@ export class HeldMessages implements ResponseQueue {
     return this.#unread?.queueBytesMax ?? queueBytesMaxDefault;
   }
 
+  /** Whether the unread responses of all calls exceed their limit. False once this call is closed. */
+  get isFull(): boolean {
+    return this.#unread?.isFull === true;
+  }
+
   /** Returns the message to queue in place of `message`. */
   add(message: Message): Message {
     if (this.#unread === undefined) return message;

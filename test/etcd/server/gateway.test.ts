@@ -328,6 +328,25 @@ describe('gateway responses', () => {
     expect(unread.bytes).toBe(0);
   });
 
+  it('make later calls congested while they exceed the limit', async () => {
+    const clock = new OsClock();
+    const stopped = { setTimer: () => ({ cancel() {} }) };
+    const congested: unknown[] = [];
+    const range: GrpcMethod = {
+      handle: (_, call) => {
+        congested.push(call.isCongested);
+        call.reply(RangeResponse.encode({ kvs: [{ value }] }));
+      },
+    };
+    const unread = new UnreadResponses({ clock: stopped, logger: {} }, 1.5 * value.length);
+    const to = new Gateway(new Map([['/etcdserverpb.KV/Range', range]]), clock, undefined, unread);
+    const responses = [];
+    for (let i = 0; i < 3; i++) responses.push(await post(to, '/v3/kv/range', '{}'));
+    await Promise.all(responses.map(bodyOf));
+    await post(to, '/v3/kv/range', '{}');
+    expect(congested).toEqual([false, false, true, false]);
+  });
+
   it('are broken if they are not read and exceed the limit', async () => {
     const { to, unread } = bounded();
     const responses = await Promise.all(Array.from({ length: 5 }, () => post(to, '/v3/kv/range', '{}')));
