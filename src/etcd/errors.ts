@@ -113,6 +113,11 @@ export function fromAuthError(code: AuthErrorCode): EtcdError {
 }
 
 /** Returns a factory instead of a shared instance, so that each error has its own stack trace. */
+/** Throws the error of a failed permission check. */
+export function throwIfDenied(code: AuthErrorCode | undefined): void {
+  if (code !== undefined) throw fromAuthError(code);
+}
+
 const errorFactory = (code: GrpcCode, message: string) => (): EtcdError => new EtcdError(code, message);
 
 export const noLeaderError = errorFactory('unavailable', 'etcdserver: no leader');

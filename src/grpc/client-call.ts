@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../platform/clock.ts';
+import { type Clock, type Timer, timerMillisMax } from '../platform/clock.ts';
 import { errorCode, writeUint32 } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import type { Http2Stream, StreamOwner } from './http2-stream.ts';
@@ -21,7 +21,6 @@ export interface ClientCallEvents {
 /** The bytes that a call may queue, with or without a connection, before `send` returns false. */
 const sendQueueBytesMax = 1_048_576;
 
-const timerMillisMax = 2 ** 31 - 1;
 const prefix = new Uint8Array(5);
 
 /** The client side of one call. */

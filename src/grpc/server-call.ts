@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import type { Clock, Timer } from '../platform/clock.ts';
+import { type Clock, type Timer, timerMillisMax } from '../platform/clock.ts';
 import type { Containment } from '../platform/containment.ts';
 import type { Identity } from '../platform/network.ts';
 import { writeUint32 } from './frame.ts';
@@ -13,9 +13,6 @@ import type { RequestHead } from './request-head.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from './service.ts';
 import { encodeStatusMessage, grpcCode, okStatus, unexpectedStatus, type GrpcStatus } from './status.ts';
 import { queueBytesMaxDefault } from './unread-responses.ts';
-
-/** The longest possible timer, about 24 days. No client waits longer. */
-const timerMillisMax = 2 ** 31 - 1;
 
 const responseFields = [':status', '200', 'content-type', 'application/grpc'] as const;
 const responseHeaders = encodeHeaders(responseFields);

@@ -1,3 +1,6 @@
+/** The longest delay that a timer supports, about 24 days. */
+export const timerMillisMax = 2 ** 31 - 1;
+
 /** A host's clocks and timers. Every duration is in milliseconds and may have a fraction. */
 export interface Clock {
   /**

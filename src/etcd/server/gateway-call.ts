@@ -6,14 +6,12 @@ import type { Metadata } from '../../grpc/metadata.ts';
 import type { CallEvents, ServerCall } from '../../grpc/service.ts';
 import { grpcCode, type GrpcStatus, okStatus, unexpectedStatus } from '../../grpc/status.ts';
 import type { UnreadResponses } from '../../grpc/unread-responses.ts';
-import type { Timer } from '../../platform/clock.ts';
+import { type Timer, timerMillisMax } from '../../platform/clock.ts';
 import type { Containment } from '../../platform/containment.ts';
 import type { Identity } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { HeldMessages } from './held-messages.ts';
 
-/** The longest delay that a timer supports, about 24 days. Longer timeouts are clamped to it. */
-const timerMillisMax = 2 ** 31 - 1;
 export const deadlineExceeded: GrpcStatus = {
   code: grpcCode.deadlineExceeded,
   message: 'context deadline exceeded',

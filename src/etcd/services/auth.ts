@@ -2,12 +2,11 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import { byteStringOf, bytesOfByteString } from '../../base/protobuf.ts';
 import type { GrpcMethod, GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import type { AuthRequest } from '../../mvcc/auth/auth-request.ts';
-import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
 import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
-import { fromAuthError } from '../errors.ts';
+import { fromAuthError, throwIfDenied } from '../errors.ts';
 import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
 import { awaitRead } from '../member/sliced-reads.ts';
 import * as pb from '../proto/rpc.ts';
@@ -230,10 +229,6 @@ function nameList<Q extends object, S extends object>(
 
 function requireAdmin(context: ServiceContext, call: ServerCall): void {
   throwIfDenied(context.member.auth.checkAdmin(context.authenticate(call)));
-}
-
-function throwIfDenied(code: AuthErrorCode | undefined): void {
-  if (code !== undefined) throw fromAuthError(code);
 }
 
 /**

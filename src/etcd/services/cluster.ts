@@ -4,9 +4,9 @@ import type { MemberId } from '../../raft/types.ts';
 import { addressOf } from '../membership/cluster.ts';
 import {
   badMemberUrlsError,
-  fromAuthError,
   fromMembershipError,
   notSupportedForLearnerError,
+  throwIfDenied,
 } from '../errors.ts';
 import type { ClusterMember } from '../membership/membership.ts';
 import {
@@ -37,8 +37,7 @@ export function clusterService(context: ServiceContext): GrpcMethods {
 
   function checkAdmin(call: ServerCall): void {
     if (member.learner) throw notSupportedForLearnerError();
-    const denied = member.auth.checkAdmin(context.authenticate(call));
-    if (denied !== undefined) throw fromAuthError(denied);
+    throwIfDenied(member.auth.checkAdmin(context.authenticate(call)));
   }
 
   function idOf(id: bigint): MemberId {
@@ -91,8 +90,7 @@ export function clusterService(context: ServiceContext): GrpcMethods {
         }
         // Any authenticated user may list members, but anonymous callers may not (GHSA-q8m4-xhhv-38mg, as in
         // etcd 3.6.10).
-        const denied = member.auth.checkNamed(context.authenticate(call));
-        if (denied !== undefined) throw fromAuthError(denied);
+        throwIfDenied(member.auth.checkNamed(context.authenticate(call)));
         return MemberListResponse.encode({ header: header(), members: members() });
       }),
     ],

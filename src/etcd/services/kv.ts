@@ -4,7 +4,7 @@ import { isSingleKey } from '../../mvcc/key-range.ts';
 import { EncodedKvs } from '../../mvcc/kv-format.ts';
 import { checkDeleteRange, checkPut, checkTxn, isReadOnly } from '../../mvcc/request-check.ts';
 import type { KvList } from '../../mvcc/types.ts';
-import { canceledError, fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
+import { canceledError, fromMvccError, notSupportedForLearnerError, throwIfDenied } from '../errors.ts';
 import type { Done, StoreRead } from '../member/etcd-server.ts';
 import type { Applied, Request } from '../member/request.ts';
 import {
@@ -117,8 +117,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
       (op) => op.type === 'range' && (op.request as RangeCall).serializable === true,
     );
     const read: StoreRead<Message> = function* (store, budget) {
-      const denied = member.auth.checkRequest({ type: 'txn', request }, auth, store);
-      if (denied !== undefined) throw fromAuthError(denied);
+      throwIfDenied(member.auth.checkRequest({ type: 'txn', request }, auth, store));
       const fields = currentHeader();
       // A read-only txn changes nothing, so it runs on the local store without a log entry.
       const result = yield* store.txnInSlices(request, new EncodedKvs(), budget);
@@ -133,8 +132,7 @@ export function kvService(context: ServiceContext): GrpcMethods {
     if (member.learner) throw notSupportedForLearnerError();
     requireLeader(member, call);
     const auth = context.authenticate(call);
-    const denied = member.auth.checkAdmin(auth);
-    if (denied !== undefined) throw fromAuthError(denied);
+    throwIfDenied(member.auth.checkAdmin(auth));
     member.submit(
       { type: 'compact', revision },
       { auth },

@@ -2,8 +2,7 @@ import { bytesOfByteString, ProtoWriter } from '../../base/protobuf.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts';
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
-import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
-import { fromAuthError, tooManyRequestsError } from '../errors.ts';
+import { throwIfDenied, tooManyRequestsError } from '../errors.ts';
 import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
 import * as pb from '../proto/rpc.ts';
 import type { RequestAuth } from '../member/request.ts';
@@ -219,8 +218,4 @@ class KeepAliveStream implements CallEvents {
     this.#waiting.length = 0;
     this.#call.end(streamStatusOf(error));
   }
-}
-
-function throwIfDenied(code: AuthErrorCode | undefined): void {
-  if (code !== undefined) throw fromAuthError(code);
 }

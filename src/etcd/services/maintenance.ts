@@ -1,5 +1,4 @@
 import type { GrpcMethods, ServerCall } from '../../grpc/service.ts';
-import type { AuthErrorCode } from '../../mvcc/auth/auth-types.ts';
 import { noMember } from '../../raft/types.ts';
 import type { Alarm, AlarmType } from '../storage/alarms.ts';
 import {
@@ -8,11 +7,11 @@ import {
   badTransfereeError,
   clusterVersionUnavailableError,
   downgradeInProgressError,
-  fromAuthError,
   noDowngradeError,
   noLeaderError,
   notLeaderError,
   notSupportedForLearnerError,
+  throwIfDenied,
 } from '../errors.ts';
 import {
   AlarmRequest,
@@ -50,9 +49,6 @@ export function maintenanceService(context: ServiceContext): GrpcMethods {
     raftTerm: member.term as number,
   });
 
-  const throwIfDenied = (denied: AuthErrorCode | undefined): void => {
-    if (denied !== undefined) throw fromAuthError(denied);
-  };
   const checkAdmin = (call: ServerCall): void => {
     if (member.learner) throw notSupportedForLearnerError();
     throwIfDenied(member.auth.checkAdmin(context.authenticate(call)));

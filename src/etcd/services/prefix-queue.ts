@@ -15,7 +15,7 @@ import {
   type TxnResponse,
 } from '../../mvcc/types.ts';
 import type { MessageType } from '../../grpc/message-type.ts';
-import { canceledError, EtcdError, fromAuthError, fromMvccError } from '../errors.ts';
+import { canceledError, EtcdError, fromAuthError, fromMvccError, throwIfDenied } from '../errors.ts';
 import { awaitRead } from '../member/sliced-reads.ts';
 import type { HeaderFields } from '../wire/responses.ts';
 import { type MethodResult, tableMethod, currentHeader } from './unary-method.ts';
@@ -161,8 +161,7 @@ export class PrefixQueue {
   async #first(request: RangeRequest): Promise<ReadResult> {
     const { member } = this.#context;
     await member.linearizableRead();
-    const denied = member.auth.checkRead(request, this.#auth());
-    if (denied !== undefined) throw fromAuthError(denied);
+    throwIfDenied(member.auth.checkRead(request, this.#auth()));
     return await awaitRead(member, function* (store, budget) {
       const header = currentHeader(member);
       const result = yield* store.rangeInSlices(request, decodedKvs, budget);

@@ -4,7 +4,7 @@ import { EncodedKvs, responseBytesMax } from '../../mvcc/kv-format.ts';
 import { checkRange } from '../../mvcc/request-check.ts';
 import type { Budget, Sliced } from '../../mvcc/slices.ts';
 import type { RangeRuns } from '../../mvcc/types.ts';
-import { EtcdError, fromAuthError, fromMvccError, notSupportedForLearnerError } from '../errors.ts';
+import { EtcdError, fromMvccError, notSupportedForLearnerError, throwIfDenied } from '../errors.ts';
 import type { EtcdServer } from '../member/etcd-server.ts';
 import type { RequestAuth } from '../member/request.ts';
 import { decodeRangeRequest, type RangeCall } from '../wire/requests.ts';
@@ -78,6 +78,5 @@ export function requireSendable(message: Message): Message {
 }
 
 function checkAccess({ auth: users }: EtcdServer, auth: RequestAuth | undefined, request: RangeCall): void {
-  const denied = users.checkRead(request, auth);
-  if (denied !== undefined) throw fromAuthError(denied);
+  throwIfDenied(users.checkRead(request, auth));
 }

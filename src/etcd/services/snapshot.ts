@@ -6,7 +6,7 @@ import { stalledMillis } from '../../grpc/unread-responses.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Timer } from '../../platform/clock.ts';
-import { EtcdError, fromAuthError, tooManyRequestsError } from '../errors.ts';
+import { EtcdError, throwIfDenied, tooManyRequestsError } from '../errors.ts';
 import { writeDatabase, type DatabaseSlice } from '../migration/database-writer.ts';
 import { SnapshotResponse } from '../proto/rpc.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
@@ -92,8 +92,7 @@ class SnapshotStream implements CallEvents {
 
   #begin(): Iterator<DatabaseSlice, void> {
     const { member } = this.#context;
-    const denied = member.auth.checkAdmin(this.#context.authenticate(this.#call));
-    if (denied !== undefined) throw fromAuthError(denied);
+    throwIfDenied(member.auth.checkAdmin(this.#context.authenticate(this.#call)));
     if (this.#active.size >= snapshotStreamsMax) this.#evictStalled();
     this.#active.add(this);
     this.#view = member.view();

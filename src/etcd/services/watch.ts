@@ -7,10 +7,10 @@ import { noMember } from '../../raft/types.ts';
 import type { Event } from '../client/client.ts';
 import {
   EtcdError,
-  fromAuthError,
   grpcCodes,
   noLeaderError,
   notSupportedForLearnerError,
+  throwIfDenied,
 } from '../errors.ts';
 import type { MemberWatch } from '../member/watch.ts';
 import type { RequestAuth } from '../member/request.ts';
@@ -160,8 +160,7 @@ class WatchStream implements CallEvents {
     const range = { key: request.key === '' ? '\0' : request.key, rangeEnd: request.rangeEnd };
     try {
       auth = this.#context.authenticate(this.#call);
-      const denied = member.auth.checkRead(range, auth);
-      if (denied !== undefined) throw fromAuthError(denied);
+      throwIfDenied(member.auth.checkRead(range, auth));
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
       const code = goCodes[error.code] ?? 'Unknown';

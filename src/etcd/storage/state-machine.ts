@@ -1,4 +1,4 @@
-import { assert } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
 import { AuthStore } from '../../mvcc/auth/auth-store.ts';
 import type { AuthTables } from '../../mvcc/auth/auth-tables.ts';
 import type { Backend } from '../../mvcc/backend.ts';
@@ -6,7 +6,6 @@ import { Store, type StoreOptions } from '../../mvcc/store.ts';
 import type { ConfState, Entry, SnapshotMetadata } from '../../raft/types.ts';
 import { Alarms } from './alarms.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
-import { must } from '../../base/assert.ts';
 import { Membership } from '../membership/membership.ts';
 import { readReplaced } from '../membership/replaced-clusters.ts';
 
