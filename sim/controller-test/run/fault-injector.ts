@@ -15,8 +15,16 @@ import { WriteAttribution } from './write-attribution.ts';
 /** Heartbeats and credential checks, which are no part of a reconcile's outcome. */
 const routineWrites = /^(leases|events|tokenreviews|\w*subject\w+reviews)$/;
 const writeDelayMillis = 3000;
-/** The time that an informer may take to list again, including client-go's backoff. */
+/** The time that an informer takes to list again. client-go's backoff doubles with each expiry, up to the maximum. */
 const relistMillis = 2000;
+const relistMillisMax = 60_000;
+const relistPollMillis = 200;
+/**
+ * A correct controller can loop while an informer is behind, for example by creating an object for a deleted owner,
+ * which the garbage collector removes each time. After these numbers of writes in one change, its writes are slowed
+ * down, and events are no longer hidden.
+ */
+const behindLoop = { slowAfter: 30, delayMillis: 500, hideUntil: 50 };
 /** The time that a change of the user takes to reach the informers. */
 const deliveryMillis = 100;
 /** Hiding ends when all objects are at rest, which they never are if the controller keeps writing a timestamp. */
@@ -42,6 +50,7 @@ export class FaultInjector {
   readonly #attribution = new WriteAttribution();
   #inProgress = 0;
   #writes = 0;
+  #writesWhileBehind = 0;
   /** Set while a fault waits for the user's next change. */
   #nextChange: Deferred<void> | undefined;
   #hidden: HiddenEvents | undefined;
@@ -75,7 +84,7 @@ export class FaultInjector {
   beginChange(): () => void {
     const waiting = this.#nextChange;
     this.#nextChange = undefined;
-    this.#writes = 0;
+    this.#writes = this.#writesWhileBehind = 0;
     for (const fault of this.#current) this.#start(fault);
     return () => waiting?.resolve();
   }
@@ -94,7 +103,7 @@ export class FaultInjector {
     hidden.deadline.cancel();
     for (const [resource, revision] of hidden.last) this.informers.compact(resource, revision);
     hidden.release('drop');
-    void this.#during(this.#cluster.clock.sleep(relistMillis));
+    void this.#during(this.#awaitRelist());
   }
 
   objectChanged(tracked: TrackedEvent): void {
@@ -147,6 +156,10 @@ export class FaultInjector {
       return failureResponse(500, 'InternalError', 'Internal error occurred: injected by reject-write');
     }
     if (fault?.fault === 'delay-write') await this.#during(this.#cluster.clock.sleep(writeDelayMillis));
+    if (this.informers.isBehind && ++this.#writesWhileBehind > behindLoop.slowAfter) {
+      await this.#cluster.clock.sleep(behindLoop.delayMillis);
+      if (this.#writesWhileBehind > behindLoop.hideUntil) this.endHiding();
+    }
     if (!isAlive()) return deferred<never>().promise;
     const end = this.#attribution.begin(info, request.body);
     const response = await send(request).catch((error: unknown) => {
@@ -206,6 +219,15 @@ export class FaultInjector {
       release('deliver');
       await this.#cluster.clock.sleep(1);
     }
+  }
+
+  async #awaitRelist(): Promise<void> {
+    const { clock } = this.#cluster;
+    const deadline = clock.monotonicMillis() + relistMillisMax;
+    await clock.sleep(relistMillis);
+    while (this.informers.isRelisting && clock.monotonicMillis() < deadline)
+      await clock.sleep(relistPollMillis);
+    this.informers.forgetExpired();
   }
 
   async #awaitNextChange(): Promise<void> {

@@ -24,10 +24,26 @@ export class InformerFaults {
   readonly #holds = new Set<{ readonly selects: Selector; readonly released: Promise<'deliver' | 'drop'> }>();
   /** For each resource, the revision before which no watch can resume. */
   readonly #compactions = new Map<string, number>();
+  /** The resources whose watch has expired and has not been replaced yet. */
+  readonly #expired = new Set<string>();
   #stale: { readonly revision: number; readonly selects: Selector; readonly served: Set<string> } | undefined;
 
   constructor(sync: () => Promise<void>) {
     this.#sync = sync;
+  }
+
+  /** Whether an informer may show an outdated state because of a fault. */
+  get isBehind(): boolean {
+    return this.#holds.size > 0 || this.isRelisting;
+  }
+
+  get isRelisting(): boolean {
+    return this.#expired.size > 0;
+  }
+
+  /** Stops waiting for informers that have not listed again. */
+  forgetExpired(): void {
+    this.#expired.clear();
   }
 
   /** Holds the events of the selected resources. The returned function delivers or drops them. */
@@ -90,7 +106,11 @@ export class InformerFaults {
       // A streaming list is consistent. The stale server is one without that feature, so client-go lists.
       if (this.#stale?.selects(resource) === true)
         return failureResponse(422, 'Invalid', 'sendInitialEvents is forbidden unless WatchList is enabled');
-    } else if (from > 0 && from < (this.#compactions.get(resource) ?? 0)) return expiredResponse;
+    } else if (from > 0 && from < (this.#compactions.get(resource) ?? 0)) {
+      this.#expired.add(resource);
+      return expiredResponse;
+    }
+    this.#expired.delete(resource);
     const response = await send(request);
     if (response.body instanceof Uint8Array) return response;
     const source = response.body[Symbol.asyncIterator]();
@@ -103,7 +123,9 @@ export class InformerFaults {
         if (!selects(resource)) continue;
         const outcome = await released;
         if (!isAlive()) return deferred<never>().promise;
-        if (outcome === 'drop') return close();
+        if (outcome === 'deliver') continue;
+        this.#expired.add(resource);
+        return close();
       }
       return chunk;
     };

@@ -8,6 +8,22 @@ import { account, configMapsPath, listConfigMaps, parseScripted, send } from '..
 import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
 import { request, testWithWebhook } from './webhook-manifests.ts';
 
+/** Performs one run, in which any settled state is the expected one. */
+function runOnce(script, changes, plan) {
+  const controller = { name: 'app', program: './app', args: [], env: {}, serviceAccount: 'default/app' };
+  const scenario = testScenario(
+    { controller, objects: account, changes, behaviours: [] },
+    { ...request, plan },
+  );
+  const reference = { noise: { masks: [], exceptions: [], counts: [], fields: {} }, states: [] };
+  const settings = { settleMillis: 2000, waitMillis: 30_000, reference };
+  return simulateRequest(parseScripted(JSON.stringify(scenario), script).value, {
+    ...request,
+    ...settings,
+    plan,
+  });
+}
+
 const correct = operator(async (api) => syncParts(api, await api.get('app')));
 
 describe('the controller search', { timeout: 300_000 }, () => {
@@ -79,6 +95,35 @@ describe('the controller search', { timeout: 300_000 }, () => {
         otherSymptoms: [{ message: expect.stringContaining('never settles: ConfigMap flap still changes') }],
       },
     ]);
+  });
+
+  it('does not report a loop that lasts only while an informer is behind', async () => {
+    let writes = 0;
+    let cache = new Map();
+    const informer = operator(async (api) => void (cache = api.cache));
+    const script = async (environment) => {
+      // Like client-go after several expiries, the informer waits before it lists again.
+      const clock = { sleep: () => environment.clock.sleep(4000) };
+      void informer({ ...environment, clock });
+      while (await environment.clock.sleep(cache.has('app') ? 10 : 200)) {
+        if (!cache.has('app') || (await send(environment, 'GET', `${configMapsPath}/app`)).status === 200) {
+          if (cache.has('app')) await environment.clock.sleep(500);
+          continue;
+        }
+        writes++;
+        await send(environment, 'POST', configMapsPath, { metadata: { name: 'orphan' } });
+        await send(environment, 'DELETE', `${configMapsPath}/orphan`);
+      }
+    };
+    const plan = {
+      seed: 1,
+      changes: [1, 2],
+      faults: [{ fault: 'hide', change: 2, event: 'delete ConfigMap 1' }],
+    };
+    const { symptoms, ineffective } = await runOnce(script, [create, remove], plan);
+    expect([symptoms, ineffective]).toEqual([[], []]);
+    expect(writes).toBeGreaterThan(25);
+    expect(writes).toBeLessThan(40);
   });
 
   it('rejects a controller that does nothing', async () => {
