@@ -246,6 +246,13 @@ describe('a JavaScript guest', { timeout: 120_000 }, () => {
     expect(violations).toMatchObject([{ checker: 'controller-spin' }]);
   });
 
+  it('is reported with its last message, and not with a frame of a stack', async () => {
+    const lines = ['no such flag', 'goroutine 1 [running]:', 'main.run({0x1, 0x2})', '\tmain.go:3 +0x1'];
+    const code = `console.error(${JSON.stringify(lines.join('\n'))}); process.exit(2);`;
+    const { controllers } = await run({ 'main.cjs': code });
+    expect(controllers).toMatchObject([{ exits: [{ code: 2, lastLine: 'no such flag' }] }]);
+  });
+
   it('is rejected with the place of a syntax error or a missing package', async () => {
     await expect(run({ 'main.mjs': '\nconst = 1;' })).rejects.toThrow(/syntax error in \S+main.mjs:2/);
     await expect(run({ 'main.mjs': `import 'not-installed';` })).rejects.toThrow(
