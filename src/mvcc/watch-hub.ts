@@ -24,10 +24,12 @@ const notifiedChangesMax = 2000;
 /** The most pairs of a change and a watcher that are queued as a revision ends. */
 const notifiedMatchesMax = 250_000;
 /** The most watchers that one step delivers to, moves or ends. */
-const watchersPerStepMax = 5000;
+const watchersPerStepMax = 2500;
 /** In a step, reading a record costs 1, and so does each of these amounts. */
 const bytesPerCost = 1024;
 const matchesPerCost = 100;
+/** However large a step or its group is, it ends with the revision that reaches this many matches. */
+const matchesPerStepMax = 250_000;
 /** The most groups that read inside a revision at once, because their sinks hold what they have received. */
 const groupsInsideRevisionMax = 2;
 /** Watchers that were synced delay a compaction only while they are at most this many revisions behind. */
@@ -330,7 +332,8 @@ export class WatchHub {
       return cost < costMax && !startedInside;
     };
     // A step of a very large group still covers several records, so that they are delivered together.
-    const matchCost = 1 / Math.max(matchesPerCost, group.size / matchesPerCost);
+    const matchCost =
+      1 / Math.min(Math.max(matchesPerCost, group.size / matchesPerCost), matchesPerStepMax / costMax);
     let stopped = false;
     const visit: VisitRecord = (main, sub, record) => {
       if (main === group.main && sub < group.sub) return true;

@@ -159,7 +159,7 @@ describe('catching up', () => {
   it.each([
     ['synced', 0],
     ['unsynced', 2],
-  ])('delivers to at most 5,000 of 12,000 %s watchers in a step', (_, startRevision) => {
+  ])('delivers to at most 2,500 of 12,000 %s watchers in a step', (_, startRevision) => {
     const counted = new Counted();
     const { store } = counted;
     store.put({ key: 'a', value: emptyBytes });
@@ -178,11 +178,24 @@ describe('catching up', () => {
       ),
     );
     for (let i = 0; i < 3; i++) store.put({ key: 'a', value: emptyBytes });
-    expect(calls).toBeLessThanOrEqual(5000);
-    expect(counted.syncAll(() => calls)).toBe(5000);
+    expect(calls).toBeLessThanOrEqual(2500);
+    expect(counted.syncAll(() => calls)).toBe(2500);
     expect(new Set(newest)).toEqual(new Set([5]));
     expect(watchers.every(({ synced }) => synced)).toBe(true);
     store.checkInvariants();
+  });
+
+  it('limits the matches of a step while many watchers catch up with continuing writes', () => {
+    const counted = new Counted();
+    let events = 0;
+    const sink = { events: (batch: readonly StoreEvent[]) => void (events += batch.length), compacted() {} };
+    for (let i = 0; i < 2501; i++) counted.store.watch(everything, sink);
+    counted.fill(1, 1);
+    counted.store.syncWatchers(1000);
+    counted.fill(400, 1);
+    counted.store.syncWatchers(10_000);
+    expect(events).toBeGreaterThan(10 * 2500);
+    expect(events).toBeLessThan(260_000);
   });
 
   it('moves its watchers to the store of a snapshot without work per watcher', () => {

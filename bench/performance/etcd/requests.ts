@@ -13,6 +13,8 @@ export const deleteRange = method('/etcdserverpb.KV/DeleteRange');
 export const hashKv = method('/etcdserverpb.Maintenance/HashKV');
 export const snapshot = method('/etcdserverpb.Maintenance/Snapshot');
 export const compact = method('/etcdserverpb.KV/Compact');
+export const leaseGrant = method('/etcdserverpb.Lease/LeaseGrant');
+export const leaseLeases = method('/etcdserverpb.Lease/LeaseLeases');
 export const watch = method('/etcdserverpb.Watch/Watch');
 export const status = method('/etcdserverpb.Maintenance/Status');
 
@@ -90,6 +92,10 @@ export function compactRequest(revision: number): Buffer {
     writer.int(1, revision);
     writer.bool(2, true);
   });
+}
+
+export function leaseGrantRequest(ttlSeconds: number): Buffer {
+  return message((writer) => writer.int(1, ttlSeconds));
 }
 
 export function watchPrefixRequest(prefix: string, startRevision = 0): Buffer {

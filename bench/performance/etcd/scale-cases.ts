@@ -11,6 +11,9 @@ import {
   deleteRange,
   emptyRequest,
   hashKv,
+  leaseGrant,
+  leaseGrantRequest,
+  leaseLeases,
   put,
   putRequest,
   putsRequest,
@@ -34,6 +37,7 @@ const smallValue = value.subarray(0, 100);
 /** As many puts as fit one frame, which is also close to etcd's limit of 128 operations. */
 const putsPerTxn = 125;
 const txnsInFlight = 4;
+const grantsInFlight = 256;
 
 /** Starts a store with `keys` keys of 100 B. Returns it with the time that the writes took. */
 async function loadedStore(
@@ -211,6 +215,29 @@ const stallSteps: readonly (readonly [
       const revision = revisionOf(await connection.unary(put, putRequest('last', smallValue)));
       await connection.unary(compact, compactRequest(revision));
       await checkRange(connection, {}, 0, 0);
+    },
+  ],
+  [
+    'watchers',
+    'a watcher for every 20 keys, created at once',
+    ({ watchers, keys }) => {
+      for (let i = 0; i < keys / 20; i++) watchers.add(watchPrefixRequest(`${keyOf(prefix, i)}/`));
+      return watchers.until(2 * keys);
+    },
+  ],
+  [
+    'leases',
+    'a lease for every 10 keys, granted and listed',
+    async ({ connection, keys }) => {
+      const count = Math.ceil(keys / 10);
+      let started = 0;
+      const grant = async (): Promise<void> => {
+        while (started++ < count) await connection.unary(leaseGrant, leaseGrantRequest(3600));
+      };
+      await Promise.all(Array.from({ length: grantsInFlight }, grant));
+      const { length } = await connection.unary(leaseLeases, emptyRequest);
+      // Each lease takes at least four bytes.
+      if (length < 4 * count) throw new Error(`the list of ${count} leases has only ${length} bytes`);
     },
   ],
 ];

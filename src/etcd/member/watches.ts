@@ -12,9 +12,9 @@ const costPerSyncMax = 1000;
  * A slice of applied entries ends once it has caused this many responses. It is more than one revision causes
  * at once, so that a response can still carry many revisions.
  */
-export const responsesPerSliceMax = 6000;
+export const responsesPerSliceMax = 3500;
 /** Matching this many events to watches costs as much as one response. */
-const matchesPerResponse = 50;
+const matchesPerResponse = 100;
 /** The most progress notifications that are sent in one iteration of the event loop. */
 const progressPerStepMax = 2000;
 /** How long fault injection holds watches back. */

@@ -244,7 +244,7 @@ describe('a batch of entries', () => {
   }
 
   it('pauses once it has caused many watch responses', async () => {
-    const keys = Array.from({ length: 90 }, (_, i) => `k${i}`);
+    const keys = Array.from({ length: 50 }, (_, i) => `k${i}`);
     const start = work;
     const most = await largestStep(
       (member) => {
@@ -253,7 +253,7 @@ describe('a batch of entries', () => {
       },
       keys.map((key) => ({ type: 'put', request: { key, value: emptyBytes } })),
     );
-    expect(work - start).toBe(9000);
+    expect(work - start).toBe(5000);
     expect(most).toBeLessThanOrEqual(responsesPerSliceMax);
   });
 
