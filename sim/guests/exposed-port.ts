@@ -12,9 +12,9 @@ const notListening: HttpResponse = {
   body: encodeUtf8('the controller does not listen yet'),
 };
 
-export async function listensOn(process: GuestProcess, port: number): Promise<boolean> {
+export async function listensOn(guest: GuestProcess, port: number): Promise<boolean> {
   const probe = { method: 'GET', path: '/', headers: {}, body: emptyBytes };
-  return (await process.serve?.(port, probe)) !== undefined;
+  return (await guest.serve?.(port, probe)) !== undefined;
 }
 
 /**
@@ -24,12 +24,12 @@ export async function listensOn(process: GuestProcess, port: number): Promise<bo
 export async function exposePort(
   { network }: Platform,
   host: string,
-  process: GuestProcess,
+  guest: GuestProcess,
   port: number,
 ): Promise<Address> {
   const listener = await network.http.serve(
     { host, port: hostPort },
-    async (request) => (await process.serve?.(port, request)) ?? notListening,
+    async (request) => (await guest.serve?.(port, request)) ?? notListening,
     { tls: 'mutual' },
   );
   return listener.address;
