@@ -1,8 +1,8 @@
-import { type Deadline, DeadlineQueue } from './deadline-queue.ts';
+import { DeadlineQueue } from './deadline-queue.ts';
 import { compareLeaseIds, type Lease } from './lease-codec.ts';
-import { LeaseMap } from './lease-map.ts';
-import { type Budget, costs, type Sliced } from './slices.ts';
-import { SortTable } from './sort-table.ts';
+import { type RankedLease, visitByRank } from './lease-list.ts';
+import { LeaseTable } from './lease-table.ts';
+import type { Budget, Sliced } from './slices.ts';
 import type { LeaseId } from './types.ts';
 
 /** After a promotion, at most this many leases expire per second, so that revocations can keep up. */
@@ -22,15 +22,12 @@ export interface LeaseSource {
   eachLease(): Iterable<Lease>;
 }
 
-/** A lease, whose deadline is its expiry. */
-interface TrackedLease extends Deadline {
-  readonly id: LeaseId;
-  readonly ttlSeconds: number;
-  /** The next checkpoint. Only a lease whose TTL exceeds the checkpoint interval has one. */
-  readonly checkpoint: Deadline | undefined;
-  /** Whether a checkpoint has recorded less than the full TTL. */
-  shortened: boolean;
-}
+/** The columns of a tracked lease. `shortened` is 1 if a checkpoint has recorded less than the full TTL. */
+const column = { ttlSeconds: 0, shortened: 1 } as const;
+const expiryColumns = { millis: 2, position: 3 };
+/** Only a lease whose TTL exceeds the checkpoint interval is in the queue of checkpoints. */
+const checkpointColumns = { millis: 4, position: 5 };
+const columnCount = 6;
 
 interface Takeover {
   readonly source: LeaseSource;
@@ -47,9 +44,9 @@ interface Takeover {
  * `nowMillis` must come from the same monotonic clock in all calls.
  */
 export class LeaseExpiry {
-  #leases = new LeaseMap<TrackedLease>();
-  #expiries = new DeadlineQueue<TrackedLease>();
-  #checkpoints = new DeadlineQueue<Deadline>();
+  #leases = new LeaseTable(columnCount);
+  #expiries = new DeadlineQueue(this.#leases, expiryColumns);
+  #checkpoints = new DeadlineQueue(this.#leases, checkpointColumns);
   /** Set until `promote` has reached every lease. */
   #takeover: Takeover | undefined;
 
@@ -68,35 +65,27 @@ export class LeaseExpiry {
   *promote(source: LeaseSource, nowMillis: number, extendMillis: number, budget: Budget): Sliced<void> {
     this.demote();
     const takeover = (this.#takeover = { source, startMillis: nowMillis, extendMillis });
-    const ids: LeaseId[] = [];
-    const table = new SortTable(1);
-    for (const lease of source.eachLease()) {
-      table.add(0, 0, inheritedExpiry(lease, takeover));
-      ids.push(lease.id);
-      budget.spend(costs.lease);
-      if (budget.isSpent) yield;
+    function* ranked(): Generator<RankedLease, void> {
+      for (const lease of source.eachLease()) yield { id: lease.id, rank: inheritedExpiry(lease, takeover) };
     }
     /** The last `expiriesPerSecondMax` expiries, as a ring. */
     const recent: number[] = [];
     let count = 0;
-    for (const row of yield* table.sort(budget)) {
-      if (budget.isSpent) yield;
-      budget.spend(costs.lease);
-      const id = ids[row]!;
-      const lease = this.#leases.has(id) ? undefined : source.lease(id);
-      if (lease === undefined) continue;
+    yield* visitByRank(ranked(), budget, (id) => {
+      const lease = this.#leases.find(id) === undefined ? source.lease(id) : undefined;
+      if (lease === undefined) return;
       const slot = count++ % expiriesPerSecondMax;
       recent[slot] = Math.max(inheritedExpiry(lease, takeover), (recent[slot] ?? -Infinity) + 1000);
       this.#start(lease, nowMillis, recent[slot]);
-    }
+    });
     this.#takeover = undefined;
   }
 
   /** Stops tracking all leases, after leadership is lost. */
   demote(): void {
-    this.#leases = new LeaseMap();
-    this.#expiries = new DeadlineQueue();
-    this.#checkpoints = new DeadlineQueue();
+    this.#leases = new LeaseTable(columnCount);
+    this.#expiries = new DeadlineQueue(this.#leases, expiryColumns);
+    this.#checkpoints = new DeadlineQueue(this.#leases, checkpointColumns);
     this.#takeover = undefined;
   }
 
@@ -110,16 +99,16 @@ export class LeaseExpiry {
    * it, the next leader would use an earlier, shorter checkpoint and expire the lease too soon.
    */
   takeShortened(id: LeaseId): boolean {
-    const lease = this.#find(id);
-    if (lease === undefined || !lease.shortened) return false;
-    lease.shortened = false;
+    const row = this.#find(id);
+    if (row === undefined || this.#leases.get(row, column.shortened) === 0) return false;
+    this.#leases.set(row, column.shortened, 0);
     return true;
   }
 
   /** Restores the flag that `takeShortened` cleared, because the checkpoint of 0 may have failed. */
   restoreShortened(id: LeaseId): void {
-    const lease = this.#leases.get(id);
-    if (lease !== undefined) lease.shortened = true;
+    const row = this.#leases.find(id);
+    if (row !== undefined) this.#leases.set(row, column.shortened, 1);
   }
 
   /**
@@ -127,10 +116,11 @@ export class LeaseExpiry {
    * expired.
    */
   renew(id: LeaseId, nowMillis: number): number | undefined {
-    const lease = this.#find(id);
-    if (lease === undefined || lease.atMillis <= nowMillis) return undefined;
-    this.#expiries.move(lease, Math.max(lease.atMillis, nowMillis + lease.ttlSeconds * 1000));
-    return lease.ttlSeconds;
+    const row = this.#find(id);
+    if (row === undefined || this.#expiries.millisOf(row) <= nowMillis) return undefined;
+    const ttlSeconds = this.#leases.get(row, column.ttlSeconds);
+    this.#expiries.set(row, Math.max(this.#expiries.millisOf(row), nowMillis + ttlSeconds * 1000));
+    return ttlSeconds;
   }
 
   /**
@@ -144,24 +134,24 @@ export class LeaseExpiry {
   ): { readonly id: LeaseId; readonly remainingTtlSeconds: number }[] {
     const candidates = early
       ? this.#expiries.due(Infinity, checkpointsMax)
-      : this.#checkpoints.due(nowMillis, checkpointsMax).map(({ id }) => this.#leases.get(id as LeaseId)!);
+      : this.#checkpoints.due(nowMillis, checkpointsMax);
     const due: { readonly id: LeaseId; readonly remainingTtlSeconds: number }[] = [];
-    for (const lease of candidates) {
-      const { id, atMillis, checkpoint } = lease;
-      if (atMillis <= nowMillis) continue;
-      if (checkpoint !== undefined) this.#checkpoints.move(checkpoint, nowMillis + checkpointIntervalMillis);
-      lease.shortened = true;
-      due.push({ id, remainingTtlSeconds: Math.ceil((atMillis - nowMillis) / 1000) });
+    for (const row of candidates) {
+      const leftMillis = this.#expiries.millisOf(row) - nowMillis;
+      if (leftMillis <= 0) continue;
+      this.#scheduleCheckpoint(row, nowMillis);
+      this.#leases.set(row, column.shortened, 1);
+      due.push({ id: this.#leases.idOf(row), remainingTtlSeconds: Math.ceil(leftMillis / 1000) });
     }
     return due;
   }
 
   revoked(id: LeaseId): void {
-    const lease = this.#leases.get(id);
-    if (lease === undefined) return;
-    this.#leases.delete(id);
-    this.#expiries.remove(lease);
-    if (lease.checkpoint !== undefined) this.#checkpoints.remove(lease.checkpoint);
+    const row = this.#leases.find(id);
+    if (row === undefined) return;
+    this.#expiries.remove(row);
+    this.#checkpoints.remove(row);
+    this.#leases.remove(row);
   }
 
   /**
@@ -171,7 +161,7 @@ export class LeaseExpiry {
   expired(nowMillis: number, max: number): LeaseId[] {
     return this.#expiries
       .due(nowMillis, max)
-      .map(({ id }) => id)
+      .map((row) => this.#leases.idOf(row))
       .toSorted(compareLeaseIds);
   }
 
@@ -182,37 +172,39 @@ export class LeaseExpiry {
 
   /** Returns the remaining TTL, 0 if the lease has expired, or undefined if it is unknown. */
   remainingMillis(id: LeaseId, nowMillis: number): number | undefined {
-    const lease = this.#find(id);
-    return lease && Math.max(0, lease.atMillis - nowMillis);
+    const row = this.#find(id);
+    return row === undefined ? undefined : Math.max(0, this.#expiries.millisOf(row) - nowMillis);
   }
 
   /** Returns the time of a lease's expiry, or undefined if it is unknown. It does not start tracking the lease. */
   expiryMillis(id: LeaseId): number | undefined {
-    const tracked = this.#leases.get(id);
-    if (tracked !== undefined || this.#takeover === undefined) return tracked?.atMillis;
-    const lease = this.#takeover.source.lease(id);
-    return lease && inheritedExpiry(lease, this.#takeover);
+    const row = this.#leases.find(id);
+    if (row !== undefined) return this.#expiries.millisOf(row);
+    const lease = this.#takeover?.source.lease(id);
+    return lease && inheritedExpiry(lease, this.#takeover!);
   }
 
-  /** Returns a lease, after tracking it if `promote` has not reached it yet. */
-  #find(id: LeaseId): TrackedLease | undefined {
-    const tracked = this.#leases.get(id);
+  /** Returns the row of a lease, after tracking it if `promote` has not reached it yet. */
+  #find(id: LeaseId): number | undefined {
+    const row = this.#leases.find(id);
     const takeover = this.#takeover;
-    if (tracked !== undefined || takeover === undefined) return tracked;
+    if (row !== undefined || takeover === undefined) return row;
     const lease = takeover.source.lease(id);
     return lease && this.#start(lease, takeover.startMillis, inheritedExpiry(lease, takeover));
   }
 
-  #start({ id, ttlSeconds, remainingTtlSeconds }: Lease, nowMillis: number, atMillis: number): TrackedLease {
-    const checkpoint =
-      ttlSeconds * 1000 > checkpointIntervalMillis
-        ? { id, atMillis: nowMillis + checkpointIntervalMillis, position: -1 }
-        : undefined;
-    const lease = { id, atMillis, position: -1, ttlSeconds, checkpoint, shortened: remainingTtlSeconds > 0 };
-    this.#leases.set(id, lease);
-    this.#expiries.add(lease);
-    if (checkpoint !== undefined) this.#checkpoints.add(checkpoint);
-    return lease;
+  #start({ id, ttlSeconds, remainingTtlSeconds }: Lease, nowMillis: number, expiryMillis: number): number {
+    const row = this.#leases.add(id);
+    this.#leases.set(row, column.ttlSeconds, ttlSeconds);
+    this.#leases.set(row, column.shortened, remainingTtlSeconds > 0 ? 1 : 0);
+    this.#expiries.set(row, expiryMillis);
+    this.#scheduleCheckpoint(row, nowMillis);
+    return row;
+  }
+
+  #scheduleCheckpoint(row: number, nowMillis: number): void {
+    if (this.#leases.get(row, column.ttlSeconds) * 1000 > checkpointIntervalMillis)
+      this.#checkpoints.set(row, nowMillis + checkpointIntervalMillis);
   }
 }
 

@@ -20,11 +20,30 @@ export function* visitLeases(
   budget: Budget,
   visit: (id: LeaseId) => void,
 ): Sliced<void> {
+  function* ranked(): Generator<RankedLease, void> {
+    for (const [name] of view.values(leasePrefix)) {
+      const id = decodeLeaseId(name);
+      // Names of equal length are in the order of their IDs, and the sort is stable.
+      yield { id, rank: expiryOf(id) ?? untrackedRank + name.length };
+    }
+  }
+  yield* visitByRank(ranked(), budget, visit);
+}
+
+export interface RankedLease {
+  readonly id: LeaseId;
+  readonly rank: number;
+}
+
+/** Reads all of `leases`, and then visits them by ascending rank. Ties keep their order. */
+export function* visitByRank(
+  leases: Iterable<RankedLease>,
+  budget: Budget,
+  visit: (id: LeaseId) => void,
+): Sliced<void> {
   const table = new SortTable(1);
-  for (const [name] of view.values(leasePrefix)) {
-    const id = decodeLeaseId(name);
-    // Names of equal length are in the order of their IDs, and the sort is stable.
-    table.add(Number(id >> 32n), Number(id & 0xffff_ffffn), expiryOf(id) ?? untrackedRank + name.length);
+  for (const { id, rank } of leases) {
+    table.add(Number(id >> 32n), Number(id & 0xffff_ffffn), rank);
     budget.spend(costs.lease);
     if (budget.isSpent) yield;
   }

@@ -3,7 +3,7 @@ import { err, ok, type Result } from '../base/result.ts';
 import type { Backend } from './backend.ts';
 import { LeaseKeyTree } from './index/lease-key-tree.ts';
 import { decodeLease, encodeLease, type Lease, leaseName, leasePrefix } from './lease-codec.ts';
-import { LeaseMap } from './lease-map.ts';
+import { LeaseTable } from './lease-table.ts';
 import { type Budget, costs, type Sliced } from './slices.ts';
 import { type Key, type LeaseId, type MvccError, noLease } from './types.ts';
 
@@ -19,23 +19,16 @@ export const leaseTtlSecondsMax = 9_000_000_000;
 const leaseBytes = 1024;
 const attachedKeyOverheadBytes = 24;
 
-interface LeaseWithKeys {
-  readonly id: LeaseId;
-  readonly ttlSeconds: number;
-  remainingTtlSeconds: number;
-  /** Identifies the lease in the tree of attached keys. It is local to this process. */
-  readonly serial: number;
-  keyCount: number;
-}
+/** The columns of a lease's row. The row's number identifies the lease in the tree of attached keys. */
+const column = { ttlSeconds: 0, remainingTtlSeconds: 1, keyCount: 2 } as const;
 
 /**
  * The replicated half of etcd's lessor: the leases, which are stored in the backend, and their attached keys.
  */
 export class Lessor {
   readonly #backend: Backend;
-  readonly #leases = new LeaseMap<LeaseWithKeys>();
+  readonly #leases = new LeaseTable(Object.keys(column).length);
   readonly #keys = new LeaseKeyTree();
-  #nextSerial = 0;
   #keyBytes = 0;
 
   /** Loads the leases from `backend`, which must not change meanwhile. The caller then attaches their keys. */
@@ -66,84 +59,94 @@ export class Lessor {
   /** The total number of keys attached to leases. */
   get keyCount(): number {
     let count = 0;
-    for (const { keyCount } of this.#leases.values()) count += keyCount;
+    for (const row of this.#leases.rows()) count += this.#leases.get(row, column.keyCount);
     return count;
   }
 
   has(id: LeaseId): boolean {
-    return this.#leases.has(id);
+    return this.#leases.find(id) !== undefined;
   }
 
   get(id: LeaseId): Lease | undefined {
-    const lease = this.#leases.get(id);
-    return lease && withoutKeys(lease);
+    const row = this.#leases.find(id);
+    return row === undefined ? undefined : this.#leaseAt(row);
   }
 
   /** Reports whether `key` is attached to the lease. */
   holds(id: LeaseId, key: Key): boolean {
-    const lease = this.#leases.get(id);
-    return lease !== undefined && this.#keys.has(lease.serial, key);
+    const row = this.#leases.find(id);
+    return row !== undefined && this.#keys.has(row, key);
   }
 
   grant(id: LeaseId, ttlSeconds: number): Result<Lease, MvccError> {
     assert(id !== noLease, 'lease ID must be chosen before the grant is proposed');
     if (ttlSeconds > leaseTtlSecondsMax) return err({ code: 'lease-ttl-too-large' });
-    if (this.#leases.has(id)) return err({ code: 'lease-exists' });
-    const lease = this.#add({ id, ttlSeconds, remainingTtlSeconds: 0 });
+    if (this.has(id)) return err({ code: 'lease-exists' });
+    const lease = { id, ttlSeconds, remainingTtlSeconds: 0 };
+    this.#add(lease);
     this.#save(lease);
-    return ok(withoutKeys(lease));
+    return ok(lease);
   }
 
   checkpoint(id: LeaseId, remainingTtlSeconds: number): void {
-    const lease = this.#leases.get(id);
-    if (lease === undefined) return;
-    lease.remainingTtlSeconds = remainingTtlSeconds;
-    this.#save(lease);
+    const row = this.#leases.find(id);
+    if (row === undefined) return;
+    this.#leases.set(row, column.remainingTtlSeconds, remainingTtlSeconds);
+    this.#save(this.#leaseAt(row));
   }
 
   /** Deletes a lease. Its keys must already have been deleted. */
   drop(id: LeaseId): void {
-    assert(must(this.#leases.get(id)).keyCount === 0, 'lease must have no keys when it is dropped');
-    this.#leases.delete(id);
+    const row = must(this.#leases.find(id));
+    assert(this.#leases.get(row, column.keyCount) === 0, 'lease must have no keys when it is dropped');
+    this.#leases.remove(row);
     this.#backend.setValue(leaseName(id), undefined);
   }
 
   attach(id: LeaseId, key: Key): void {
-    const lease = must(this.#leases.get(id), 'lease must exist before a key is attached');
-    assert(this.#keys.add(lease.serial, key), 'key to attach must not be attached');
-    lease.keyCount++;
-    this.#keyBytes += attachedKeyOverheadBytes + key.length;
+    const row = must(this.#leases.find(id), 'lease must exist before a key is attached');
+    assert(this.#keys.add(row, key), 'key to attach must not be attached');
+    this.#countKey(row, key, 1);
   }
 
   detach(id: LeaseId, key: Key): void {
-    const lease = must(this.#leases.get(id), 'lease must outlive its keys');
-    assert(this.#keys.delete(lease.serial, key), 'key to detach must be attached');
-    lease.keyCount--;
-    this.#keyBytes -= attachedKeyOverheadBytes + key.length;
+    const row = must(this.#leases.find(id), 'lease must outlive its keys');
+    assert(this.#keys.delete(row, key), 'key to detach must be attached');
+    this.#countKey(row, key, -1);
   }
 
   /** Iterates over the leases in no particular order. They may be granted and revoked meanwhile. */
   *leases(): Generator<Lease, void> {
-    for (const lease of this.#leases.values()) yield withoutKeys(lease);
+    for (const row of this.#leases.rows()) yield this.#leaseAt(row);
   }
 
   /** Returns at most `limit` of the lease's keys in order, none before `from`. Undefined if there is no such lease. */
   keys(id: LeaseId, from: Key = '', limit = Infinity): Key[] | undefined {
-    const lease = this.#leases.get(id);
-    return lease && this.#keys.list(lease.serial, from, Math.min(limit, lease.keyCount));
+    const row = this.#leases.find(id);
+    if (row === undefined) return undefined;
+    return this.#keys.list(row, from, Math.min(limit, this.#leases.get(row, column.keyCount)));
   }
 
-  #add({ id, ttlSeconds, remainingTtlSeconds }: Lease): LeaseWithKeys {
-    const lease = { id, ttlSeconds, remainingTtlSeconds, serial: this.#nextSerial++, keyCount: 0 };
-    this.#leases.set(id, lease);
-    return lease;
+  #add({ id, ttlSeconds, remainingTtlSeconds }: Lease): void {
+    const row = this.#leases.add(id);
+    this.#leases.set(row, column.ttlSeconds, ttlSeconds);
+    this.#leases.set(row, column.remainingTtlSeconds, remainingTtlSeconds);
+  }
+
+  #leaseAt(row: number): Lease {
+    return {
+      id: this.#leases.idOf(row),
+      ttlSeconds: this.#leases.get(row, column.ttlSeconds),
+      remainingTtlSeconds: this.#leases.get(row, column.remainingTtlSeconds),
+    };
+  }
+
+  #countKey(row: number, key: Key, sign: 1 | -1): void {
+    this.#leases.set(row, column.keyCount, this.#leases.get(row, column.keyCount) + sign);
+    this.#keyBytes += sign * (attachedKeyOverheadBytes + key.length);
   }
 
   #save(lease: Lease): void {
     this.#backend.setValue(leaseName(lease.id), encodeLease(lease));
   }
-}
-
-function withoutKeys({ id, ttlSeconds, remainingTtlSeconds }: LeaseWithKeys): Lease {
-  return { id, ttlSeconds, remainingTtlSeconds };
 }

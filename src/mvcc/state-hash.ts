@@ -42,7 +42,7 @@ export function digestOf(record: Uint8Array): number {
 }
 
 /** MurmurHash3's finaliser. */
-function mix(lane: number): number {
+export function mix(lane: number): number {
   let h = lane;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);
   h = Math.imul(h ^ (h >>> 13), 0xc2b2ae35);

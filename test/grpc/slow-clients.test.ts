@@ -28,6 +28,14 @@ function serve(respond: () => Uint8Array) {
   const kept: ServerCall[] = [];
   const methods = new Map<string, GrpcMethod>([
     ['/t.T/Keep', { handle: (_, call) => void kept.push(call) }],
+    [
+      '/t.T/Many',
+      {
+        handle(_, call) {
+          for (let i = 0; i < 10_000; i++) call.send(respond());
+        },
+      },
+    ],
     ['/t.T/Read', { handle: (_, call) => call.whenSendable!(() => call.reply(respond())) }],
   ]);
   const server = new GrpcServer(platform, { methods, unread });
@@ -144,6 +152,22 @@ it('a large response to a fast client is written in several iterations of the ev
     written.push(client.wire.bytes);
   }
   expect(written.map((bytes) => Math.floor(bytes / mebibyte))).toEqual([4, 8, 10]);
+});
+
+it('a long queue of tiny messages is written in several iterations of the event loop', () => {
+  const server = serve(() => new Uint8Array(0));
+  const client = server.connect();
+  client.send(headers(1, '/t.T/Many'), data(1, message('')));
+  const before = client.wire.bytes;
+  // Each message takes a frame header and a prefix.
+  const written = (): number => Math.round((client.wire.bytes - before) / 14_000);
+  client.allow(1, mebibyte);
+  const thousands = [written()];
+  for (let i = 0; i < 2; i++) {
+    server.tick(0);
+    thousands.push(written());
+  }
+  expect(thousands).toEqual([4, 8, 10]);
 });
 
 it('a burst of requests is read in several iterations of the event loop', () => {
