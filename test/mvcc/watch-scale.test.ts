@@ -190,10 +190,9 @@ describe('catching up', () => {
     let events = 0;
     const sink = { events: (batch: readonly StoreEvent[]) => void (events += batch.length), compacted() {} };
     for (let i = 0; i < 2501; i++) counted.store.watch(everything, sink);
-    counted.fill(1, 1);
-    counted.store.syncWatchers(1000);
     counted.fill(400, 1);
-    counted.store.syncWatchers(10_000);
+    // The first step completes the delivery of the first revision.
+    for (let i = 0; i < 2; i++) counted.store.syncWatchers(10_000);
     expect(events).toBeGreaterThan(10 * 2500);
     expect(events).toBeLessThan(260_000);
   });
