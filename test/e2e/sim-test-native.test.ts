@@ -40,6 +40,7 @@ const create = async (resource, name) =>
 send('GET', '/apis/example.com/v1/widgets?watch=true').then(async (input) => {
   for await (const line of require('readline').createInterface({ input })) {
     const { name } = JSON.parse(line).object.metadata;
+    console.log('reconciling', name);
     if ((await create('configmaps', name)) === 201) await create('secrets', name);
   }
 });
@@ -66,6 +67,7 @@ describe('drydock sim test with an executable', { timeout: 180_000 }, () => {
     expect(JSON.parse(stdout).findings).toMatchObject([
       { type: 'missing', message: 'Secret default/w is missing' },
     ]);
+    expect(stderr).toMatch(/^--- the controller is killed\n(.*\n)*reconciling w\n/m);
     expect(readdirSync(temporary)).toEqual([]);
   });
 });

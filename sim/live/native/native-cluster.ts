@@ -28,13 +28,16 @@ export class NativeCluster implements TestCluster {
   readonly api: ApiClient;
   readonly #controlPlane: TestControlPlane;
   readonly #workspace: Workspace;
+  readonly #onLog: ((line: string) => void) | undefined;
   readonly #failed = deferred<never>();
   #listener: Listener | undefined;
   #launch: Launch | undefined;
   #webhooks: ControllerWebhooks | undefined;
   #attached: { observer: RunObserver; feed: ObjectFeed; controller: SupervisedProcess } | undefined;
 
-  constructor(controlPlane: TestControlPlane, workspace: Workspace) {
+  /** `onLog` receives the controller's output, and a line for each of its exits. */
+  constructor(controlPlane: TestControlPlane, workspace: Workspace, onLog?: (line: string) => void) {
+    this.#onLog = onLog;
     this.clock = controlPlane.platform.clock;
     this.api = controlPlane.client;
     this.#controlPlane = controlPlane;
@@ -63,7 +66,16 @@ export class NativeCluster implements TestCluster {
 
   attach(observer: RunObserver): void {
     const feed = new ObjectFeed(this.#controlPlane.store, observer);
-    const controller = new SupervisedProcess(must(this.#launch), this.#workspace, observer);
+    const controller = new SupervisedProcess(must(this.#launch), this.#workspace, {
+      logged: (line) => {
+        this.#onLog?.(line);
+        observer.logged(line);
+      },
+      exited: (code) => {
+        this.#onLog?.(`--- the controller exited with code ${code}`);
+        observer.exited(code);
+      },
+    });
     controller.ended.catch((error: unknown) => this.#failed.reject(error));
     this.#attached = { observer, feed, controller };
   }
@@ -90,6 +102,7 @@ export class NativeCluster implements TestCluster {
   }
 
   killController(): void {
+    this.#onLog?.('--- the controller is killed');
     must(this.#attached).controller.kill();
   }
 

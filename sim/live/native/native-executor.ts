@@ -14,7 +14,7 @@ import { Workspace } from './workspace.ts';
 export interface RunDriver {
   /** Installs the test's objects, apart from the controller's own workload. */
   install(cluster: TestCluster): Promise<void>;
-  run(request: RunRequest, cluster: TestCluster, onLog?: (line: string) => void): Promise<RunRecord>;
+  run(request: RunRequest, cluster: TestCluster): Promise<RunRecord>;
 }
 
 /**
@@ -62,11 +62,11 @@ async function performRun(
       nodes: { count: request.nodes, behaviours: test.behaviours, seed: request.plan.seed },
       disabledAdmission: [],
     });
-    const cluster = new NativeCluster(controlPlane, workspace);
+    const cluster = new NativeCluster(controlPlane, workspace, onLog);
     try {
       await driver.install(cluster);
       await cluster.prepare(test, command);
-      return await Promise.race([driver.run(request, cluster, onLog), cluster.failed]);
+      return await Promise.race([driver.run(request, cluster), cluster.failed]);
     } finally {
       await cluster.stop();
       await controlPlane.stop();
