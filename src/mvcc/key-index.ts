@@ -139,9 +139,8 @@ export class KeyIndex {
   }
 
   get(key: Key): KeyHistory | undefined {
-    const leaf = this.#tree.leafOf(sought.setText(key));
-    const row = leaf.keys.search(sought);
-    return row < 0 ? undefined : new KeyHistory(leaf, row, key);
+    const leaf = this.#tree.find(sought.setText(key));
+    return leaf && new KeyHistory(leaf, this.#tree.openedAt, key);
   }
 
   /** Returns the history of `key`, creating it if necessary. The caller then adds a change to it. */

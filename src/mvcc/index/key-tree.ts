@@ -81,7 +81,7 @@ const bound = new KeyBuffer();
  */
 export class KeyTree<R extends Rows<R>> {
   #root: Node<R>;
-  /** The position of the key that `open` last found or added, in the leaf that it returned. */
+  /** The position of the key that `find` or `open` last found or added, in the leaf that it returned. */
   openedAt = 0;
   /** Whether `open` added that key. */
   isNew = false;
@@ -92,6 +92,8 @@ export class KeyTree<R extends Rows<R>> {
   #recent: Leaf<R> | undefined;
   #fence: PackedKeys | undefined;
   #fenceAt = 0;
+  /** The leaf in which a key was last found, unless that leaf has left the tree. Lookups try it first. */
+  #found: Leaf<R> | undefined;
 
   constructor(emptyRows: R) {
     this.#root = new Leaf(new PackedKeys(), emptyRows);
@@ -102,10 +104,24 @@ export class KeyTree<R extends Rows<R>> {
   }
 
   /** Returns the leaf that has `key`, or would have it. */
-  leafOf(key: KeyBuffer): Leaf<R> {
+  #leafOf(key: KeyBuffer): Leaf<R> {
     let node = this.#root;
     while (node instanceof Branch) node = node.children[node.childIndexOf(key)]!;
     return node;
+  }
+
+  /** Returns the leaf that has `key`, if there is one. */
+  find(key: KeyBuffer): Leaf<R> | undefined {
+    if (this.#isInFound(key)) return this.#found;
+    const leaf = this.#leafOf(key);
+    this.openedAt = leaf.keys.search(key);
+    return this.openedAt < 0 ? undefined : (this.#found = leaf);
+  }
+
+  #isInFound(key: KeyBuffer): boolean {
+    if (this.#found === undefined) return false;
+    this.openedAt = this.#found.keys.search(key);
+    return this.openedAt >= 0;
   }
 
   /** Returns the leaf that has `key`, after adding the key with an empty row if necessary. */
@@ -113,6 +129,8 @@ export class KeyTree<R extends Rows<R>> {
     const recent = this.#recent;
     if (recent !== undefined && this.#continues(recent, key))
       return this.#insert(recent, recent.nextInsertion, key);
+    this.isNew = false;
+    if (this.#isInFound(key)) return this.#found!;
     let node = this.#root;
     this.#fence = undefined;
     while (node instanceof Branch) {
@@ -127,7 +145,7 @@ export class KeyTree<R extends Rows<R>> {
     const at = node.keys.search(key);
     if (at < 0) return this.#insert(node, ~at, key);
     this.openedAt = at;
-    this.isNew = false;
+    this.#found = node;
     return node;
   }
 
@@ -195,7 +213,7 @@ export class KeyTree<R extends Rows<R>> {
 
   /** Iterates over the leaves that have keys in [from, end). It may skip those that have no live row. */
   leaves(from: Key, end: Key, which: 'all' | 'live'): LeafWalk<R> {
-    const leaf = this.leafOf(bound.setText(from));
+    const leaf = this.#leafOf(bound.setText(from));
     return new LeafWalk(leaf, lowerBound(leaf, bound), end, which === 'live');
   }
 
@@ -254,6 +272,7 @@ export class KeyTree<R extends Rows<R>> {
   /** Removes a node from its parent. Its left sibling, or else its right one, takes over its key range. */
   #detach(node: Node<R>): void {
     this.#recent = undefined;
+    this.#found = undefined;
     const parent = node.parent!;
     const { separators, children } = parent;
     if (children.length === 1) {

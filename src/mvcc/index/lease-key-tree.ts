@@ -32,7 +32,7 @@ export class LeaseKeyTree {
   readonly #tree = new KeyTree(new NoRows());
 
   has(serial: number, key: Key): boolean {
-    return this.#tree.leafOf(seek(serial, key)).keys.search(sought) >= 0;
+    return this.#tree.find(seek(serial, key)) !== undefined;
   }
 
   /** Adds a key. Returns false if the lease already has it. */
@@ -43,10 +43,9 @@ export class LeaseKeyTree {
 
   /** Removes a key. Returns false if the lease does not have it. */
   delete(serial: number, key: Key): boolean {
-    const leaf = this.#tree.leafOf(seek(serial, key));
-    const at = leaf.keys.search(sought);
-    if (at >= 0) this.#tree.remove(leaf, at);
-    return at >= 0;
+    const leaf = this.#tree.find(seek(serial, key));
+    if (leaf !== undefined) this.#tree.remove(leaf, this.#tree.openedAt);
+    return leaf !== undefined;
   }
 
   /** Returns the first `max` keys of a lease that are not less than `from`. */
