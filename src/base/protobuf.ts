@@ -325,24 +325,20 @@ function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
   return true;
 }
 
+const partLengthMax = 128;
+/** Reused arguments of `String.fromCharCode`, by their number. */
+const codesByLength = Array.from<number[] | undefined>({ length: partLengthMax + 1 });
+
 /** Returns a string with one code unit per byte of `bytes[start, end)`. */
 export function byteStringOf(bytes: Uint8Array, start = 0, end = bytes.length): string {
-  // Keys are usually short, and passing several arguments to `fromCharCode` saves most concatenations.
+  // A key is usually one part. V8 would have to flatten a concatenation before it reads the characters.
   let text = '';
-  let at = start;
-  for (; at + 8 <= end; at += 8) {
-    text += String.fromCharCode(
-      bytes[at]!,
-      bytes[at + 1]!,
-      bytes[at + 2]!,
-      bytes[at + 3]!,
-      bytes[at + 4]!,
-      bytes[at + 5]!,
-      bytes[at + 6]!,
-      bytes[at + 7]!,
-    );
+  for (let at = start; at < end; at += partLengthMax) {
+    const length = Math.min(end - at, partLengthMax);
+    const codes = (codesByLength[length] ??= Array.from({ length }, () => 0));
+    for (let i = 0; i < length; i++) codes[i] = bytes[at + i]!;
+    text += String.fromCharCode.apply(null, codes);
   }
-  for (; at < end; at++) text += String.fromCharCode(bytes[at]!);
   return text;
 }
 
