@@ -37,6 +37,7 @@ import { Http2Stream, type StreamOwner } from './http2-stream.ts';
 import type { Message } from './message.ts';
 import { Output } from './output.ts';
 import type { UnreadResponses } from './unread-responses.ts';
+import { renewedMap } from '../base/renewed-map.ts';
 import { TokenBucket } from '../base/token-bucket.ts';
 
 /**
@@ -102,7 +103,7 @@ export interface Http2Events {
 export class Http2Connection implements StreamEvents {
   readonly transport: ByteStream;
   /** Streams that are open or half closed. */
-  readonly streams = new Map<number, Http2Stream>();
+  streams = new Map<number, Http2Stream>();
   /** Set when we send DATA or HEADERS. A ping that follows them is not a strike. */
   sentSincePing = false;
   /** Counts received chunks, so that keepalive can detect whether the peer is alive. */
@@ -212,6 +213,7 @@ export class Http2Connection implements StreamEvents {
     if (this.#ended) return;
     this.#isReceiving = true;
     this.receivedCount++;
+    this.streams = renewedMap(this.streams, this.receivedCount);
     try {
       this.#receive(bytes);
     } catch (error) {

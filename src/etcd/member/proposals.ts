@@ -1,3 +1,4 @@
+import { renewedMap } from '../../base/renewed-map.ts';
 import type { Result } from '../../base/result.ts';
 import { decodedKvs, type KvFormat } from '../../mvcc/kv-format.ts';
 import type { KvList } from '../../mvcc/types.ts';
@@ -37,7 +38,8 @@ const sweepMillis = 250;
  */
 export class Proposals {
   /** Pending proposals by sequence. Insertion order is also deadline order. */
-  readonly #pending = new Map<number, Pending>();
+  #pending = new Map<number, Pending>();
+  #flushCount = 0;
   /** Proposals that Raft has not yet accepted, oldest first. */
   #waiting: Pending[] = [];
   readonly #clock: Clock;
@@ -90,6 +92,7 @@ export class Proposals {
 
   /** Passes waiting proposals to `propose` until it drops one, and records `term` on those accepted. */
   flush(term: Term, propose: (bytes: Uint8Array) => 'accepted' | 'dropped'): void {
+    this.#pending = renewedMap(this.#pending, ++this.#flushCount);
     const waiting = this.#waiting;
     let passed = 0;
     while (passed < waiting.length) {
