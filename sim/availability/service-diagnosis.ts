@@ -117,11 +117,12 @@ export class ServiceDiagnosis implements OutageExplainer {
     const groups = precedence.flatMap((type): Group[] => {
       const pods = recent.filter((_, i) => failures[i]?.type === type).map(({ pod }) => pod);
       const failure = failures.find((one) => one?.type === type);
+      if (failure === undefined) return [];
       const subject =
         type === 'no-readiness-probe'
           ? `${pods.length === 1 ? 'a new pod' : 'new pods'} of ${namesText(pods.map((pod) => this.#workloadName(pod)))}`
           : this.#subjectOf(pods, pods.length === replaced);
-      return failure === undefined ? [] : [{ failure, pods, subject }];
+      return [{ failure, pods, subject }];
     });
     const explanations = groups.map((group) => this.#explain(group));
     const main = explanations[0] ?? { reason: 'unknown', cause: request.error };

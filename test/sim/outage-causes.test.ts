@@ -45,6 +45,7 @@ const services = [
   ...Object.keys(workloads).map((name) => service(name)),
   service('headless', { clusterIP: 'None', selector: { app: 'wide' } }),
   service('published', { publishNotReadyAddresses: true, selector: { app: 'wide' } }),
+  service('switched', { selector: { app: 'steady' } }),
   service('typo'),
   service('external', { type: 'ExternalName', externalName: 'example.com', selector: undefined }),
 ];
@@ -62,6 +63,7 @@ const scenario = {
   behaviours: [
     { image: 'front', 'depends-on': [{ service: 'db' }] },
     { image: 'crashing', start: '1s', exit: { at: '9s', code: 3 } },
+    { image: 'green', start: '3s' },
     { image: '*', start: '1s' },
   ],
   workload: {
@@ -75,6 +77,8 @@ const scenario = {
       at: '8s',
       rollout: { restart: { deployment: name } },
     })),
+    { at: '9s', apply: workload('green', workloads['unprobed']) },
+    { at: '10s', patch: { service: 'switched', merge: { spec: { selector: { app: 'green' } } } } },
     { at: '13s', drain: 'agent-4' },
     { at: '16s', crash: { zone: 'a' } },
   ],
@@ -111,6 +115,7 @@ describe('the service workload', () => {
     ],
     ['recreate', /^strategy Recreate stopped both replicas of recreate/],
     ['unprobed', /^a new pod of unprobed received traffic before it was ready: no readiness probe/],
+    ['switched', /^a new pod of green received traffic before it was ready/],
     ['crashing', /^a container of the only replica of crashing exited/],
     ['front', /^front depends on db, which was down$/],
   ])('explains the outage of %s', (name, cause) => {
