@@ -37,7 +37,7 @@ function search(
   directory: string,
   flags: readonly string[],
 ): { readonly report: SearchReport; readonly cpuSeconds: number } {
-  // The first build takes minutes, and is no part of the search.
+  // The first build takes minutes, and is not part of the search.
   buildGoPackage(realpathSync(join(directory, 'cmd/manager')));
   const words = [process.execPath, scriptPath('drydock'), ...testArguments, '--json', ...flags];
   const { stdout, output } = spawnSync('sh', ['-c', '"$@"; times >&3', 'sh', ...words], {
