@@ -330,7 +330,7 @@ class WatchStream implements CallEvents {
     this.#dropAll(this.#watches.entries());
   }
 
-  /** Drops the watches in batches, so that even queueing them is no work per watch. */
+  /** Drops the watches in batches, so that the queue of tasks does not get an entry for each. */
   #dropAll(rest: Iterator<[WatchId, StreamWatch]>): void {
     const count = Math.min(this.#watches.size, costPerIterationMax);
     if (count === 0) return;
