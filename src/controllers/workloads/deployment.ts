@@ -345,8 +345,8 @@ class DeploymentReconciler {
       this.#queue.addAfter(key, Math.max(1000, deadline + 1000 - this.#context.platform.clock.wallMillis()));
     }
     await writeStatus(this.#deployments, deployment, (current) => {
-      // Conditions carry over from the previous status, so a stale copy must not restore older ones. The event
-      // of the newer status requeues the Deployment.
+      // Conditions carry over from the previous status, so a stale copy must not restore older ones. The
+      // Deployment is requeued when the informer receives the newer status.
       if (!equalJson(current.status?.conditions, deployment.status?.conditions)) return undefined;
       return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
     });
