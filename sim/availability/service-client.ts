@@ -6,7 +6,7 @@ import type { Http } from '../../src/platform/http.ts';
 import { selectEndpoints } from '../../src/proxy/endpoint-selection.ts';
 import type { ProxyEndpoint } from '../../src/proxy/proxy-rule.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 import type { Host } from '../core/host.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 import type { World } from '../core/world.ts';

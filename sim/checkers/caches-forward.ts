@@ -1,5 +1,5 @@
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 
 /** The number of recent changes against which a list is checked. */
 const changesMax = 1000;

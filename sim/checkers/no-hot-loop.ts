@@ -2,7 +2,7 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import { operationOf } from '../cluster/api-request.ts';
 import { objectLabel, type ClusterState } from '../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../cluster/observations.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 
 const windowMillis = 5000;
 /** Changes allowed per window: a base amount per group, plus an amount for each object that it had at once. */

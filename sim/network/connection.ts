@@ -1,6 +1,6 @@
 import type { Timer } from '../../src/platform/clock.ts';
 import type { NetworkErrorCode } from '../../src/platform/errors.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 import type { Incarnation, EndReason, IncarnationResource } from '../core/incarnation.ts';
 import type { Breakable, Path, Stalled } from './path.ts';
 import { estimateBytes } from './plain-data.ts';

@@ -11,7 +11,7 @@ import type {
 } from '../../src/platform/http.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamEvents } from '../../src/platform/streams.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric, Protocol } from './fabric.ts';

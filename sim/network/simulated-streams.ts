@@ -1,7 +1,7 @@
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address, Identity, Listener } from '../../src/platform/network.ts';
 import type { ByteStream, StreamConnectOptions, StreamEvents, Streams } from '../../src/platform/streams.ts';
-import { Fifo } from '../core/fifo.ts';
+import { Fifo } from '../../src/base/fifo.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { ConnectionEnd, EndEvents } from './connection.ts';
 import type { Caller, Fabric } from './fabric.ts';

@@ -56,7 +56,7 @@ export class Http2Stream implements ResponseQueue {
   }
 
   get hasQueued(): boolean {
-    return this.#queue.length > 0;
+    return this.#queue.size > 0;
   }
 
   get progress(): number {
@@ -74,7 +74,7 @@ export class Http2Stream implements ResponseQueue {
   sendHeaders(block: Uint8Array, endStream: boolean): void {
     if (this.localClosed) return;
     if (endStream) this.localClosed = true;
-    if (this.#queue.length === 0 && this.connection.mayWrite) {
+    if (this.#queue.size === 0 && this.connection.mayWrite) {
       this.connection.writeHeaders(this.id, block, endStream);
       if (endStream) this.connection.streamSent(this);
     } else {
@@ -87,7 +87,7 @@ export class Http2Stream implements ResponseQueue {
     if (this.localClosed) return true;
     if (endStream) this.localClosed = true;
     const length = prefix.length + message.length;
-    if (this.#queue.length === 0 && this.connection.mayWriteData(this, length)) {
+    if (this.#queue.size === 0 && this.connection.mayWriteData(this, length)) {
       this.connection.writeData(this, prefix, message, length, endStream);
       if (endStream) this.connection.streamSent(this);
       return true;
@@ -116,7 +116,7 @@ export class Http2Stream implements ResponseQueue {
   /** Asks the peer to stop sending, because the response is complete before the request (§8.1). */
   stopReceiving(): void {
     if (this.remoteClosed) return;
-    if (this.#queue.length > 0) this.remoteClosedAfterSend = true;
+    if (this.#queue.size > 0) this.remoteClosedAfterSend = true;
     else this.connection.resetStream(this, errorCode.noError);
   }
 
@@ -126,8 +126,8 @@ export class Http2Stream implements ResponseQueue {
   /** Sends as much of the queue as the windows allow. Returns false if data remains. */
   flushQueue(): boolean {
     const { connection } = this;
-    while (this.#queue.length > 0 && connection.mayWrite) {
-      const head = this.#queue.first!;
+    while (this.#queue.size > 0 && connection.mayWrite) {
+      const head = this.#queue.peek()!;
       if (head.isHeaders) {
         connection.writeHeaders(this.id, head.pieces[0]!, head.endStream);
         this.#queue.shift();
@@ -135,11 +135,12 @@ export class Http2Stream implements ResponseQueue {
         return false;
       }
     }
-    return this.#queue.length === 0;
+    return this.#queue.size === 0;
   }
 
   dropQueue(): void {
-    for (const item of this.#queue.takeAll()) this.#release(item);
+    for (const item of this.#queue) this.#release(item);
+    this.#queue.clear();
     this.queuedBytes = 0;
     this.#piece = 0;
     this.#offset = 0;

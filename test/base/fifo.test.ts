@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { Fifo } from '../../src/base/fifo.ts';
 
 it('behaves as an array that is pushed and shifted', () => {
-  const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'takeAll');
+  const step = fc.constantFrom('push', 'push', 'push', 'shift', 'shift', 'clear');
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
       const fifo = new Fifo<number>();
@@ -12,8 +12,11 @@ it('behaves as an array that is pushed and shifted', () => {
       for (const [i, action] of steps.entries()) {
         if (action === 'push') for (const queue of [fifo, model]) queue.push(i);
         else if (action === 'shift') expect(fifo.shift()).toBe(model.shift());
-        else expect(fifo.takeAll()).toEqual(model.splice(0));
-        expect([fifo.length, fifo.first]).toEqual([model.length, model[0]]);
+        else {
+          expect([...fifo]).toEqual(model.splice(0));
+          fifo.clear();
+        }
+        expect([fifo.size, fifo.peek()]).toEqual([model.length, model[0]]);
       }
     }),
     { numRuns: 30 },

@@ -141,7 +141,7 @@ export class GatewayCall implements ServerCall {
 
   /** Cancels the call because the client has disconnected. */
   cancel(reason: string): void {
-    this.#queue.takeAll();
+    this.#queue.clear();
     this.held.close();
     this.#cancel(reason, okStatus);
   }
@@ -149,7 +149,7 @@ export class GatewayCall implements ServerCall {
   #cancel(reason: string, status: GrpcStatus): void {
     if (this.ended) return;
     this.#cancelled = true;
-    this.#queue.takeAll();
+    this.#queue.clear();
     this.#queuedBytes = 0;
     this.#end(status);
     this.#notifyCancelled(reason);
