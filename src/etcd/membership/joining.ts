@@ -27,13 +27,10 @@ const attemptsPerWarning = 20;
 const noPeerRemedy =
   'check that the members in --initial-cluster are running. drydock cannot join members of etcd: migrate their ' +
   'data with `drydock etcd snapshot restore`';
-/** How long peers have to list a new member at a URL where one of them lists a member that has started. */
+/** How long peers have to agree on the new member at a URL where one of them lists another member. */
 const replacementMillisMax = 2000;
-/**
- * How long an initial member waits for responses before it bootstraps. `EmptyLogGuard` queries slower peers
- * later.
- */
-const bootstrapQueryMillisMax = 1000;
+/** How long a member without data waits for slow peers. `EmptyLogGuard` queries them later. */
+const slowPeerMillisMax = 1000;
 
 /** A running cluster, and this member's ID in it. */
 export interface FoundCluster extends MembersResponse {
@@ -42,7 +39,9 @@ export interface FoundCluster extends MembersResponse {
 
 /**
  * Finds the cluster that this member was added to, its members, and the ID that this member was given (etcd's
- * GetClusterFromRemotePeers). `directory` is for error messages.
+ * GetClusterFromRemotePeers). A lagging peer may list a removed member at the same URL, even as not started. So
+ * all peers are queried, and if they keep disagreeing, the ID that most of them list applies. `directory` is for
+ * error messages.
  *
  * @throws LostDataError if the member at this peer URL has started before
  * @throws DataDirectoryError if no peer knows the member
@@ -62,28 +61,33 @@ export async function findCluster(
   const urls = peerUrlsOf(own);
   let reason = 'no other member is configured';
   let lost: LostDataError | undefined;
-  let rejectAtMillis: number | undefined;
+  const started = new Set<MemberId>();
+  let decideAtMillis: number | undefined;
   platform.logger.info('querying peers for cluster membership', { name, peerUrls: urls.join(' ') });
   for (let attempt = 0, unknown = 0; attempt < attemptsMax && unknown < unknownMax; attempt++) {
-    let responded = false;
-    for (const other of cluster.members) {
-      if (other === own) continue;
-      try {
-        const listing = await queryMembers(platform, other.peerAddress);
-        responded = true;
-        const self = findByPeerUrl(listing.members, own);
-        if (self === undefined) reason = `${other.name} has no member with peer URL ${urls.join(', ')}`;
-        // Not final yet: a lagging peer may still list a removed predecessor at this URL.
-        else if (hasStarted(self, cluster)) lost = startedBeforeError(directory, name, self.id, other.name);
-        else if (self.id !== lost?.memberId) return { ...listing, memberId: self.id };
-      } catch (error) {
-        reason = `${other.name}: ${error instanceof Error ? error.message : String(error)}`;
-      }
+    const { listings, failure } = await queryOthers(platform, cluster, own, 'first-response');
+    const responded = listings.length > 0;
+    reason = responded
+      ? `${listings.at(-1)!.peer} has no member with peer URL ${urls.join(', ')}`
+      : (failure ?? reason);
+    // Not final yet: a lagging peer may still list a removed predecessor at this URL.
+    for (const { peer, self } of listings) {
+      if (self === undefined || !hasStarted(self, cluster)) continue;
+      started.add(self.id);
+      lost = startedBeforeError(directory, name, self.id, peer);
     }
-    if (lost !== undefined) {
+    const offers = listings.flatMap(({ listing, self }) =>
+      self === undefined || started.has(self.id) ? [] : [{ ...listing, memberId: self.id }],
+    );
+    const support = ({ memberId }: FoundCluster): number =>
+      offers.filter((one) => one.memberId === memberId).length;
+    const [best] = offers.toSorted((a, b) => support(b) - support(a));
+    if (best !== undefined && support(best) === offers.length) return best;
+    if (lost !== undefined || best !== undefined) {
       const now = platform.clock.monotonicMillis();
-      rejectAtMillis ??= now + replacementMillisMax;
-      if (now >= rejectAtMillis) break;
+      decideAtMillis ??= now + replacementMillisMax;
+      if (now >= decideAtMillis && best !== undefined) return best;
+      if (now >= decideAtMillis) break;
     }
     if (responded) unknown++;
     else if (attempt % attemptsPerWarning === 1)
@@ -115,18 +119,9 @@ export async function queryInitialMembers(
   directory: string,
 ): Promise<FoundCluster | undefined> {
   const own = must(cluster.members.find((member) => member.name === name));
-  const listings: { peer: string; listing: MembersResponse; self: ClusterMember }[] = [];
-  const queries = cluster.members
-    .filter((other) => other !== own)
-    .map(async ({ name: peer, peerAddress }) => {
-      const listing = await queryMembers(platform, peerAddress);
-      const self = findByPeerUrl(listing.members, own);
-      if (self !== undefined) listings.push({ peer, listing, self });
-    });
-  const timeout = deferred<void>();
-  const timer = platform.clock.setTimer(bootstrapQueryMillisMax, () => timeout.resolve());
-  await Promise.race([Promise.allSettled(queries), timeout.promise]);
-  timer.cancel();
+  const listings = (await queryOthers(platform, cluster, own, 'start')).listings.flatMap(
+    ({ self, ...rest }) => (self === undefined ? [] : [{ ...rest, self }]),
+  );
   const started = listings.filter(({ self }) => hasStarted(self, cluster));
   const waiting = listings.find(({ listing, self }) => {
     if (started.some((one) => one.self.id === self.id)) return false;
@@ -137,6 +132,46 @@ export async function queryInitialMembers(
   if (started[0] !== undefined)
     throw startedBeforeError(directory, name, started[0].self.id, started[0].peer);
   return undefined;
+}
+
+/** A peer's membership, and the member that it lists at this member's peer URL. */
+interface Listing {
+  readonly peer: string;
+  readonly listing: MembersResponse;
+  readonly self: ClusterMember | undefined;
+}
+
+/**
+ * Queries all other configured members at once, and waits for up to `slowPeerMillisMax` after `waitsFrom`.
+ * `failure` describes the last query that failed.
+ */
+async function queryOthers(
+  platform: Platform,
+  cluster: ClusterConfig,
+  own: ClusterConfig['members'][number],
+  waitsFrom: 'start' | 'first-response',
+): Promise<{ readonly listings: readonly Listing[]; readonly failure: string | undefined }> {
+  const listings: Listing[] = [];
+  let failure: string | undefined;
+  const responded = deferred<void>();
+  const queries = cluster.members
+    .filter((other) => other !== own)
+    .map(async ({ name: peer, peerAddress }) => {
+      try {
+        const listing = await queryMembers(platform, peerAddress);
+        listings.push({ peer, listing, self: findByPeerUrl(listing.members, own) });
+        responded.resolve();
+      } catch (error) {
+        failure = `${peer}: ${error instanceof Error ? error.message : String(error)}`;
+      }
+    });
+  const all = Promise.all(queries);
+  if (waitsFrom === 'first-response') await Promise.race([all, responded.promise]);
+  const timeout = deferred<void>();
+  const timer = platform.clock.setTimer(slowPeerMillisMax, () => timeout.resolve());
+  await Promise.race([all, timeout.promise]);
+  timer.cancel();
+  return { listings: [...listings], failure };
 }
 
 /** Returns the error for a member without log entries that `peer` knows as started. */

@@ -27,6 +27,7 @@ class Hosts {
   readonly members: Record<string, Member> = {};
   readonly errors: Record<string, Error> = {};
   backendCommitMillis = 100;
+  strictReconfigCheck = true;
 
   constructor() {
     for (const name of 'abc') this.world.addHost(name);
@@ -46,7 +47,13 @@ class Hosts {
       host.boot(async (platform) => {
         await before(platform, name);
         const backends = new JournalBackends(platform, { commitMillis: this.backendCommitMillis });
-        await Member.start(platform, { name, cluster, dataDirectory: '/data', backends }).then((member) => {
+        await Member.start(platform, {
+          name,
+          cluster,
+          dataDirectory: '/data',
+          backends,
+          strictReconfigCheck: this.strictReconfigCheck,
+        }).then((member) => {
           this.members[name] = member;
           void member.failed.then(ended);
         }, ended);
@@ -135,6 +142,24 @@ describe.each(['new', 'existing'] as const)('a member on an emptied disk, with s
     expect(hosts.members.c.leading).toBe(false);
     await hosts.start('a');
     expect(hosts.has('c', 'acknowledged')).toBe(true);
+  });
+});
+
+describe('a member that replaces one which never started', () => {
+  it('does not take the removed ID from a lagging peer', async () => {
+    const hosts = new Hosts();
+    hosts.strictReconfigCheck = false;
+    for (const name of 'de') hosts.world.addHost(name);
+    await hosts.start('abcd', configOf('abcd'));
+    const removed = await hosts.call(() => hosts.members.b.memberAdd(['http://e:2380'], true));
+    hosts.crash('a');
+    await hosts.run(8000);
+    await hosts.call(() => hosts.members.b.memberRemove(removed.id));
+    const added = await hosts.call(() => hosts.members.b.memberAdd(['http://e:2380'], true));
+    for (const name of 'bcd') hosts.world.cut(hosts.world.host('a'), hosts.world.host(name));
+    await hosts.start('a', configOf('abcd'));
+    await hosts.start('e', configOf('abcde', { state: 'existing' }));
+    expect([hosts.errors, hosts.members.e.id]).toEqual([{}, added.id]);
   });
 });
 
