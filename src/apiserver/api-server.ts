@@ -163,7 +163,13 @@ export class ApiServer {
     const shared = { version, registries, authorization, kubelets, metrics };
     this.#router = new Router(
       platform,
-      { ...shared, authenticators, aggregator: this.#aggregator, health: this.#createHealthHandler() },
+      {
+        ...shared,
+        authenticators,
+        aggregator: this.#aggregator,
+        definitions: this.#definitions,
+        health: this.#createHealthHandler(),
+      },
       options,
     );
     const { authentication } = authenticators;

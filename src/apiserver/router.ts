@@ -22,6 +22,7 @@ import { valueResponse } from './requests/responses.ts';
 import { unknownPathResponse } from './requests/unknown-path.ts';
 import type { RequestObserver } from './requests/write-options.ts';
 import type { ServerMetrics } from './server-metrics.ts';
+import type { DefinitionController } from './custom-resources/definition-controller.ts';
 import { accessReviews } from './virtual/access-reviews.ts';
 import { componentStatuses } from './virtual/component-statuses.ts';
 import { identityReviews } from './virtual/identity-reviews.ts';
@@ -49,6 +50,7 @@ interface RouterParts {
   readonly version: string;
   readonly registries: Registries;
   readonly aggregator: Aggregator;
+  readonly definitions: Pick<DefinitionController, 'catchUp'>;
   readonly authenticators: Authenticators;
   readonly authorization: Authorization;
   readonly kubelets: KubeletClient;
@@ -148,6 +150,21 @@ export class Router {
     if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user);
     const binding = asPodBinding(request, info);
     if (binding !== undefined) return this.#resources.handle(request, binding, user, observer);
+    const { registries, definitions } = this.#parts;
+    const route = (): HttpResponse | Promise<HttpResponse> =>
+      this.#routeStored(request, info, user, observer);
+    // The group of a CustomResourceDefinition must contain a dot.
+    const mayBeNew =
+      info.group.includes('.') && registries.find(info.group, info.version, info.resource) === undefined;
+    return mayBeNew ? definitions.catchUp(info.group).then(route) : route();
+  }
+
+  #routeStored(
+    request: HttpServerRequest,
+    info: ResourceRequest,
+    user: User,
+    observer: RequestObserver,
+  ): HttpResponse | Promise<HttpResponse> {
     if (this.#resources.serves(info.group, info.version))
       return this.#resources.handle(request, info, user, observer);
     if (this.#virtual.serves(info.group, info.version)) throw unknownResource();

@@ -74,6 +74,8 @@ interface Served {
  *   D1  A definition becomes Established only after this server serves its versions. They are served until it
  *       is gone.
  *   D2  A deleted definition is removed only after its last object.
+ *   D3  A request for an established resource never gets 404 because this server lags. Clients such as the
+ *       garbage collector would conclude that the object is gone.
  */
 export class DefinitionController {
   readonly #platform: Platform;
@@ -97,6 +99,23 @@ export class DefinitionController {
   /** Whether all definitions that existed at startup are served. */
   get isSynced(): boolean {
     return this.#isSynced;
+  }
+
+  /**
+   * Resolves once this server serves every definition of `group` that is established in the store. Rejects with
+   * ApiError or EtcdError if the server cannot catch up.
+   */
+  async catchUp(group: string): Promise<void> {
+    await this.#definitions.waitUntilConsistent();
+    for (const object of this.#definitions.cachedObjects().toSorted(byAge)) {
+      const definition = object as unknown as JsonMap;
+      if (groupOf(definition) !== group || !hasCondition(definition, 'Established')) continue;
+      const { name } = object.metadata;
+      const served = this.#served.get(name)?.definition;
+      // `run` may already serve the names that it is about to accept.
+      if (served === undefined || !hasSameSpec(served, definition)) this.#serve(name, definition);
+      if (isTerminating(object)) this.#rejectCreation(name);
+    }
   }
 
   async run(signal: AbortSignal): Promise<void> {
@@ -151,12 +170,16 @@ export class DefinitionController {
       }
       // Also after an exception, so that the definition that caused it can be deleted.
       if (isTerminating(object)) {
-        for (const resource of this.#served.get(object.metadata.name)?.resources ?? [])
-          this.#registries.of(resource).isTerminating = true;
+        this.#rejectCreation(object.metadata.name);
         this.#cleanUp(object, signal);
       }
     }
     return writes;
+  }
+
+  #rejectCreation(name: string): void {
+    for (const resource of this.#served.get(name)?.resources ?? [])
+      this.#registries.of(resource).isTerminating = true;
   }
 
   /** Serves the versions of a definition, replacing the registries if it has changed. */
@@ -164,8 +187,7 @@ export class DefinitionController {
     const before = this.#served.get(name);
     const isSame =
       before !== undefined &&
-      uidOf(before.definition) === uidOf(definition) &&
-      equalJson(before.definition['spec'], definition['spec']) &&
+      hasSameSpec(before.definition, definition) &&
       equalJson(namesOf(before.definition), namesOf(definition));
     if (isSame) return;
     if (before !== undefined) this.#withdraw(before);
@@ -277,6 +299,10 @@ export class DefinitionController {
 
 function versionsOf(definition: JsonMap): readonly JsonMap[] {
   return listOf(mapOf(definition['spec'])['versions']).map(mapOf);
+}
+
+function hasSameSpec(a: JsonMap, b: JsonMap): boolean {
+  return uidOf(a) === uidOf(b) && equalJson(a['spec'], b['spec']);
 }
 
 function uidOf(definition: JsonMap): unknown {

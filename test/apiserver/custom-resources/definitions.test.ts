@@ -37,6 +37,24 @@ async function defining(...options: Parameters<typeof definition>): Promise<Harn
   return h;
 }
 
+describe('a server that has not yet seen a definition', () => {
+  it('catches up instead of reporting that an object does not exist', async () => {
+    const first = await Harness.start();
+    const lagging = await Harness.start({ etcd: first.etcd });
+    // The second server watches again only after a delay on its own clock.
+    first.etcd.breakWatches();
+    await first.platform.clock.advance(5000);
+    await first.must('POST', definitions, definition());
+    await settle();
+    await first.must('POST', things, thing({}));
+    const response = lagging.get(`${things}/a`);
+    await settle();
+    await lagging.platform.clock.advance(2000);
+    expect((await response).status).toBe(200);
+    expect((await lagging.get('/apis/example.com/v1/others/a')).status).toBe(404);
+  });
+});
+
 describe('a definition that shadows a built-in resource', () => {
   it('does not replace the built-in kind', async () => {
     const name = 'ingresses.networking.k8s.io';
