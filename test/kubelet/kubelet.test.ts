@@ -538,7 +538,8 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
 
     it('fails a pod after activeDeadlineSeconds', () =>
       inWorld(async ({ apply, status, container, until }) => {
-        apply('late', { does: 'run' }, { spec: { activeDeadlineSeconds: 1 } });
+        // The start time is rounded down to a second, and the container must start before the deadline.
+        apply('late', { does: 'run' }, { spec: { activeDeadlineSeconds: 3 } });
         await until('failed', () => status('late')?.phase === 'Failed');
         expect(status('late')?.reason).toBe('DeadlineExceeded');
         await until('killed', () => container('late')?.state?.terminated);

@@ -15,6 +15,8 @@ export interface PodView {
   readonly sandbox: PodSandbox | undefined;
   /** Every attempt of every container in the sandbox, sorted by name and attempt. */
   readonly containers: readonly RuntimeContainer[];
+  /** Names of containers that ended in an earlier sandbox and must not run again. */
+  readonly lost?: Pick<ReadonlySet<string>, 'has'>;
   /** IDs of containers whose liveness or startup probe has failed. */
   readonly unhealthy: ReadonlySet<string>;
   /** IDs of containers that must restart to apply a resize. */
@@ -101,8 +103,12 @@ function isInitStepComplete(
  * Reports whether all regular containers have exited and will not restart, in which case the sidecars are
  * stopped.
  */
-function areContainersFinished(pod: Pod, latest: ReadonlyMap<string, RuntimeContainer>): boolean {
+function areContainersFinished(
+  { pod, lost }: PodView,
+  latest: ReadonlyMap<string, RuntimeContainer>,
+): boolean {
   return pod.spec.containers.every(({ name }) => {
+    if (lost?.has(name) === true) return true;
     const current = latest.get(name);
     return current?.state === 'Exited' && !shouldRestart(pod, name, current.exitCode ?? 0);
   });
@@ -161,13 +167,14 @@ export function planPod(view: PodView): PodPlan {
     return plan(actions);
   }
 
+  const latest = latestAttempts(containers);
+  if (areContainersFinished(view, latest)) return plan(stopAll);
+
   if (sandbox === undefined) {
     const atMillis = view.startableAtMillis('');
     return atMillis > view.nowMillis ? plan([], { wakeAtMillis: atMillis }) : plan([{ type: 'runSandbox' }]);
   }
 
-  const latest = latestAttempts(containers);
-  if (areContainersFinished(pod, latest)) return plan(stopAll);
   // Earlier releases created the sandbox without the pod's sysctls, and then started no container in it.
   const lacksSysctls =
     (pod.spec.securityContext?.sysctls ?? []).length > 0 && sandbox.config.sysctls === undefined;
@@ -176,6 +183,7 @@ export function planPod(view: PodView): PodPlan {
   let wakeAtMillis = Number.POSITIVE_INFINITY;
   // Ephemeral containers do not wait for init containers, because the user may be debugging those.
   for (const container of [...dueContainers(view, latest), ...(pod.spec.ephemeralContainers ?? [])]) {
+    if (view.lost?.has(container.name) === true) continue;
     const current = latest.get(container.name);
     if (current?.state === 'Running') {
       if (view.unhealthy.has(current.id))

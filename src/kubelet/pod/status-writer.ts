@@ -6,6 +6,7 @@ import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure } from '../failures.ts';
 import type { KubeletTiming } from '../kubelet-options.ts';
+import { keepingCompletedInitContainers } from './final-states.ts';
 import { isTerminal, resizeConditions } from './status.ts';
 import { isStatic } from './static-pods.ts';
 
@@ -21,6 +22,8 @@ export class PodStatusWriter {
   readonly #platform: Platform;
   readonly #pods: ResourceClient<Pod>;
   readonly #timing: KubeletTiming;
+  /** The first version of the pod. Only its immutable fields are read. */
+  readonly #pod: Pod;
   readonly #name: string;
   readonly #namespace: string;
   /** The UID of the API object to update. Undefined for a static pod that has no mirror. */
@@ -40,6 +43,7 @@ export class PodStatusWriter {
     this.#platform = platform;
     this.#pods = pods;
     this.#timing = timing;
+    this.#pod = pod;
     this.#name = pod.metadata.name;
     this.#namespace = pod.metadata.namespace ?? 'default';
     this.#uid = isStatic(pod) ? undefined : pod.metadata.uid;
@@ -71,7 +75,12 @@ export class PodStatusWriter {
 
   /** Whether the last reported status has been written. */
   get isDone(): boolean {
-    return this.#desired !== undefined && JSON.stringify(this.#desired) === this.#writtenText;
+    return this.#desired !== undefined && JSON.stringify(this.#next) === this.#writtenText;
+  }
+
+  /** The status to write next. */
+  get #next(): PodStatus | undefined {
+    return this.#desired && keepingCompletedInitContainers(this.#pod, this.#desired, this.#stored);
   }
 
   /** Sets the mirror pod that receives a static pod's status, or undefined if there is none. */
@@ -133,7 +142,7 @@ export class PodStatusWriter {
 
   /** Writes the latest status. Returns false if there was nothing to write. */
   async #writeOnce(): Promise<boolean> {
-    const status = this.#desired;
+    const status = this.#next;
     if (status === undefined || this.#uid === undefined) return false;
     const text = JSON.stringify(status);
     if (text === this.#writtenText) return false;

@@ -13,6 +13,7 @@ import type {
   PodStatus,
 } from '../../api/types/pod.ts';
 import { isInitialized, latestAttempts, shouldRestart } from './actions.ts';
+import { lostContainers } from './final-states.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 
 /** The reason that a container that should be running is not. */
@@ -147,7 +148,14 @@ function containerStatusOf(
       : current?.attempt === 0
         ? {}
         : (reportedLastState ?? {});
-  if (running) {
+  const lost =
+    current === undefined
+      ? lostContainers(input.pod, input.previous, input.containers).get(container.name)
+      : undefined;
+  if (lost !== undefined) {
+    state = { terminated: lost };
+    lastState = reported?.lastState ?? {};
+  } else if (running) {
     state = { running: { startedAt: formatTime(current.startedAtMillis ?? current.createdAtMillis) } };
   } else if (waiting !== undefined && !input.terminated) {
     state = { waiting };

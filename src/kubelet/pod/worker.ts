@@ -17,6 +17,7 @@ import { checkPodSafety } from './admission.ts';
 import { removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
+import { lostContainers } from './final-states.ts';
 import type { PodObjects } from './objects.ts';
 import { uidSegmentOf } from './paths.ts';
 import { PodProbers } from './probers.ts';
@@ -254,6 +255,7 @@ export class PodWorker {
         graceMillis: this.#failure?.graceMillis,
         sandbox,
         containers,
+        lost: lostContainers(this.#pod, this.#status, containers),
         needsRestart: this.#resizer.needsRestart,
         unhealthy: this.#probers.unhealthy,
         started: this.#probers.started,

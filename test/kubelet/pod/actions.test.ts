@@ -56,6 +56,7 @@ describe('planPod', () => {
       ['start main#1'],
     ],
     ['OnFailure does not restart a success', { pod: withPolicy('OnFailure'), containers: [exited(0)] }, []],
+    ['a lost container gets no new sandbox', { sandbox: undefined, lost: new Set(['main']) }, []],
     ['Never restarts nothing', { pod: withPolicy('Never'), containers: [exited(1)] }, []],
     [
       'a container that was only created is started under any policy',

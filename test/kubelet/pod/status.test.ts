@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { structNamed } from '../../../src/api/schema/library.ts';
 import { strategicMerge } from '../../../src/api/patch/strategic-merge-patch.ts';
 import type { PodStatus } from '../../../src/api/types/pod.ts';
+import { keepingCompletedInitContainers } from '../../../src/kubelet/pod/final-states.ts';
 import { statusPatch } from '../../../src/kubelet/pod/status-writer.ts';
 import { buildPodStatus, qosClassOf } from '../../../src/kubelet/pod/status.ts';
 import type { PodStatusInput } from '../../../src/kubelet/pod/status.ts';
@@ -185,5 +186,38 @@ describe('statusPatch', () => {
     expect(strategicMerge({ status: stored }, patch, structNamed('v1.Pod'))).toMatchObject({
       value: { status: desired },
     });
+  });
+});
+
+describe('containers that were lost with their sandbox', () => {
+  const pod = podOf({ spec: { restartPolicy: 'Never' } });
+
+  it('fail a pod that must not restart them', () => {
+    const previous = statusOf({ pod, containers: [running()] });
+    expect(statusOf({ pod, previous })).toMatchObject({
+      phase: 'Failed',
+      containerStatuses: [{ state: { terminated: { exitCode: 137, reason: 'ContainerStatusUnknown' } } }],
+    });
+  });
+
+  it('wait for a restart if the policy allows one', () => {
+    const previous = statusOf({ containers: [running()] });
+    expect(statusOf({ previous }).containerStatuses).toMatchObject([{ state: { waiting: {} } }]);
+  });
+
+  it('stay terminated while an init container runs again, until it fails', () => {
+    const withInit = podOf({
+      spec: { restartPolicy: 'OnFailure', initContainers: [{ name: 'init', image: 'host' }] },
+    });
+    const initStatus = (state, lastState = {}) => ({
+      initContainerStatuses: [{ name: 'init', state, lastState }],
+    });
+    const [succeeded, failed] = [0, 1].map((exitCode) => ({ terminated: { exitCode } }));
+    const next = (desired, stored) =>
+      keepingCompletedInitContainers(withInit, desired, initStatus(stored)).initContainerStatuses[0].state;
+    const backingOff = { waiting: { reason: 'CrashLoopBackOff' } };
+    expect(next(initStatus({ running: {} }, succeeded), succeeded)).toEqual(succeeded);
+    expect(next(initStatus(backingOff, failed), succeeded)).toEqual(failed);
+    expect(next(initStatus(backingOff, failed), failed)).toEqual(backingOff);
   });
 });

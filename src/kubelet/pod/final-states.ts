@@ -1,0 +1,65 @@
+import { allContainerStatuses, isSidecar } from '../../api/pods/all-containers.ts';
+import type { ContainerState, ContainerStatus, Pod, PodStatus } from '../../api/types/pod.ts';
+import type { RuntimeContainer } from '../runtime/runtime.ts';
+import { shouldRestart } from './actions.ts';
+
+type Terminated = NonNullable<ContainerState['terminated']>;
+
+/**
+ * Returns, by name, the final states of containers that the runtime no longer has and that must not run again.
+ * Containers are lost with their sandbox, which is replaced after a reboot, so `reported` is the only record of
+ * them. Init containers that succeeded are excluded, because they run again in a new sandbox.
+ */
+export function lostContainers(
+  pod: Pod,
+  reported: PodStatus | undefined,
+  containers: readonly RuntimeContainer[],
+): ReadonlyMap<string, Terminated> {
+  const lost = new Map<string, Terminated>();
+  for (const status of allContainerStatuses(reported)) {
+    const { name } = status;
+    const end = endOf(status);
+    if (end === undefined || containers.some((each) => each.name === name)) continue;
+    const init = pod.spec.initContainers?.find((each) => each.name === name);
+    const isRepeated = init !== undefined && !isSidecar(init) && end.exitCode === 0;
+    if (!isRepeated && !shouldRestart(pod, name, end.exitCode)) lost.set(name, end);
+  }
+  return lost;
+}
+
+function endOf({ state, containerID }: ContainerStatus): Terminated | undefined {
+  if (state?.running === undefined) return state?.terminated;
+  return {
+    exitCode: 137,
+    reason: 'ContainerStatusUnknown',
+    message: 'exit status unknown: the container runtime no longer has the container',
+    startedAt: state.running.startedAt,
+    ...(containerID !== undefined && { containerID }),
+  };
+}
+
+/**
+ * Returns the closest status to `desired` that the API server accepts after `stored`. Unless the pod's restart
+ * policy is Always, an init container that has succeeded must stay terminated, even while it runs again in a new
+ * sandbox. Otherwise every update would be rejected, and the pod could not be deleted.
+ */
+export function keepingCompletedInitContainers(
+  { spec }: Pod,
+  desired: PodStatus,
+  stored: PodStatus | undefined,
+): PodStatus {
+  if ((spec.restartPolicy ?? 'Always') === 'Always' || desired.initContainerStatuses === undefined)
+    return desired;
+  const initContainerStatuses = desired.initContainerStatuses.map((status) => {
+    const before = stored?.initContainerStatuses?.find(({ name }) => name === status.name);
+    const container = spec.initContainers?.find(({ name }) => name === status.name);
+    if (before?.state?.terminated?.exitCode !== 0 || status.state?.terminated !== undefined) return status;
+    if (container === undefined || isSidecar(container)) return status;
+    // A failure of the new run is reported. Any state may follow that.
+    const failure = status.lastState?.terminated;
+    return failure === undefined || failure.exitCode === 0
+      ? before
+      : { ...status, state: { terminated: failure } };
+  });
+  return { ...desired, initContainerStatuses };
+}
