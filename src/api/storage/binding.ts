@@ -70,14 +70,17 @@ export function isAccessibleFrom(node: NodeIdentity, { spec: { nodeAffinity } }:
   return terms === undefined || terms.some((term) => matchesNodeTerm(term, node));
 }
 
-/** Reports whether a volume meets the requirements of a claim, regardless of whether it is bound. */
+/**
+ * Reports whether a volume meets the requirements of a claim. A terminating volume does only if it is already
+ * bound to the claim, because its protection finalizer would otherwise keep both waiting forever.
+ */
 export function satisfiesClaim(
   { spec, metadata }: PersistentVolume,
-  { spec: wanted }: PersistentVolumeClaim,
+  { spec: wanted, metadata: { uid } }: PersistentVolumeClaim,
 ): boolean {
   const { accessModes = [], volumeMode = 'Filesystem', storageClassName = '' } = wanted;
   return (
-    metadata.deletionTimestamp === undefined &&
+    (metadata.deletionTimestamp === undefined || spec.claimRef?.uid === uid) &&
     (spec.volumeMode ?? 'Filesystem') === volumeMode &&
     (spec.storageClassName ?? '') === storageClassName &&
     accessModes.every((mode) => spec.accessModes?.includes(mode) === true) &&
