@@ -30,12 +30,15 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'parallel-namesake.yaml': [],
   'quota-stalls-replicaset.yaml': [],
   'recreate-stalls.yaml': [],
+  'reboot-reruns-container.yaml': ['crash'],
   'restarted-node.yaml': ['crash'],
+  'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
   'statefulset-status-blocked.yaml': [],
   'statefulset-status-loop.yaml': ['event-delayed'],
+  'terminating-volume.yaml': ['write-rejected'],
 };
 
 describe('regression scenarios', () => {

@@ -50,7 +50,9 @@ export class TemplateHistory<O extends RevisionedOwner> {
    * reused.
    */
   async sync(owner: O): Promise<Templates> {
-    const existing = (await this.revisions.claim(owner)).toSorted(byAge);
+    const cached = await this.revisions.claim(owner);
+    const isKnown = cached.some((each) => hasTemplate(each, owner.spec.template));
+    const existing = [...cached, ...(isKnown ? [] : await this.#findUncached(owner))].toSorted(byAge);
     const last = existing.at(-1);
     const same = existing.findLast((each) => hasTemplate(each, owner.spec.template));
     const collisionCount = owner.status?.collisionCount ?? 0;
@@ -75,6 +77,20 @@ export class TemplateHistory<O extends RevisionedOwner> {
         if (!isApiError(error, 'NotFound')) throw error;
       }
     });
+  }
+
+  /**
+   * Asks the server for the owner's revision of its current template. A name that collided may have become free
+   * since then, so `#create` could give the template a second hash, which would replace all pods.
+   */
+  async #findUncached({
+    metadata: { namespace = '', uid },
+    spec: { template },
+  }: O): Promise<ControllerRevision[]> {
+    const labels = Object.entries(template.metadata?.labels ?? {}).filter(([key]) => key !== this.#hashLabel);
+    const labelSelector = labels.map(([key, value]) => `${key}=${value}`).join(',');
+    const { items } = await this.#client.list({ namespace, labelSelector });
+    return items.filter((each) => controllerOf(each)?.uid === uid && hasTemplate(each, template));
   }
 
   async #create(
