@@ -19,6 +19,8 @@ import {
 import { count, sometimes } from './features.ts';
 
 const finalizer = 'example.com/hold';
+/** The number of objects that the attempts to restore a namespace apply, unless it has many. */
+const recreationAppliesMax = 20;
 
 /** A random graph of owner references among ConfigMaps and, in some seeds, custom resources. */
 export function ownerGraph(context: ApplicationContext): Application {
@@ -114,8 +116,13 @@ export function deletedNamespace(context: ApplicationContext, contents: readonly
     settleMillis: 10_000,
     operations: {
       'delete a namespace': operation(1, () => {
-        // An attempt creates nothing while the namespace is still terminating.
-        const attempts = [...Array.from({ length: 4 }, () => context.random.between(50, 2000)), 3500];
+        // An attempt creates nothing while the namespace is still terminating. Like a script that waits for the
+        // deletion, one of them soon follows it.
+        const length = Math.max(4, Math.floor(recreationAppliesMax / (1 + contents.length)));
+        const attempts = [
+          ...Array.from({ length }, (_, i) => (context.random.between(i, i + 1) * 2000) / length),
+          3500,
+        ];
         return [
           [0, { delete: referenceTo(object) }],
           ...attempts.flatMap((millis) => [object, ...contents].map((apply) => [millis, { apply }] as const)),

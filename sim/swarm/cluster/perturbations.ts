@@ -56,9 +56,17 @@ function someInformer({ random, writers }: Pick<FaultContext, 'random' | 'writer
   return { component: component === 'scheduler' ? component : 'controller-manager', resource };
 }
 
-function lag(random: RandomStream, informer: Fields, millis: number): Actions {
+/**
+ * Returns when an informer stops receiving events. If that is during the operation, its cache keeps an intermediate
+ * state. The steps of an operation are from a millisecond to a second apart, so each scale is equally likely.
+ */
+function onsetMillis(random: RandomStream): number {
+  return random.chance(0.5) ? 0 : random.pick([4, 16, 64, 256, 1024]) * random.between(0.5, 2);
+}
+
+function lag(random: RandomStream, informer: Fields, millis: number, atMillis = 0): Actions {
   const by = sometimes(random, 0.4, { by: duration(random, 50, 1000) });
-  return [[0, { 'lag-informer': { ...informer, for: formatMillis(millis), ...by } }]];
+  return [[atMillis, { 'lag-informer': { ...informer, for: formatMillis(millis), ...by } }]];
 }
 
 export const perturbations: Readonly<Record<string, ClusterFault>> = {
@@ -74,10 +82,18 @@ export const perturbations: Readonly<Record<string, ClusterFault>> = {
     [0, { 'reject-write': { ...someWrite(context), count: count(context.random, 1, 4) } }],
   ]),
   'lagging informer': fault(3, (context) =>
-    lag(context.random, someInformer(context), context.random.between(500, 3000)),
+    lag(
+      context.random,
+      someInformer(context),
+      context.random.between(500, 3000),
+      onsetMillis(context.random),
+    ),
   ),
   'skipped events': fault(1.2, (context) => [
-    [0, { 'skip-events': { ...someInformer(context), for: duration(context.random, 500, 3000) } }],
+    [
+      onsetMillis(context.random),
+      { 'skip-events': { ...someInformer(context), for: duration(context.random, 500, 3000) } },
+    ],
   ]),
   'relist from a stale server': fault(0.4, (context) => [
     [0, { 'stale-list': { ...someInformer(context), for: duration(context.random, 2000, 5000) } }],
