@@ -187,6 +187,7 @@ export class SchedulerCore {
 
   #helps(event: ClusterEvent, shape: PodShape, rejectors: ReadonlySet<string>): boolean {
     const cycle = this.#state.cycleOf(shape);
+    if (this.#options.retriesPreemption !== false && cycle.mayAllowPreemption(event, shape)) return true;
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     const others = [...rejectors].filter((name) => name !== gangScheduling);
     return mayCompleteGang(event, shape) || cycle.helps(event, shape, new Set(others));

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
+import { RecordingReplayer } from '../../src/scheduler/driver/recording.ts';
+import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { CoreDriver } from './core-driver.ts';
-import type { NodeOptions, PodOptions } from './objects.ts';
+import { node, pod, type NodeOptions, type PodOptions } from './objects.ts';
 
 const oneCpu: PodOptions = { requests: { cpu: '1', memory: '1Gi' } };
 const small: NodeOptions = { allocatable: { cpu: '1' } };
@@ -32,6 +34,48 @@ describe('preemption', () => {
     world.pod('p', important);
     world.pod('q', { ...oneCpu, priority: 101, preemptionPolicy: 'Never' });
     expect(world.decide()).toEqual([`q: ${noCpu(1)}`, `p: ${noCpu(1)}`]);
+  });
+
+  it.each<[string, NodeOptions]>([
+    ['uncordoned', { unschedulable: true }],
+    ['freed of a taint', { taints: [{ key: 'dedicated', effect: 'NoSchedule' }] }],
+  ])('is tried when a full node is %s', (_, before) => {
+    const world = new CoreDriver();
+    world.node('a', { ...small, ...before });
+    world.pod('victim', on('a', 1));
+    world.pod('p', important);
+    world.pod('q', { ...oneCpu, priority: 1 });
+    expect(world.decide()).toHaveLength(2);
+    world.now = 20_000;
+    world.node('a', small);
+    expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`]);
+  });
+
+  it('is tried when a pod that could not be a victim leaves', () => {
+    const world = new CoreDriver();
+    world.node('a', { allocatable: { cpu: '2' } });
+    world.pod('victim', on('a', 1));
+    world.pod('peer', on('a', 100));
+    world.pod('p', { ...important, requests: { cpu: '2' } });
+    expect(world.decide()).toEqual([`p: ${noCpu(1)}`]);
+    world.now = 20_000;
+    world.gone('peer', on('a', 100));
+    expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`]);
+  });
+
+  it.each([
+    [2, undefined],
+    [3, null],
+  ])('after an uncordon, a recording of version %s replays the decision %s', (version, expected) => {
+    const replayer = new RecordingReplayer({ profiles: new Map([['default-scheduler', defaultPolicy]]) });
+    replayer.replay({ type: 'begun', seed: 1, version });
+    replayer.replay({ type: 'node', node: node('a', { ...small, unschedulable: true }), atMillis: 0 });
+    replayer.replay({ type: 'pod', pod: pod('victim', on('a', 1)), atMillis: 0 });
+    replayer.replay({ type: 'pod', pod: pod('p', important), atMillis: 0 });
+    replayer.replay({ type: 'decide', atMillis: 0 });
+    replayer.replay({ type: 'node', node: node('a', small), atMillis: 20_000 });
+    replayer.replay({ type: 'decide', atMillis: 20_000 });
+    expect(replayer.replay({ type: 'chosen', pod: 'p', node: null })?.second?.node).toBe(expected);
   });
 
   it('spares victims that still fit, most important first', () => {

@@ -129,6 +129,20 @@ describe('a pod with volumes', () => {
     expect(host.decide()).toEqual([unschedulableMessage(reason)]);
   });
 
+  it('preempts on a full node as soon as its volume can be used there', () => {
+    const host = new CoreDriver();
+    host.node('a', { allocatable: { cpu: '1' } });
+    host.pod('victim', { requests: { cpu: '1' }, nodeName: 'a', priority: 1 });
+    volume(host, 'elsewhere', 'b');
+    volume(host, 'here', 'a');
+    claim(host, 'data', 'elsewhere');
+    host.pod('p', { ...using('data'), requests: { cpu: '1' }, priority: 100 });
+    expect(host.decide()).toEqual(['p: 0/1 nodes are available: 1 Insufficient cpu.']);
+    host.now = 20_000;
+    claim(host, 'data', 'here');
+    expect(host.decide()).toContain('p evicts victim');
+  });
+
   it('waits for an ephemeral claim of its own', () => {
     const host = world();
     volume(host, 'v', 'b');

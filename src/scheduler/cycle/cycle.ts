@@ -224,11 +224,15 @@ export class SchedulingCycle implements QueueRules {
     return feasible;
   }
 
-  /** Runs the PostFilter plugins, which try to make room for an unschedulable pod. */
+  /**
+   * Runs the PostFilter plugins, which try to make room for an unschedulable pod. Adds to `refusers` the per-cycle
+   * filters that rejected a node even without some of its pods.
+   */
   runPostFilters(
     pod: PodView,
     snapshot: NodeSnapshot,
     decision: Pick<Unschedulable, 'resolvable'>,
+    refusers?: Set<string>,
   ): Nomination | undefined {
     if (!this.mayPreempt(pod.shape, snapshot)) return undefined;
     const { resolvable } = decision;
@@ -237,7 +241,7 @@ export class SchedulingCycle implements QueueRules {
       snapshot,
       resolvable,
       on: (node, attempt) => {
-        const copy = new NodeTrial(node, pod.shape, this.#filters, filters);
+        const copy = new NodeTrial(node, pod.shape, this.#filters, filters, refusers);
         for (const other of competingNominees(pod, node)) copy.putBack(other);
         const result = attempt(copy);
         copy.undo();
@@ -255,6 +259,20 @@ export class SchedulingCycle implements QueueRules {
   /** A quick test that is false only if `runPostFilters` cannot find victims. */
   mayPreempt(shape: PodShape, snapshot: NodeSnapshot): boolean {
     return mayPreempt(this.#postFilters, shape, snapshot);
+  }
+
+  /** Reports whether the event may let a pod preempt on a node where it does not fit. */
+  mayAllowPreemption(event: ClusterEvent, shape: PodShape): boolean {
+    if (!shape.preempts || this.#postFilters.length === 0) return false;
+    // A pod of lower priority could have been a victim, so its departure changes nothing.
+    const freesRoom = event.type === 'pod-left' && event.pod.shape.priority >= shape.priority;
+    const node = freesRoom || event.type === 'node-changed' ? event.node : undefined;
+    if (node === undefined) return false;
+    for (const pod of node.pods.values()) {
+      if (pod.shape.priority < shape.priority)
+        return this.#evaluators.of(shape).rejectionOf(node)?.rejection.unresolvable !== true;
+    }
+    return false;
   }
 
   less(a: QueuedPod, b: QueuedPod): boolean {

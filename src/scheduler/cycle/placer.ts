@@ -16,6 +16,11 @@ export interface PlacerOptions {
   /** Whether a gang that does not fit may preempt. Defaults to true. Recordings of version 1 need false. */
   readonly preemptsForGangs?: boolean;
   /**
+   * Whether a pod is retried after an event that may only let it preempt. Defaults to true. Recordings before
+   * version 3 need false.
+   */
+  readonly retriesPreemption?: boolean;
+  /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
    * with backoff. By default the exception propagates from `step`.
    */
@@ -75,7 +80,14 @@ export class Placer {
     const pod = this.#latestOf(entry);
     if (pod === undefined) return [];
     const snapshot = this.#state.cache.snapshot();
-    const nomination = decision && this.#state.cycleOf(pod.shape).runPostFilters(pod, snapshot, decision);
+    const refusers = new Set<string>();
+    const nomination =
+      decision && this.#state.cycleOf(pod.shape).runPostFilters(pod, snapshot, decision, refusers);
+    // A node reports only its first rejection, so the pod must also wait for the filters that prevented preemption.
+    if (nomination === undefined && refusers.size > 0 && this.#options.retriesPreemption !== false) {
+      const rejectors = new Set([...failed.rejectors, ...refusers]);
+      return this.#requeue(pod, { entry, message: failed.message, rejectors }, undefined, now);
+    }
     const whole = nomination && {
       ...nomination,
       victims: withWholeGangs(this.#state, nomination.victims, pod),

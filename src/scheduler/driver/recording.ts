@@ -4,8 +4,11 @@ import { createCore, type ClusterCore } from '../create-core.ts';
 import type { PolicySource, Profile } from '../framework.ts';
 import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
-/** Version 2 added `version` and `admission` to TermStart, and preemption for gangs. */
-export const recordingVersion = 2;
+/**
+ * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
+ * when preemption may have become possible.
+ */
+export const recordingVersion = 3;
 
 /** One line of a recording, which holds all inputs of a scheduler in order, and its decisions. */
 export type RecordedLine = TermStart | Input | Choice;
@@ -76,6 +79,7 @@ export class RecordingReplayer {
         seed: line.seed,
         onDecision,
         preemptsForGangs: (line.version ?? 1) > 1,
+        retriesPreemption: (line.version ?? 1) > 2,
       });
       return undefined;
     }

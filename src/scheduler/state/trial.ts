@@ -26,17 +26,21 @@ export class NodeTrial implements TrialNode {
   readonly #node: NodeInfo;
   readonly #local: DirectEvaluator;
   readonly #filters: readonly CycleFilter[];
+  readonly #refusers: Set<string> | undefined;
   readonly #moves: { readonly pod: PodView; readonly by: 1 | -1 }[] = [];
 
+  /** `refusers` receives the name of each per-cycle filter that rejects the copy. */
   constructor(
     node: NodeView,
     shape: PodShape,
     local: readonly LocalFilter[],
     filters: readonly CycleFilter[],
+    refusers?: Set<string>,
   ) {
     this.#node = NodeInfo.copyOf(node);
     this.#local = new DirectEvaluator(shape, local, []);
     this.#filters = filters;
+    this.#refusers = refusers;
   }
 
   putBack(pod: PodView): void {
@@ -54,7 +58,11 @@ export class NodeTrial implements TrialNode {
   }
 
   refusal(): PluginRejection | undefined {
-    return this.#local.rejectionOf(this.#node) ?? firstRejection(this.#filters, this.#node);
+    const local = this.#local.rejectionOf(this.#node);
+    if (local !== undefined) return local;
+    const refusal = firstRejection(this.#filters, this.#node);
+    if (refusal !== undefined) this.#refusers?.add(refusal.plugin);
+    return refusal;
   }
 
   undo(): void {
