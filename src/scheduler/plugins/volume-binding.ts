@@ -232,10 +232,19 @@ async function waitUntilBound(
   timeoutSeconds: number,
   signal: AbortSignal,
 ): Promise<PersistentVolumeClaim> {
-  const { name, namespace = '' } = metadata;
+  const { name, namespace = '', uid } = metadata;
   const claims = client.resource(persistentVolumeClaims);
+  const isDone = (current: PersistentVolumeClaim): boolean => {
+    // The plan may come from a cached predecessor. Nothing would bind this claim, while the pod held its node.
+    if (current.metadata.uid === uid) return isBound(current);
+    throw conflict(
+      { group: '', resource: 'persistentvolumeclaims' },
+      name,
+      'it was deleted and created again',
+    );
+  };
   const claim = await claims.get(name, namespace);
-  if (isBound(claim)) return claim;
+  if (isDone(claim)) return claim;
   const changes = claims.watch({
     namespace,
     fieldSelector: `metadata.name=${name}`,
@@ -245,7 +254,7 @@ async function waitUntilBound(
   });
   for await (const { type, object } of changes) {
     if (type === 'DELETED') break;
-    if (type !== 'BOOKMARK' && isBound(object as PersistentVolumeClaim))
+    if (type !== 'BOOKMARK' && isDone(object as PersistentVolumeClaim))
       return object as PersistentVolumeClaim;
   }
   throw timeout(`timed out waiting for claim ${namespace}/${name} to be bound`, 0);
