@@ -1,6 +1,6 @@
 import { claimsOf, ephemeralClaimsOf, isClaimForPod } from '../../api/storage/binding.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { PersistentVolumeClaim } from '../../api/types/storage.ts';
+import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import {
   persistentVolumeClaims,
@@ -61,7 +61,7 @@ function holdsClaim(pod: Pod, claim: PersistentVolumeClaim): boolean {
   return isClaimForPod(claim, pod.metadata.uid) && pod.metadata.deletionGracePeriodSeconds !== 0;
 }
 
-/** Removes a terminating volume's finalizer once it is not bound. */
+/** Removes a terminating volume's finalizer once no claim holds it. */
 export const volumeProtection: Controller = reconcilingController(
   'persistentvolume-protection-controller',
   workers,
@@ -69,12 +69,20 @@ export const volumeProtection: Controller = reconcilingController(
     const volumes = enqueueFrom(informers.get(persistentVolumes), queue);
     return async (name) => {
       const volume = volumes.get(name);
-      if (volume?.metadata.deletionTimestamp === undefined || volume.status?.phase === 'Bound') return;
+      if (volume?.metadata.deletionTimestamp === undefined || isHeld(volume)) return;
       await removeFinalizer(client.resource(persistentVolumes), volume, 'kubernetes.io/pv-protection');
     };
   },
   'pv-protection-controller',
 );
+
+/** The binder writes the claim's UID before the phase, and may go on to bind the claim in between. */
+function isHeld({ spec, status }: PersistentVolume): boolean {
+  const phase = status?.phase;
+  return (
+    phase === 'Bound' || (spec.claimRef?.uid !== undefined && phase !== 'Released' && phase !== 'Failed')
+  );
+}
 
 /** Removes a terminating VolumeAttributesClass's finalizer once no volume or claim refers to it. */
 export const attributesClassProtection: Controller = reconcilingController(
