@@ -31,13 +31,15 @@ function* disruptionDiscrepancies(budget: PodDisruptionBudget, snapshot: Snapsho
   const { selector, minAvailable, maxUnavailable } = spec;
   const pods = snapshot.podsIn(metadata.namespace).filter((pod) => selects(selector, pod.metadata.labels));
   const remaining = pods.filter((pod) => !isTerminating(pod));
+  yield* statusDiscrepancies(budget, { observedGeneration: metadata.generation });
+  const expectedPods = typeof minAvailable === 'number' ? pods.length : scaleOf(pods, snapshot);
+  // Without the expected count, the controller allows no disruption and leaves the rest of the status as it is.
+  if (expectedPods === undefined) return;
   // A pod whose eviction failed after it was charged stays listed for two minutes.
   const disrupted = Object.keys(status?.disruptedPods ?? {});
   const gone = disrupted.find((name) => !remaining.some((pod) => pod.metadata.name === name));
   if (gone !== undefined) yield discrepancy(budget, `still lists ${gone} in status.disruptedPods`);
-  yield* statusDiscrepancies(budget, { observedGeneration: metadata.generation });
-  const expectedPods = typeof minAvailable === 'number' ? pods.length : scaleOf(pods, snapshot);
-  if (expectedPods === undefined || (minAvailable ?? maxUnavailable) === undefined) return;
+  if ((minAvailable ?? maxUnavailable) === undefined) return;
   const currentHealthy = remaining.filter(
     (pod) => isPodReady(pod) && !disrupted.includes(pod.metadata.name),
   ).length;
