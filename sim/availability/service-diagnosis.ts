@@ -2,7 +2,7 @@ import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
 import { isPodTerminal } from '../../src/api/pods/state.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import type { Service } from '../../src/api/types/service.ts';
-import { nodes, podDisruptionBudgets, statefulSets } from '../../src/client/resources.ts';
+import { daemonSets, nodes, podDisruptionBudgets, statefulSets } from '../../src/client/resources.ts';
 import { isKind, objectLabel } from '../cluster/cluster-state.ts';
 import { whyNotRunning } from '../cluster/pod-problems.ts';
 import { secondsText } from '../core/seconds-text.ts';
@@ -273,10 +273,19 @@ export class ServiceDiagnosis implements OutageExplainer {
   }
 
   #noPodsText(): string {
-    const labels = Object.entries(this.#service().spec.selector ?? {}).map(
-      ([key, value]) => `${key}=${value}`,
-    );
-    return `no running pod matches its selector ${labels.join(',')}`;
+    const service = this.#service();
+    const { selector = {} } = service.spec;
+    const unplaced = this.#evidence.state
+      .list(daemonSets)
+      .find(
+        ({ metadata, spec, status }) =>
+          metadata.namespace === service.metadata.namespace &&
+          status?.desiredNumberScheduled === 0 &&
+          matchesLabelSelector({ matchLabels: selector }, spec.template.metadata?.labels),
+      );
+    if (unplaced === undefined) return `no running pod matches its selector ${labelsText(selector)}`;
+    const nodeSelector = labelsText(unplaced.spec.template.spec.nodeSelector ?? {});
+    return `no node satisfies the ${nodeSelector && `node selector ${nodeSelector}, `}affinity and tolerations of DaemonSet ${unplaced.metadata.name}`;
   }
 
   #records(): readonly PodRecord[] {
@@ -290,6 +299,12 @@ export class ServiceDiagnosis implements OutageExplainer {
   #diagnosis(explanation: Explanation, pods: readonly Pod[]): Diagnosis {
     return { ...explanation, objects: [this.#service(), ...pods.slice(0, namesShownMax)].map(objectLabel) };
   }
+}
+
+function labelsText(labels: Readonly<Record<string, string>>): string {
+  return Object.entries(labels)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(',');
 }
 
 /** Explains a request that was sent to a pod `lagMillis` after its deletion was requested. */

@@ -33,6 +33,11 @@ const workloads: Readonly<Record<string, WorkloadOptions>> = {
   drained: { replicas: 2, pod: on('agent-4') },
   zonal: { replicas: 2, pod: { nodeSelector: { 'topology.kubernetes.io/zone': 'a' } } },
   wide: { replicas: 4, pod: spread('wide') },
+  windows: {
+    kind: 'DaemonSet',
+    spec: { replicas: undefined },
+    pod: { nodeSelector: { 'kubernetes.io/os': 'windows' } },
+  },
   db: {
     kind: 'StatefulSet',
     pod: on('agent-1'),
@@ -139,6 +144,10 @@ describe('the service workload', () => {
     expect(resultOf('typo')).toMatchObject({
       status: 'never-answered',
       reason: 'no running pod matches its selector app=typo',
+    });
+    expect(resultOf('windows')).toMatchObject({
+      status: 'never-answered',
+      reason: expect.stringMatching(/node selector kubernetes.io\/os=windows, .* of DaemonSet windows$/),
     });
     expect(resultOf('external')).toMatchObject({ status: 'not-tested' });
   });
