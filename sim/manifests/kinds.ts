@@ -41,7 +41,11 @@ export class Kinds {
     const isCustom = group.includes('.') && inGroup.every((one) => one.isCustom === true);
     const other = sameKind.find((one) => one.group === group) ?? (isCustom ? undefined : sameKind[0]);
     if (other !== undefined) {
-      const why = `there is no ${kind} in ${apiVersion}; write apiVersion: ${apiVersionOf(other)}`;
+      const served = apiVersionOf(other);
+      // Without a cluster, Helm tells a chart of only some of the served versions.
+      const forCharts = `If a chart chose the version, pass \`--api-versions ${served},${served}/${kind}\` to \`helm template\``;
+      const isOlder = other.group === group || group === 'extensions';
+      const why = `there is no ${kind} in ${apiVersion}; write apiVersion: ${served}${isOlder ? `. ${forCharts}` : ''}`;
       return err(errorIn(object, ['apiVersion'], why));
     }
     const why = isCustom
