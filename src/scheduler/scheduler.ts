@@ -154,6 +154,8 @@ class SchedulingTerm {
   readonly #options: SchedulerOptions;
   readonly #profiles: ReadonlyMap<string, Profile>;
   readonly #signal: AbortSignal;
+  /** Each running PreBind effect has its own signal, because Node warns about one with more than ten listeners. */
+  readonly #preBindAborts = new Set<AbortController>();
   readonly #core: ClusterCore;
   readonly #recorder: EventRecorder;
   /** A fenced client, which sends nothing after the term ends. */
@@ -253,7 +255,11 @@ class SchedulingTerm {
       for (const informer of informers) if (!(await informer.waitForSync(signal))) return;
       await this.#scheduleAll();
     };
-    this.#signal.addEventListener('abort', () => this.#wake(), { once: true });
+    const onAbort = (): void => {
+      for (const abort of this.#preBindAborts) abort.abort(this.#signal.reason);
+      this.#wake();
+    };
+    this.#signal.addEventListener('abort', onAbort, { once: true });
     await runTogether(
       [
         ...informers.map((informer) => (signal: AbortSignal) => informer.run(signal)),
@@ -378,7 +384,7 @@ class SchedulingTerm {
     const startedAtMillis = this.#decidedAtMillis;
     const plugins = this.#profiles.get(pod.shape.schedulerName)!.plugins.map(({ plugin }) => plugin);
     try {
-      for (const effect of effectsOf(plugins, 'preBind', pod, node)) await this.#run(effect);
+      for (const effect of effectsOf(plugins, 'preBind', pod, node)) await this.#runPreBind(effect);
       if (!(await this.#extenders.bind(pod, node))) {
         const [bind] = effectsOf(plugins, 'bind', pod, node);
         await this.#run(must(bind, 'every profile needs a Bind plugin'));
@@ -404,6 +410,17 @@ class SchedulingTerm {
   #observeAttempt(pod: PodView, result: AttemptResult, startedAtMillis: number): void {
     this.#metrics?.observeAttempt(pod, result, startedAtMillis, this.#platform.clock.monotonicMillis());
     if (this.#pods.lister.get(pod.key)?.metadata.uid !== pod.uid) this.#metrics?.forget(pod.uid);
+  }
+
+  async #runPreBind(effect: Effect): Promise<void> {
+    if (this.#signal.aborted) return this.#run(effect);
+    const abort = new AbortController();
+    this.#preBindAborts.add(abort);
+    try {
+      await effect(this.#client, abort.signal);
+    } finally {
+      this.#preBindAborts.delete(abort);
+    }
   }
 
   #run(effect: Effect): Promise<void> {

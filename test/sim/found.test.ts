@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
@@ -27,6 +27,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'half-bound-volume.yaml': ['write-delayed'],
   'job-keeps-surplus-pod.yaml': ['write-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
+  'many-waiting-volumes.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'new-member-unknown-leader.yaml': [],
   'orphaned-revision.yaml': ['event-delayed'],
@@ -52,8 +53,11 @@ describe('regression scenarios', () => {
     it(`${file}, seed ${seed}`, async () => {
       const parsed = parseScenario(text, file, () => '');
       if (!parsed.ok) throw new Error(parsed.error.join('\n'));
+      const warn = vi.spyOn(process, 'emitWarning');
+      onTestFinished(() => warn.mockRestore());
       const report = await simulate(parsed.value, { seed, engine });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
+      expect(warn).not.toHaveBeenCalled();
       expect(Object.keys({ ...report.faults, ...report.probes })).toEqual(
         expect.arrayContaining(reaches[file]),
       );
