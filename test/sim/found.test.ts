@@ -39,6 +39,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'restarted-node.yaml': ['crash'],
   'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
+  'shrunk-job-stalls.yaml': [],
   'slow-leader.yaml': ['packet-held', 'leader-stepped-down'],
   'snapshot-while-one-waits.yaml': ['sync-slow', 'snapshot-installed'],
   'statefulset-status-blocked.yaml': [],

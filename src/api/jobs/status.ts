@@ -168,7 +168,11 @@ function checkProgress({ spec, status, before, is, was, errors }: Change): void 
     if (was(type) && !is(type))
       errors.invalid(conditions, `cannot disable the terminal ${type}=True condition`);
   }
-  const isElastic = spec['completionMode'] === 'Indexed' && spec['completions'] === spec['parallelism'];
+  // `parallelism` may have changed again before the status has dropped the indexes of a reduced `completions`.
+  const isElastic =
+    spec['completionMode'] === 'Indexed' &&
+    (spec['completions'] === spec['parallelism'] ||
+      typeof countIndexes(textOf(before['completedIndexes']), Number(spec['completions'])) === 'string');
   for (const counter of isElastic ? ['failed'] : ['failed', 'succeeded']) {
     if (Number(status[counter] ?? 0) < Number(before[counter] ?? 0))
       errors.invalid(`status.${counter}`, `cannot decrease the ${counter} counter`, status[counter] ?? 0);
