@@ -25,6 +25,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'ephemeral-claim-missing.yaml': ['write-delayed'],
   'expectations-outlive-expiry.yaml': ['event-delayed'],
   'half-bound-volume.yaml': ['write-delayed'],
+  'job-counts-refused-pods.yaml': [],
   'job-keeps-surplus-pod.yaml': ['write-delayed'],
   'job-reruns-completed-pod.yaml': ['event-delayed'],
   'many-waiting-volumes.yaml': ['event-delayed'],

@@ -65,7 +65,7 @@ export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobP
       ...(conditions.length > 0 && { conditions }),
       ...((!isSuspended || outcome !== undefined) && { startTime }),
       ...(isFinal && outcome.type === 'Complete' && { completionTime: formatTime(nowMillis) }),
-      active: remaining.length + create.length,
+      active: remaining.length,
       ready: remaining.filter(isPodReady).length,
       terminating,
       ...countsOf(job, progress),
