@@ -17,3 +17,13 @@ export function enqueueFrom<T extends ApiObject>(
   informer.addHandler({ added: enqueue, updated: (_before, object) => enqueue(object), deleted: enqueue });
   return informer.lister;
 }
+
+const creationRecheckMillis = 10_000;
+
+/**
+ * Reconciles `key` once more, later. Call it before creating an object whose events should drive the next
+ * step: an informer never reports one that is created and deleted while its watch is interrupted.
+ */
+export function recheckCreation(queue: WorkQueue, key: ObjectKey): void {
+  queue.addAfter(key, creationRecheckMillis);
+}

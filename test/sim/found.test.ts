@@ -21,6 +21,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'claim-replaced.yaml': ['event-delayed'],
   'claim-replaced-while-binding.yaml': ['event-delayed'],
   'corruption-before-lost-write.yaml': ['write-misdirected', 'crash-at-point', 'restarted-from-log'],
+  'creation-never-observed.yaml': [],
   'endpoints-stay-stale.yaml': ['event-delayed'],
   'ephemeral-claim-missing.yaml': ['write-delayed'],
   'expectations-outlive-expiry.yaml': ['event-delayed'],

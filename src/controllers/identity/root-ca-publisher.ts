@@ -2,7 +2,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { configMaps, namespaces } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 
 const name = 'kube-root-ca.crt';
 const description =
@@ -28,6 +28,7 @@ export const rootCaPublisher: Controller = reconcilingController(
       if (existing?.data?.['ca.crt'] === rootCa) return;
       const annotations = { 'kubernetes.io/description': description };
       const metadata = { name, namespace, annotations };
+      if (existing === undefined) recheckCreation(queue, namespace);
       try {
         if (existing !== undefined) await client.resource(configMaps).update({ ...existing, data });
         else

@@ -2,7 +2,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { namespaces, serviceAccounts } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 
 const workers = 1;
 const name = 'default';
@@ -20,6 +20,7 @@ export const serviceAccount: Controller = reconcilingController(
       const namespaceObject = namespaceLister.get(namespace);
       if (namespaceObject === undefined || namespaceObject.metadata.deletionTimestamp !== undefined) return;
       if (accounts.get(`${namespace}/${name}`) !== undefined) return;
+      recheckCreation(queue, namespace);
       try {
         const account = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name, namespace } };
         await client.resource(serviceAccounts).create(account);

@@ -10,6 +10,7 @@ import { keyOf } from '../../client/informer.ts';
 import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
+import { recheckCreation } from '../triggers.ts';
 import { headlessLabel, portsOf } from './endpointslice-decision.ts';
 import { ServiceTracker } from './service-tracker.ts';
 
@@ -70,8 +71,10 @@ export const endpoints: Controller = reconcilingController(
         metadata: { ...existing?.metadata, name, namespace, labels, annotations },
         subsets,
       };
-      if (existing === undefined) await client.create(desired);
-      else if (!isSame(existing, desired)) await client.update({ ...existing, ...desired } as Endpoints);
+      if (existing === undefined) {
+        recheckCreation(queue, key);
+        await client.create(desired);
+      } else if (!isSame(existing, desired)) await client.update({ ...existing, ...desired } as Endpoints);
     };
   },
   'endpoint-controller',

@@ -17,7 +17,7 @@ import {
 } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 
 const workers = 5;
 /** Retry delay for a scheduled pod whose claim or volume is not in the cache yet. */
@@ -107,6 +107,7 @@ export const attachDetach: Controller = reconcilingController(
       }
       for (const [name, spec] of needed) {
         if (existing.some(({ metadata }) => metadata.name === name)) continue;
+        recheckCreation(queue, nodeName);
         try {
           const type = { apiVersion: 'storage.k8s.io/v1', kind: 'VolumeAttachment' };
           await resource.create({ ...type, metadata: { name }, spec });

@@ -9,6 +9,7 @@ import type { Controller } from '../controller.ts';
 import { controllerReference } from '../ownership.ts';
 import { isPodActive } from '../../api/pods/state.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
+import { recheckCreation } from '../triggers.ts';
 
 const workers = 2;
 
@@ -31,7 +32,8 @@ export const ephemeralVolume: Controller = reconcilingController(
       },
     });
     // A pod's claim may have been deleted, or that of an earlier pod of the same name may have been in the way.
-    informers.get(persistentVolumeClaims).addHandler({
+    const claimInformer = informers.get(persistentVolumeClaims);
+    claimInformer.addHandler({
       deleted: ({ metadata: { name, namespace = '' } }) => {
         for (const pod of listNamespace(informer.lister, namespace))
           if (ephemeralClaimsOf(pod).includes(name)) queue.add(keyOf(pod));
@@ -45,6 +47,9 @@ export const ephemeralVolume: Controller = reconcilingController(
         const template = (volume['ephemeral'] as EphemeralSource | undefined)?.volumeClaimTemplate;
         if (template === undefined) continue;
         const name = `${podName}-${volume.name}`;
+        const cached = claimInformer.lister.get(`${namespace}/${name}`);
+        if (cached !== undefined && isClaimForPod(cached, uid)) continue;
+        if (cached === undefined) recheckCreation(queue, key);
         const { labels, annotations } = template.metadata ?? {};
         const metadata = {
           name,

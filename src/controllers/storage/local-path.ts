@@ -22,7 +22,7 @@ import {
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { cleanerFor, cleanerNamespace, validateLocalClaim, volumeFor } from './local-path-decision.ts';
 
 const workers = 5;
@@ -87,6 +87,7 @@ class LocalPathProvisioner {
       return;
     }
     const volume = volumeFor(claim, storageClass, node);
+    recheckCreation(this.#queue, key);
     try {
       await client.resource(persistentVolumes).create(volume);
     } catch (error) {
@@ -146,6 +147,7 @@ class LocalPathProvisioner {
       return;
     }
     if (cleaner !== undefined) return;
+    recheckCreation(this.#queue, name);
     try {
       await client.resource(podResource).create(cleanerFor(volume, podName, node));
     } catch (error) {

@@ -13,6 +13,7 @@ import { controllerOf, controllerReference } from '../ownership.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
+import { recheckCreation } from '../triggers.ts';
 import {
   calculateStatus,
   deadlineMillis,
@@ -199,6 +200,7 @@ class DeploymentReconciler {
     const replicas = newestReplicas(deployment, undefined, old);
     const name = `${metadata.name}-${hash}`;
     const namespace = metadata.namespace ?? '';
+    recheckCreation(this.#queue, keyOf(deployment));
     try {
       const created = await this.#replicaSets.create({
         apiVersion: 'apps/v1',

@@ -11,7 +11,7 @@ import { removeFinalizer } from '../finalizers.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { writeStatus } from '../status.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 
 const workers = 10;
 const claimNameAnnotation = 'resource.kubernetes.io/pod-claim-name';
@@ -33,6 +33,7 @@ export const resourceClaim: Controller = reconcilingController(
 
 class ClaimReconciler {
   readonly #context: ControllerContext;
+  readonly #queue: WorkQueue;
   readonly #pods: Lister<Pod>;
   readonly #claims: Lister<ResourceClaim>;
   readonly #templates: Lister<ResourceClaimTemplate>;
@@ -40,6 +41,7 @@ class ClaimReconciler {
   constructor(context: ControllerContext, queue: WorkQueue) {
     const { informers } = context;
     this.#context = context;
+    this.#queue = queue;
     this.#pods = enqueueFrom(informers.get(podResource), queue, keysOfPod);
     this.#claims = enqueueFrom(informers.get(resourceClaims), queue);
     // A claim that is deleted while its pod still needs it is created again.
@@ -72,6 +74,7 @@ class ClaimReconciler {
       const resourceClaimName = claimName(pod, podClaimName);
       if (this.#claims.get(`${namespace}/${resourceClaimName}`) === undefined) {
         if (template === undefined) continue;
+        recheckCreation(this.#queue, `pod ${key}`);
         await this.#create(pod, podClaimName, resourceClaimName, template);
       }
       statuses.push({ name: podClaimName, resourceClaimName });
