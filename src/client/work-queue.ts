@@ -70,15 +70,18 @@ export class WorkQueue {
     }
   }
 
-  /** Adds the key after a delay. If the key is already scheduled, the earlier time wins. */
+  /**
+   * Adds the key after a delay of at least 1 ms, so that a worker that requeues its own key cannot block the
+   * event loop. If the key is already scheduled, the earlier time wins.
+   */
   addAfter(key: string, delayMillis: number): void {
     if (this.#shutDown) return;
-    if (delayMillis <= 0) return this.add(key);
-    const dueMillis = this.#clock.monotonicMillis() + delayMillis;
+    const waitMillis = Math.max(1, delayMillis);
+    const dueMillis = this.#clock.monotonicMillis() + waitMillis;
     const set = this.#delayed.get(key);
     if (set !== undefined && set.dueMillis <= dueMillis) return;
     set?.timer.cancel();
-    const timer = this.#clock.setTimer(delayMillis, () => {
+    const timer = this.#clock.setTimer(waitMillis, () => {
       this.#delayed.delete(key);
       this.add(key);
     });

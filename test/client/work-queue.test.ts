@@ -70,6 +70,15 @@ describe('WorkQueue', () => {
     expect(queue.length).toBe(0);
   });
 
+  it.each([0, -5])('waits for a timer even with a delay of %i', async (delayMillis) => {
+    const clock = new FakeClock();
+    const queue = new WorkQueue(clock);
+    queue.addAfter('a', delayMillis);
+    expect(queue.length).toBe(0);
+    await clock.advance(1);
+    expect(queue.length).toBe(1);
+  });
+
   it('doubles the delay of a failing key up to the maximum, until it is forgotten', async () => {
     const clock = new FakeClock();
     const queue = new WorkQueue(clock, { baseDelayMillis: 5, maxDelayMillis: 30 });

@@ -123,6 +123,8 @@ class DisruptionReconciler {
       const status = statusOf(current);
       return equalJson(status, current.status) ? undefined : { ...current, status };
     });
+    // A failed status keeps its evictions, so their expiry changes nothing.
+    if (typeof expectedCount !== 'number') return;
     const expiryMillis = nextExpiryMillis(statusOf(budget), clock.wallMillis());
     if (expiryMillis !== undefined) this.#queue.addAfter(key, expiryMillis);
   }

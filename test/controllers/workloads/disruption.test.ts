@@ -1,7 +1,8 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
+import { WorkQueue } from '../../../src/client/work-queue.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';
@@ -81,5 +82,19 @@ describe('a disruption budget', () => {
       disruptionsAllowed: 0,
       conditions: [{ reason: 'SyncFailed', message: 'found no controllers for pod "odd"' }],
     });
+  });
+
+  it('rests with an expired eviction while the expected pod count is unknown', async () => {
+    const [first] = await withWeb(2);
+    const owner = { apiVersion: 'x.io/v1', kind: 'Robot', name: 'r', uid: 'r', controller: true };
+    const metadata = { ...first!.metadata, name: 'odd', uid: 'odd', ownerReferences: [owner] };
+    lab.server.put('/api/v1/pods', { ...first!, metadata });
+    budget({ maxUnavailable: 1 }, { disruptedPods: { gone: '2000-01-01T00:00:00Z' } });
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ conditions: [{ reason: 'SyncFailed' }] });
+    const addAfter = vi.spyOn(WorkQueue.prototype, 'addAfter');
+    onTestFinished(() => addAfter.mockRestore());
+    await lab.advanceSeconds(1);
+    expect(addAfter).not.toHaveBeenCalled();
   });
 });
