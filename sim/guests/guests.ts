@@ -42,7 +42,7 @@ export class Guests implements GuestLookup {
     return this.#all.map(({ report }) => report);
   }
 
-  /** Undefined without controllers, because no other code is expected to spin. */
+  /** Undefined without controllers. */
   get watchdog(): Watchdog | undefined {
     return this.#all.length === 0 ? undefined : new SpinWatchdog(this.#all);
   }

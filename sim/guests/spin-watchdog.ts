@@ -1,4 +1,4 @@
-import { AssertionError } from '../../src/base/assert.ts';
+import { endlessEventError } from '../core/endless-event.ts';
 import type { EventOwner, Watchdog } from '../core/event-loop.ts';
 import { GuestError } from './guest-error.ts';
 import type { Guest } from './scenario-guest.ts';
@@ -24,7 +24,7 @@ export class SpinWatchdog implements Watchdog {
   errorOf(owner: EventOwner | undefined): Error {
     const limit = `${this.limitMillis / 1000} s of real time`;
     const guest = this.#guestOf(owner);
-    if (guest === undefined) return new AssertionError(`an event did not end within ${limit}`);
+    if (guest === undefined) return endlessEventError(this.limitMillis);
     return new GuestError(
       'controller-spin',
       `controller ${guest.spec.name} computed for ${limit} with little or no waiting; ` +

@@ -1,3 +1,4 @@
+import { url as debuggerUrl } from 'node:inspector';
 import { availableParallelism, loadavg } from 'node:os';
 import { createContext, Script, type Context } from 'node:vm';
 
@@ -27,9 +28,9 @@ export const runWatched: NonNullable<Engine['runWatched']> = (limitMillis, run) 
   };
   context['run'] = () => run({ lapMillis, isLate: () => lapAtMillis > lateAtMillis });
   try {
-    call.runInContext(context, {
-      timeout: Math.min(2 ** 31, Math.ceil(limitMillis * loadFactor + batchMillis)),
-    });
+    const timeout = Math.min(2 ** 31, Math.ceil(limitMillis * loadFactor + batchMillis));
+    // A pause at a breakpoint would count as computation.
+    call.runInContext(context, debuggerUrl() === undefined ? { timeout } : {});
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException | undefined)?.code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;

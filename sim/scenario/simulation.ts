@@ -6,6 +6,7 @@ import { ServiceClients } from '../availability/service-clients.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
 import { checkers, clusterCheckers } from '../checkers/registry.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { endlessEventWatchdog } from '../core/endless-event.ts';
 import type { RunResult } from '../core/event-loop.ts';
 import { ObservationBus, tickMillis, type Checker, type Violation } from '../cluster/observations.ts';
 import { podProblems } from '../cluster/pod-problems.ts';
@@ -160,7 +161,7 @@ class Simulation {
       this.#guests,
     );
     this.#guests.addHosts();
-    this.world.loop.watchdog = this.#guests.watchdog;
+    this.world.loop.watchdog = this.#guests.watchdog ?? endlessEventWatchdog;
     this.#settlePhase = new SettlePhase(
       this.world,
       this.#cluster,
