@@ -277,7 +277,11 @@ export class SchedulerCore {
 
   /** Like the input `pod-gone`. */
   deletePod(pod: PodView, now: number): void {
+    const nominatedNode = this.#cache.nominatedNodeOf(pod.uid);
     this.#removePending(pod);
+    // The room that was reserved for the pod is free again.
+    if (nominatedNode !== undefined && this.#options.retriesPreemption !== false)
+      this.#state.notifyPodLeft(pod, nominatedNode, now);
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;
     this.#cache.remove(pod.uid);

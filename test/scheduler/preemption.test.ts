@@ -27,6 +27,32 @@ describe('preemption', () => {
     expect(world.decide()).toEqual([`late: ${noCpu(1)}`, 'p → a']);
   });
 
+  it('keeps pods that the anti-affinity of a nominated pod forbids off its node', () => {
+    const term = { labelSelector: { matchLabels: { app: 'low' } }, topologyKey: 'rack' };
+    const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+    const labels = { app: 'low' };
+    const world = new CoreDriver();
+    world.node('a', { labels: { rack: '1' } });
+    world.pod('victim', { nodeName: 'a' }, { labels });
+    world.pod('p', { priority: 100, affinity });
+    expect(world.decide()).toContain('p evicts victim');
+    world.pod('replacement', {}, { labels });
+    world.pod('unrelated');
+    expect(world.decide()).toEqual([expect.stringMatching(/^replacement: .*anti-affinity/), 'unrelated → a']);
+  });
+
+  it('retries a pod when the nominated pod that blocked it is deleted', () => {
+    const world = new CoreDriver();
+    world.node('a', { allocatable: { cpu: '2' } });
+    world.pod('victim', on('a', 1));
+    world.pod('p', { ...important, requests: { cpu: '2' } });
+    world.pod('late', { ...oneCpu, priority: 1 });
+    expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`, `late: ${noCpu(1)}`]);
+    world.now = 20_000;
+    world.gone('p', important);
+    expect(world.decide()).toEqual(['late → a']);
+  });
+
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {
     const world = new CoreDriver();
     world.node('a', small);

@@ -46,10 +46,10 @@ export function interPodAffinity({
     uses: ['namespaces'],
     preFilter({ shape }, snapshot) {
       const { affinity, antiAffinity } = affinityTermsOf(shape);
-      const hasTerms = affinity.length + antiAffinity.length > 0;
-      if (!hasTerms && snapshot.index(termCounts).antiAffinity === 0) return undefined;
+      const isNeeded = affinity.length + antiAffinity.length > 0 || isRepelledByNominee(shape, snapshot);
+      if (!isNeeded && snapshot.index(termCounts).antiAffinity === 0) return undefined;
       const counts = snapshot.index(indexesFor(shape).counts);
-      return !hasTerms && counts.hasNoExistingAntiAffinity() ? undefined : new AffinityFilter(counts);
+      return !isNeeded && counts.hasNoExistingAntiAffinity() ? undefined : new AffinityFilter(counts);
     },
     preScore({ shape }, _, snapshot) {
       if (affinityTermsOf(shape).preferred.length === 0) {
@@ -59,6 +59,17 @@ export function interPodAffinity({
       return { score: (node) => sums.total(node), normalize: normalizeToRange };
     },
   };
+}
+
+/**
+ * Reports whether the anti-affinity of a nominated pod matches the shape. kube-scheduler skips the filter even
+ * then, so the replacement of each victim takes the nominated node and is preempted in turn.
+ */
+function isRepelledByNominee(shape: PodShape, snapshot: NodeSnapshot): boolean {
+  if (!snapshot.isRoomMade()) return false;
+  const repels = (nominee: PodView): boolean =>
+    affinityTermsOf(nominee.shape).antiAffinity.some((term) => matchesTerm(term, shape, snapshot.objects));
+  return snapshot.nodes.some(({ nominated }) => nominated.some(repels));
 }
 
 interface IndexFactories {

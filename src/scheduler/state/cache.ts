@@ -85,6 +85,10 @@ export class SchedulerCache {
     return changed;
   }
 
+  nominatedNodeOf(uid: string): string | undefined {
+    return this.#nominations.get(uid)?.name;
+  }
+
   /**
    * Sets the pod's nominated node, or clears it if `nodeName` is undefined. Placing the pod also clears it.
    */
