@@ -43,7 +43,7 @@ import {
   rollingStep,
   type Resize,
 } from './rollout.ts';
-import { isSameTemplate, templateHash, templateHashLabel } from './template-hash.ts';
+import { isSameTemplate, templateHash, templateHashLabel, templateSelector } from './template-hash.ts';
 import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
@@ -195,12 +195,14 @@ class DeploymentReconciler {
   ): Promise<ReplicaSet | undefined> {
     const { metadata, spec } = deployment;
     const { template, selector, minReadySeconds } = spec;
-    const hash = templateHash(template, deployment.status?.collisionCount ?? 0);
+    const collisionCount = deployment.status?.collisionCount ?? 0;
+    const hash = templateHash(template, collisionCount);
     const labels = { ...template.metadata?.labels, [templateHashLabel]: hash };
     const replicas = newestReplicas(deployment, undefined, old);
     const name = `${metadata.name}-${hash}`;
     const namespace = metadata.namespace ?? '';
     recheckCreation(this.#queue, keyOf(deployment));
+    if (collisionCount > 0 && (await this.#hasUncachedNewest(deployment))) return undefined;
     try {
       const created = await this.#replicaSets.create({
         apiVersion: 'apps/v1',
@@ -242,13 +244,22 @@ class DeploymentReconciler {
    * collided.
    */
   async #handleCollision(deployment: Deployment, name: string): Promise<undefined> {
-    const { namespace = '', uid } = deployment.metadata;
-    const found = await this.#replicaSets.get(name, namespace);
-    const isControlled = controllerOf(found)?.uid === uid && found.spec.template !== undefined;
-    if (isControlled && isSameTemplate(found.spec.template, deployment.spec.template)) return undefined;
+    const found = await this.#replicaSets.get(name, deployment.metadata.namespace ?? '');
+    if (isNewestOf(deployment, found)) return undefined;
     const { status = {} } = deployment;
     await this.#writeStatus(deployment, { ...status, collisionCount: (status.collisionCount ?? 0) + 1 });
     return undefined;
+  }
+
+  /**
+   * Asks the server for the ReplicaSet of the current template. A name that collided may have become free, and
+   * an earlier reconcile may have used it.
+   */
+  async #hasUncachedNewest(deployment: Deployment): Promise<boolean> {
+    const namespace = deployment.metadata.namespace ?? '';
+    const labelSelector = templateSelector(deployment.spec.template, templateHashLabel);
+    const { items } = await this.#replicaSets.list({ namespace, labelSelector });
+    return items.some((set) => isNewestOf(deployment, set));
   }
 
   /** Copies the revision annotation to the Deployment, where `kubectl rollout history` reads it. */
@@ -382,6 +393,16 @@ class DeploymentReconciler {
     const key = `${namespace}/${owner?.name ?? ''}`;
     if (this.#owned.owners.get(key)?.spec.strategy?.type === 'Recreate') this.#queue.add(key);
   }
+}
+
+/** Reports whether the Deployment controls the ReplicaSet, and both have the same template. */
+function isNewestOf({ metadata, spec }: Deployment, set: ReplicaSet): boolean {
+  const { template } = set.spec;
+  return (
+    controllerOf(set)?.uid === metadata.uid &&
+    template !== undefined &&
+    isSameTemplate(template, spec.template)
+  );
 }
 
 /** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */

@@ -24,3 +24,9 @@ function withoutHash({ metadata = {}, spec }: PodTemplateSpec): unknown {
   const labels = Object.entries(metadata.labels ?? {}).filter(([name]) => name !== templateHashLabel);
   return { metadata: { ...metadata, labels: Object.fromEntries(labels) }, spec };
 }
+
+/** Returns a label selector for the objects that store the template, whatever their hash. */
+export function templateSelector({ metadata }: PodTemplateSpec, hashLabel: string): string {
+  const labels = Object.entries(metadata?.labels ?? {}).filter(([key]) => key !== hashLabel);
+  return labels.map(([key, value]) => `${key}=${value}`).join(',');
+}

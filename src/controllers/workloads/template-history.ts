@@ -10,7 +10,7 @@ import type { ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { forEachParallel } from '../reconcile-loop.ts';
-import { isSameTemplate, templateHash } from './template-hash.ts';
+import { isSameTemplate, templateHash, templateSelector } from './template-hash.ts';
 
 /** Maximum number of names to try for a template. Each retry implies a collision of 32-bit hashes. */
 const namesMax = 16;
@@ -87,8 +87,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
     metadata: { namespace = '', uid },
     spec: { template },
   }: O): Promise<ControllerRevision[]> {
-    const labels = Object.entries(template.metadata?.labels ?? {}).filter(([key]) => key !== this.#hashLabel);
-    const labelSelector = labels.map(([key, value]) => `${key}=${value}`).join(',');
+    const labelSelector = templateSelector(template, this.#hashLabel);
     const { items } = await this.#client.list({ namespace, labelSelector });
     return items.filter((each) => controllerOf(each)?.uid === uid && hasTemplate(each, template));
   }
