@@ -1,6 +1,7 @@
 import { equalJson } from '../../api/formats/json.ts';
 import type { NewObject, OwnerReference } from '../../api/types/meta.ts';
 import type { Endpoint, EndpointSlice } from '../../api/types/service.ts';
+import { controllerOf } from '../ownership.ts';
 
 export const endpointsPerSliceMax = 100;
 export const serviceNameLabel = 'kubernetes.io/service-name';
@@ -54,7 +55,9 @@ export function sliceChanges(
   slices: readonly EndpointSlice[],
 ): SliceChanges {
   const desired = new Map(groups.map((group) => [groupKey(group), new Map(group.endpoints)]));
-  const drafts = slices.map((slice) => {
+  // A slice of another owner is replaced, not adopted, because the cached owner may be the deleted one.
+  const isOwned = (slice: EndpointSlice): boolean => controllerOf(slice)?.uid === template.owner.uid;
+  const drafts = slices.filter(isOwned).map((slice) => {
     const key = groupKey(slice);
     const unassigned = desired.get(key);
     const endpoints: Endpoint[] = [];
@@ -80,7 +83,7 @@ export function sliceChanges(
     while (rest.length > 0) create.push(newSlice(template, group, rest.splice(0, endpointsPerSliceMax)));
   }
   const update: EndpointSlice[] = [];
-  const remove: EndpointSlice[] = [];
+  const remove = slices.filter((slice) => !isOwned(slice));
   const missing = new Set(template.placeholderTypes);
   for (const { addressType } of create) missing.delete(addressType);
   for (const { slice, endpoints } of drafts) if (endpoints.length > 0) missing.delete(slice.addressType);

@@ -140,6 +140,17 @@ describe('reconcileSlices', () => {
     expect(changes.update[0]?.metadata.uid).toBe(slices[1]?.metadata.uid);
   });
 
+  it('replaces a slice that an earlier Service of the same name owns', () => {
+    const earlier = { ...service(), metadata: meta('web', { uid: 'earlier' }) };
+    const slices = apply([], reconcileSlices(earlier, [serving('a')], []));
+    const changes = reconcileSlices(service(), [serving('a')], slices);
+    expect(changes).toMatchObject({
+      create: [{ metadata: { ownerReferences: [{ uid: 'uid-of-web' }] }, endpoints: slices[0]!.endpoints }],
+      update: [],
+      delete: slices,
+    });
+  });
+
   it('removes duplicates caused by a stale cache', () => {
     const first = apply([], reconcileSlices(service(), [serving('a')], []));
     const twice = apply(first, reconcileSlices(service(), [serving('a')], []));
