@@ -63,7 +63,7 @@ export interface StoreHostsOptions {
   /** Whether the members run alone, as with `drydock etcd`, instead of in a `drydock server`. */
   readonly isStoreOnly: boolean;
   readonly settings: StoreSettings;
-  /** The release that all hosts start with. */
+  /** The release that all hosts but the spares start with. */
   readonly release: Release;
   readonly observer: MemberObserver | undefined;
   /** Receives what the members' disks hold, in place of the observer's `saved`. */
@@ -101,7 +101,8 @@ export class StoreHosts implements MembershipControl {
     this.all = Array.from({ length: count }, (_, i) => {
       const name = `server-${i + 1}`;
       const identity = { user: serverUser(name), groups: ['system:masters'] };
-      return world.addHost(name, { identity, release: options.release });
+      // A spare may join after the cluster version has been raised above the older release.
+      return world.addHost(name, { identity, release: i < options.servers ? options.release : 'newer' });
     });
     for (const host of this.all.slice(0, options.servers)) {
       this.#origins.set(host, 'founder');

@@ -54,7 +54,7 @@ export interface ScenarioCluster {
   readonly behaviours: readonly Behaviour[];
   /** The timing profile of leader election, controllers and kubelets. `settings` has the Raft timing. */
   readonly timing: FailoverProfile;
-  /** The release that all hosts start with. */
+  /** The release that all hosts but the spares start with. */
   readonly release: Release;
   /** The scheduling policy. Defaults to `kube-default`. */
   readonly policy?: ScenarioPolicy;
