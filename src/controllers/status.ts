@@ -1,3 +1,4 @@
+import { equalJson } from '../api/formats/json.ts';
 import { isApiError } from '../api/meta/status.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { ResourceClient } from '../client/api-client.ts';
@@ -27,4 +28,13 @@ export async function writeStatus<T extends ApiObject>(
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }
+}
+
+/** Reports whether both statuses are stored alike, given that the API omits zero counts and empty strings. */
+export function isSameStatus(a: object, b: object): boolean {
+  return equalJson(withoutZeroValues(a), withoutZeroValues(b));
+}
+
+function withoutZeroValues(status: object): unknown {
+  return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== 0 && value !== ''));
 }

@@ -1,4 +1,3 @@
-import { equalJson } from '../../api/formats/json.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Deployment, DeploymentCondition, DeploymentStatus, ReplicaSet } from '../../api/types/apps.ts';
 import { boundsOf } from './rollout.ts';
@@ -171,13 +170,4 @@ export function withCondition(
     lastTransitionTime: transition,
   };
   return [...conditions.filter((each) => each !== before), after];
-}
-
-/** Reports whether both statuses serialize identically, given that the API omits zero counts. */
-export function isSameStatus(a: DeploymentStatus, b: DeploymentStatus): boolean {
-  return equalJson(withoutZeros(a), withoutZeros(b));
-}
-
-function withoutZeros(status: DeploymentStatus): unknown {
-  return Object.fromEntries(Object.entries(status).filter(([, value]) => value !== 0));
 }

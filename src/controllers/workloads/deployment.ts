@@ -12,13 +12,12 @@ import { Dependents } from '../dependents.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
-import { writeStatus } from '../status.ts';
+import { isSameStatus, writeStatus } from '../status.ts';
 import { recheckCreation } from '../triggers.ts';
 import {
   calculateStatus,
   deadlineMillis,
   isComplete,
-  isSameStatus,
   calculateRolloutStatus,
   withCondition,
   type Rollout,

@@ -1,4 +1,3 @@
-import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { NewObject } from '../../api/types/meta.ts';
 import type { Container, Pod } from '../../api/types/pod.ts';
@@ -13,6 +12,7 @@ import { Dependents } from '../dependents.ts';
 import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
+import { isSameStatus } from '../status.ts';
 import { enqueueFrom } from '../triggers.ts';
 import { planJob, type PodToCreate } from './job-decision.ts';
 import { failureAnnotations } from './job-failures.ts';
@@ -91,7 +91,7 @@ class JobReconciler {
     // Write the status first, without retrying on conflict, because it records which pods have been counted.
     // Write it before any creation even if it is unchanged, because the conflict reveals a stale cache, in which
     // a pod that has been counted can be missing.
-    if (plan.create.length > 0 || !equalJson(plan.status, job.status))
+    if (plan.create.length > 0 || !isSameStatus(plan.status, job.status ?? {}))
       await this.#jobs.updateStatus({ ...job, status: plan.status });
     this.#recordEvents(job, plan.status.conditions ?? []);
     await this.#removeFinalizers(plan.release);

@@ -7,12 +7,15 @@ objects:
     kind: Job
     metadata: {name: work}
     spec:
-      completions: 2
+      completions: 1
+      suspend: true
       template: {metadata: {labels: {app: work}}, spec: {restartPolicy: Never, containers: [{name: main, image: work, readinessProbe: {tcpSocket: {port: 80}}}]}}
 behaviours:
   - {image: work, ready: 10m, exit: {after: 1s, code: 0}}
 timeline:
-  - {at: 2200ms, delete: {pods: {app: work}, count: 1}}
-  - {at: 3700ms, lag-informer: {component: controller-manager, resource: jobs, for: 5s}}
+  # The controller first sees the pod when it has succeeded, so the cached status shows no active pod.
+  - {at: 3s, skip-events: {component: controller-manager, resource: pods, for: 2s}}
+  - {at: +0s, patch: {job: work, merge: {spec: {suspend: false}}}}
+  - {at: +500ms, lag-informer: {component: controller-manager, resource: jobs, for: 5s}}
 expect: {always: [job-rules]}
 duration: 6s
