@@ -42,7 +42,7 @@ export class Kinds {
     const other = sameKind.find((one) => one.group === group) ?? (isCustom ? undefined : sameKind[0]);
     if (other !== undefined) {
       const served = apiVersionOf(other);
-      // Without a cluster, Helm tells a chart of only some of the served versions.
+      // Without a cluster, Helm passes only some of the served versions to a chart.
       const forCharts = `If a chart chose the version, pass \`--api-versions ${served},${served}/${kind}\` to \`helm template\``;
       const isOlder = other.group === group || group === 'extensions';
       const why = `there is no ${kind} in ${apiVersion}; write apiVersion: ${served}${isOlder ? `. ${forCharts}` : ''}`;

@@ -23,7 +23,7 @@ it('fails a run without guests in which an event never ends', async () => {
       },
     },
     onLog() {
-      for (const spins = isWatched; spins;);
+      if (isWatched) for (;;);
     },
   });
   expect(report.violations).toMatchObject([{ message: expect.stringContaining('an event did not end') }]);
