@@ -9,7 +9,7 @@ import { deployments, pods as podResource, replicaSets } from '../../client/reso
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
-import { controllerOf, controllerReference } from '../ownership.ts';
+import { claimsOf, controllerOf, controllerReference } from '../ownership.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { isSameStatus, writeStatus } from '../status.ts';
@@ -239,7 +239,7 @@ class DeploymentReconciler {
   }
 
   /**
-   * Handles a taken name: either this Deployment's own ReplicaSet is not cached yet, or the template hash
+   * Handles a taken name: either the cache lags behind this Deployment's ReplicaSet or an orphan, or the template hash
    * collided.
    */
   async #handleCollision(deployment: Deployment, name: string): Promise<undefined> {
@@ -394,14 +394,12 @@ class DeploymentReconciler {
   }
 }
 
-/** Reports whether the Deployment controls the ReplicaSet, and both have the same template. */
-function isNewestOf({ metadata, spec }: Deployment, set: ReplicaSet): boolean {
-  const { template } = set.spec;
-  return (
-    controllerOf(set)?.uid === metadata.uid &&
-    template !== undefined &&
-    isSameTemplate(template, spec.template)
-  );
+/** Reports whether the ReplicaSet has the Deployment's template, and is or will be controlled by it. */
+function isNewestOf(deployment: Deployment, set: ReplicaSet): boolean {
+  const { selector, template } = deployment.spec;
+  const { owned, adopt } = claimsOf(deployment, selector, [set]);
+  const isClaimed = owned.length + adopt.length > 0;
+  return isClaimed && set.spec.template !== undefined && isSameTemplate(set.spec.template, template);
 }
 
 /** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */
