@@ -42,6 +42,8 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'second-replicaset.yaml': ['event-delayed'],
   'join-after-upgrade.yaml': ['version-raised'],
   'preemption-never-ends.yaml': ['pod-preempted'],
+  'orphaned-replicaset.yaml': ['event-delayed', 'dependent-orphaned'],
+  'duplicate-template.yaml': [],
   'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
   'shrunk-job-stalls.yaml': [],

@@ -17,6 +17,7 @@ import { conditionOf } from './job-pods.ts';
 import {
   controllerUidOf,
   controllerUidsOf,
+  currentReplicaSet,
   hasFinalizer,
   isSameObject,
   isSameTemplate,
@@ -89,8 +90,9 @@ function checkOldReplicaSet({ object, view, state }: Write<ReplicaSet>): Problem
     controllerUidsOf(state.history, object).flatMap((uid) => view.versions(deployments, uid)),
     (deployment) =>
       unlessAny(view.dependents(replicaSets, deployment.metadata.uid, 'batch'), ({ objects }) => {
-        const { template, revisionHistoryLimit: limit = 10 } = deployment.spec;
-        const old = objects.filter(({ spec }) => !isSameTemplate(spec.template, template));
+        const { revisionHistoryLimit: limit = 10 } = deployment.spec;
+        const current = currentReplicaSet(deployment, objects);
+        const old = objects.filter((one) => one !== current);
         const set = old.find((one) => isSameObject(one, object));
         if (set === undefined) return `it is not an old ReplicaSet of ${objectLabel(deployment)}`;
         if (replicasOf(set) + (set.status?.replicas ?? 0) > 0) return 'it still has replicas';

@@ -1,9 +1,16 @@
 /** Reads fields of API objects, independently of the controllers that the checkers check. */
 
 import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
-import type { ControllerRevision, IntOrPercent, RevisionedOwner } from '../../../src/api/types/apps.ts';
+import type {
+  ControllerRevision,
+  Deployment,
+  IntOrPercent,
+  ReplicaSet,
+  RevisionedOwner,
+} from '../../../src/api/types/apps.ts';
 import type { ApiObject, OwnerReference } from '../../../src/api/types/meta.ts';
 import type { Pod, PodTemplateSpec } from '../../../src/api/types/pod.ts';
+import { compareStrings } from '../../../src/base/order.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import type { ObjectHistory, Track } from '../../cluster/object-history.ts';
 
@@ -51,6 +58,14 @@ export function isSameTemplate(a: PodTemplateSpec | undefined, b: PodTemplateSpe
     metadata: { ...template?.metadata, labels: { ...template?.metadata?.labels, 'pod-template-hash': '' } },
   });
   return equalJson(withoutHash(a), withoutHash(b));
+}
+
+/** Returns the ReplicaSet of the Deployment's template. If several have that template, the oldest is current. */
+export function currentReplicaSet({ spec }: Deployment, sets: readonly ReplicaSet[]): ReplicaSet | undefined {
+  const ageOf = ({ metadata }: ReplicaSet): string => `${metadata.creationTimestamp} ${metadata.name}`;
+  return sets
+    .filter((set) => isSameTemplate(set.spec.template, spec.template))
+    .toSorted((a, b) => compareStrings(ageOf(a), ageOf(b)))[0];
 }
 
 export function templateOfRevision({ data }: ControllerRevision): PodTemplateSpec {

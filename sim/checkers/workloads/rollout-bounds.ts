@@ -4,6 +4,7 @@ import { deployments, pods, replicaSets } from '../../../src/client/resources.ts
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import {
   controllerUidOf,
+  currentReplicaSet,
   isSameObject,
   isSameTemplate,
   isTerminating,
@@ -113,7 +114,7 @@ function checkAvailability(
   isScaling: boolean,
 ): Problem {
   const replicas = replicasOf(deployment);
-  const isCurrent = isSameTemplate(set.spec.template, deployment.spec.template);
+  const isCurrent = currentReplicaSet(deployment, [set, ...others]) === set;
   if (replicasOf(set) >= replicas) return undefined;
   if (deployment.spec.strategy?.type === 'Recreate' && !isCurrent) return undefined;
   if (isScaling) return `wants ${replicas} replicas`;
