@@ -47,8 +47,10 @@ class DiskReader {
   readonly #member: MemberId;
   readonly #options: DiskObserverOptions;
   readonly #fileSystem: FileSystem;
-  /** Replaced after segments are removed, by a reader that has read the remaining ones. */
-  #log: DurableRecords;
+  /** Never replaced, because a new reader would stop at a record that has been corrupted since. */
+  readonly #log: DurableRecords;
+  /** The latest reader of the whole log, which notices the next removal of segments. */
+  #wholeLog: DurableRecords;
   #backend: { readonly index: number; readonly journal: DurableRecords; applied: number } | undefined;
 
   constructor(member: MemberId, options: DiskObserverOptions) {
@@ -56,6 +58,7 @@ class DiskReader {
     this.#options = options;
     this.#fileSystem = options.host.disk.fileSystem;
     this.#log = this.#openLog();
+    this.#wholeLog = this.#log;
   }
 
   readAtStartup(): void {
@@ -100,7 +103,7 @@ class DiskReader {
         facts.emit({ type: 'hard-state-saved', member, hardState: decode<HardState>(record.payload) });
     }
     emitEntries();
-    if (this.#log.isFirstSegmentRemoved) this.#readRemaining();
+    if (this.#wholeLog.isFirstSegmentRemoved) this.#readRemaining();
   }
 
   #openLog(): DurableRecords {
@@ -109,8 +112,8 @@ class DiskReader {
 
   #readRemaining(): void {
     const { facts, isIntact } = this.#options;
-    this.#log = this.#openLog();
-    const records = this.#log.read();
+    this.#wholeLog = this.#openLog();
+    const records = this.#wholeLog.read();
     if (!isIntact(this.#member)) return;
     // The index up to which the newest snapshot and the entries after it leave no gap.
     let completeIndex = records
