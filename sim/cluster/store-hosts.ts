@@ -137,6 +137,13 @@ export class StoreHosts implements MembershipControl {
     return this.all.filter((host) => !this.#origins.has(host)).map(({ name }) => name);
   }
 
+  peersKnownTo(name: string): readonly string[] {
+    const members = this.#members.get(name)?.member.members() ?? [];
+    const urls = members.flatMap(({ peerUrls }) => peerUrls);
+    const isKnown = (peer: string): boolean => this.peerUrls(peer).some((url) => urls.includes(url));
+    return this.all.map((host) => host.name).filter((peer) => peer !== name && isKnown(peer));
+  }
+
   peerUrls(name: string): readonly string[] {
     return [
       this.#options.isStoreOnly ? `http://${name}:${peerPort}` : httpsUrl({ host: name, port: peerPort }),

@@ -107,10 +107,20 @@ class Operator {
   #removals(members: readonly ListedMember[]): readonly Call[] {
     const staying = members.filter(({ ID, isLearner }) => !isLearner && !this.#leaving.has(ID));
     while (staying.length > this.#size) {
-      const old = staying.splice(this.#platform.random.integer(staying.length), 1)[0]!;
+      const index = this.#platform.random.integer(staying.length);
+      if (this.#strandsMember(staying.toSpliced(index, 1))) break;
+      const old = staying.splice(index, 1)[0]!;
       this.#leaving.set(old.ID, hostOf(old));
     }
     return [...this.#leaving.keys()].map((ID) => ['MemberRemove', MemberRemoveRequest.encode({ ID })]);
+  }
+
+  /** Reports whether a voter lags so far that it knows none of the others, and so could never catch up. */
+  #strandsMember(voters: readonly ListedMember[]): boolean {
+    const hosts = voters.map(hostOf);
+    const knowsPeer = (host: string): boolean =>
+      this.#control.peersKnownTo(host).some((peer) => hosts.includes(peer));
+    return hosts.length > 1 && !hosts.every(knowsPeer);
   }
 
   #additions(members: readonly ListedMember[]): readonly Call[] {

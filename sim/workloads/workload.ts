@@ -66,6 +66,8 @@ export interface MembershipControl {
   hostsForMembers(): readonly string[];
   /** Returns the peer URLs of a future member on `host`, which must be added to the cluster first. */
   peerUrls(host: string): readonly string[];
+  /** Returns the hosts of the peers that the member on `host` knew when it last ran. */
+  peersKnownTo(host: string): readonly string[];
   /** Boots a member with an empty disk on `host`, which joins the running cluster. */
   join(host: string): void;
   /** Permanently stops the host's member. The host becomes free once its disk is empty. */

@@ -44,6 +44,8 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'preemption-never-ends.yaml': ['pod-preempted'],
   'orphaned-replicaset.yaml': ['event-delayed', 'dependent-orphaned'],
   'duplicate-template.yaml': [],
+  'all-peers-replaced.yaml': ['concurrent-membership-changes'],
+  'rot-behind-reader.yaml': ['rot'],
   'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
   'shrunk-job-stalls.yaml': [],
