@@ -46,6 +46,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'duplicate-template.yaml': [],
   'all-peers-replaced.yaml': ['concurrent-membership-changes'],
   'rot-behind-reader.yaml': ['rot'],
+  'snapshot-sent-twice.yaml': ['snapshot-installed', 'crash'],
   'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
   'shrunk-job-stalls.yaml': [],

@@ -258,6 +258,7 @@ export class Transport {
         raft.node.reportSnapshot(to, received);
         raft.drive();
       },
+      appliedIndex: () => state.appliedIndex,
       open: (index) => state.openSnapshotBackend(index),
       received: (message) => {
         this.peers.metrics.of(message.from).snapshotsReceived.add();

@@ -133,6 +133,10 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
 }
 
 export interface ReceiveSnapshotOptions {
+  /** Reports whether this member has already applied the entry at `index`. */
+  readonly hasApplied: (index: number) => boolean;
+  /** Called instead of `open` and `received` for a snapshot that this member does not need. */
+  readonly skipped: (message: MsgSnap) => void;
   /**
    * Opens an empty backend for the state at `index`. Returns undefined while another snapshot is in progress.
    */
@@ -182,6 +186,13 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
     options.abandoned();
   }
 
+  /** Confirms a snapshot without storing it. After a rejection, the leader would send it again and again. */
+  function skip(snapshot: MsgSnap): void {
+    finished = true;
+    link.send({ type: 'received' } satisfies TransferResponse);
+    options.skipped(snapshot);
+  }
+
   async function handlePart(part: unknown): Promise<void> {
     if (finished) return;
     // Rejects a malformed part, any part before `begin`, and a second `begin`.
@@ -192,6 +203,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
     switch (part.type) {
       case 'begin':
         message = part.message;
+        if (options.hasApplied(message.snapshot.metadata.index)) return skip(message);
         backend = await options.open(message.snapshot.metadata.index);
         if (backend === undefined) reject('this member is already receiving a snapshot');
         return;

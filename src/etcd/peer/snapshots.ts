@@ -17,11 +17,12 @@ export interface SnapshotsOptions {
   readonly currentState: () => { readonly applied: SnapshotMetadata; readonly view: BackendView };
   /** Called when a transfer has ended, with whether the member received the snapshot. */
   readonly sent: (to: MemberId, received: boolean) => void;
-  /** Opens an empty backend for the state at an index. */
+  readonly appliedIndex: () => number;
+  /** Opens an empty backend for the state at an index above the applied one. */
   readonly open: (index: number) => Promise<Backend>;
   /**
    * Called when a snapshot is complete and durable. If Raft decides to install it, `take` returns its
-   * backend.
+   * backend. Also called for a snapshot that is not ahead of the applied index, which Raft only acknowledges.
    */
   readonly received: (message: MsgSnap) => void;
   /** Reports whether a received snapshot is queued for installation or being installed. */
@@ -74,6 +75,8 @@ export class Snapshots {
   /** Returns the receiver for a link that carries a snapshot. */
   receive(link: Link): LinkEvents {
     return receiveSnapshot(this.#options.platform, link, {
+      hasApplied: (index) => index <= this.#options.appliedIndex(),
+      skipped: this.#options.received,
       open: (index) => {
         const { installing, platform } = this.#options;
         // A snapshot that is queued behind a slow disk will still be installed, so its directory must not be

@@ -1,6 +1,6 @@
 /** This directory manages a member's data directory: the log, the state machine, and offline tools. */
 
-import { must } from '../../base/assert.ts';
+import { assert, must } from '../../base/assert.ts';
 import { emptyBytes } from '../../base/bytes.ts';
 import { settled } from '../../base/microtask.ts';
 import type { Backend, Backends } from '../../mvcc/backend.ts';
@@ -313,6 +313,7 @@ export class DurableLog {
 
   /** Opens an empty backend to receive the snapshot at `index`. @throws DiskError */
   async openReceiving(backends: Backends, index: number): Promise<Backend> {
+    assert(index > this.#backendIndex, 'a snapshot must not overwrite the backend in use');
     return await createBackend(this.#platform, backends, backendDirectory(this.#directory, index));
   }
 

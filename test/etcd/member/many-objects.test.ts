@@ -135,7 +135,7 @@ describe.each(['leases', 'users'] as const)('a store with many %s', (objects) =>
           const events = receiveSnapshot(
             platform,
             link as never,
-            { open: async () => copy, received } as never,
+            { hasApplied: () => false, open: async () => copy, received } as never,
           );
           for (const part of parts) events.message(part);
         }),

@@ -1,5 +1,5 @@
-# Found by swarm seed 206366. Appends that had waited for a snapshot were overtaken by later ones, so an older
-# hard state replaced a newer one on disk.
+# Appends that had waited for a snapshot were overtaken by later ones, so an older hard state replaced a newer one on
+# disk. Few seeds have that timing, so test/etcd/storage/disk-queue.test.ts forces it. Run with seed 1.
 name: append-overtakes-after-snapshot
 cluster: {store: 5, spares: 2, tick: 20ms, snapshot-entries: 17, catch-up-entries: 2, backend-commit: 5s}
 workload: {kv: {clients: 5, keys: 1, pause: 50ms, mix: {get: 5, put: 2, cas: 4, delete: 2, txn: 5, range: 0, stale: 0, past: 1, lease: 1}}, membership: {every: 100ms, concurrent: 2}}

@@ -1,0 +1,26 @@
+import { expect, it, vi } from 'vitest';
+
+import { emptyBytes } from '../../../src/base/bytes.ts';
+import { Snapshots } from '../../../src/etcd/peer/snapshots.ts';
+import { MemoryBackend } from '../../../src/mvcc/memory-backend.ts';
+import { noFaultPoints } from '../../../src/platform/fault-points.ts';
+import { emptySnapshot } from '../../../src/raft/storage.ts';
+
+it.each([
+  [5, 0],
+  [6, 0],
+  [7, 1],
+])('at applied index 6, confirms a snapshot at %i and opens %i backends', async (index, opened) => {
+  const open = vi.fn(async () => new MemoryBackend());
+  const [received, send] = [vi.fn(), vi.fn()];
+  const platform = { faults: noFaultPoints };
+  const options = { platform, appliedIndex: () => 6, installing: () => false, open, received };
+  const events = new Snapshots(options as never).receive({ send } as never);
+  const snapshot = { metadata: { ...emptySnapshot.metadata, index, term: 1 }, data: emptyBytes };
+  const message = { type: 'MsgSnap', from: 'a', to: 'b', term: 1, snapshot };
+  events.message({ type: 'begin', message });
+  events.message({ type: 'end', count: 0, crc: 0 });
+  await vi.waitFor(() => expect(received).toHaveBeenCalledExactlyOnceWith(message));
+  expect(send).toHaveBeenCalledExactlyOnceWith({ type: 'received' });
+  expect(open).toHaveBeenCalledTimes(opened);
+});
