@@ -47,6 +47,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'all-peers-replaced.yaml': ['concurrent-membership-changes'],
   'rot-behind-reader.yaml': ['rot'],
   'snapshot-sent-twice.yaml': ['snapshot-installed', 'crash'],
+  'progress-behind-events.yaml': ['pause', 'leader-elected'],
   'second-revision.yaml': ['event-delayed'],
   'shared-claim.yaml': ['event-delayed'],
   'shrunk-job-stalls.yaml': [],

@@ -156,6 +156,8 @@ export class MemberWatch implements Watch {
     const { revision } = this.#store;
     if (revision + 1 < this.#startRevision) return;
     this.#progressRequested = false;
+    // Later events must follow the notification, so they cannot join the batch that precedes it.
+    this.#batch = undefined;
     const rewinds = this.#rewinds;
     this.#enqueue(() => {
       if (rewinds === this.#rewinds) this.#consumer.progress(revision);
