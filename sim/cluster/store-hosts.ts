@@ -139,8 +139,8 @@ export class StoreHosts implements MembershipControl {
 
   peersKnownTo(name: string): readonly string[] {
     const members = this.#members.get(name)?.member.members() ?? [];
-    const urls = members.flatMap(({ peerUrls }) => peerUrls);
-    const isKnown = (peer: string): boolean => this.peerUrls(peer).some((url) => urls.includes(url));
+    const urls = new Set(members.flatMap(({ peerUrls }) => peerUrls));
+    const isKnown = (peer: string): boolean => this.peerUrls(peer).some((url) => urls.has(url));
     return this.all.map((host) => host.name).filter((peer) => peer !== name && isKnown(peer));
   }
 
