@@ -239,8 +239,8 @@ class DeploymentReconciler {
   }
 
   /**
-   * Handles a taken name: either the cache lags behind this Deployment's ReplicaSet or an orphan, or the template hash
-   * collided.
+   * Handles a taken name: either the cache lags behind this Deployment's ReplicaSet or an orphan, or the
+   * template hash collided.
    */
   async #handleCollision(deployment: Deployment, name: string): Promise<undefined> {
     const found = await this.#replicaSets.get(name, deployment.metadata.namespace ?? '');
@@ -365,11 +365,8 @@ class DeploymentReconciler {
   }
 
   #classify(deployment: Deployment, owned: readonly ReplicaSet[]): DeploymentReplicaSets {
-    const { template } = deployment.spec;
     const sets = owned.toSorted(oldestFirst);
-    const newest = sets.find(
-      ({ spec }) => spec.template !== undefined && isSameTemplate(spec.template, template),
-    );
+    const newest = sets.find((set) => hasTemplateOf(deployment, set));
     return { newest, old: sets.filter((set) => set !== newest) };
   }
 
@@ -394,12 +391,14 @@ class DeploymentReconciler {
   }
 }
 
+function hasTemplateOf(deployment: Deployment, { spec: { template } }: ReplicaSet): boolean {
+  return template !== undefined && isSameTemplate(template, deployment.spec.template);
+}
+
 /** Reports whether the ReplicaSet has the Deployment's template, and is or will be controlled by it. */
 function isNewestOf(deployment: Deployment, set: ReplicaSet): boolean {
-  const { selector, template } = deployment.spec;
-  const { owned, adopt } = claimsOf(deployment, selector, [set]);
-  const isClaimed = owned.length + adopt.length > 0;
-  return isClaimed && set.spec.template !== undefined && isSameTemplate(set.spec.template, template);
+  const { owned, adopt } = claimsOf(deployment, deployment.spec.selector, [set]);
+  return owned.length + adopt.length > 0 && hasTemplateOf(deployment, set);
 }
 
 /** Returns the condition for a newly created ReplicaSet, or undefined if it existed before. */

@@ -73,7 +73,7 @@ export function planJob(job: Job, pods: readonly Pod[], nowMillis: number): JobP
     release: finished.filter(isTracked),
     remove,
     create,
-    afterMillis: nextMillis === Infinity ? undefined : Math.max(1, nextMillis - nowMillis),
+    afterMillis: nextMillis === Infinity ? undefined : nextMillis - nowMillis,
   };
 }
 
