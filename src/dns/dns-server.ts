@@ -15,6 +15,7 @@
 
 import type { Containment } from '../platform/containment.ts';
 import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
+import { NetworkError } from '../platform/errors.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ClusterZone } from './cluster-zone.ts';
@@ -25,6 +26,8 @@ import { Upstream } from './upstream.ts';
 
 /** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
 const ttlSecondsDefault = 5;
+/** The number of ports to try for port 0. The system chooses a free UDP port, which may be taken for TCP. */
+const portAttemptsMax = 8;
 
 export interface DnsServerOptions {
   readonly listen: Address;
@@ -53,7 +56,7 @@ export class DnsServer {
       await Upstream.open(platform, options.datagrams, options.upstream),
     );
     try {
-      await server.#listen(platform);
+      await server.#listenOnFreePort(platform);
     } catch (error) {
       await server.close();
       throw error;
@@ -75,6 +78,19 @@ export class DnsServer {
     await this.#socket?.close();
     await this.#listener?.close();
     await this.#upstream.close();
+  }
+
+  async #listenOnFreePort(platform: Platform): Promise<void> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#listen(platform);
+      } catch (error) {
+        const isTaken = error instanceof NetworkError && error.code === 'EADDRINUSE';
+        if (!isTaken || this.#options.listen.port !== 0 || attempt === portAttemptsMax) throw error;
+        await this.#socket?.close();
+        this.#socket = undefined;
+      }
+    }
   }
 
   async #listen(platform: Platform): Promise<void> {

@@ -2,7 +2,7 @@ import { Resolver } from 'node:dns/promises';
 import { connect } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
@@ -10,6 +10,7 @@ import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';
 import { DnsServer } from '../../src/dns/dns-server.ts';
 import { FrameReader, framed } from '../../src/dns/frames.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
 import { OsDatagrams } from '../../src/platform/os/net/os-datagrams.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { silent } from '../kubelet/worlds.ts';
@@ -191,4 +192,20 @@ describe('a DNS server', () => {
     expect(await resolver.resolve4(serverName)).toEqual(['10.244.1.1']);
     expect(new Set(contained)).toEqual(new Set(['injected']));
   });
+});
+
+it('chooses another port if the free UDP port is taken for TCP', async () => {
+  const platform = createOsPlatform({ hostname: 'dns', logger: silent });
+  const listen = vi.spyOn(platform.network.streams, 'listen');
+  listen.mockRejectedValueOnce(new NetworkError('EADDRINUSE', 'the port is in use'));
+  const server = await DnsServer.open(platform, {
+    listen: { host: '127.0.0.1', port: 0 },
+    datagrams: new OsDatagrams(),
+    zone: new ClusterZone({ domain: 'test', services: new ObjectStore(), slices: new ObjectStore() }),
+    isReady: () => true,
+    upstream: [],
+  });
+  onTestFinished(() => server.close());
+  expect(listen).toHaveBeenCalledTimes(2);
+  expect(listen).toHaveBeenLastCalledWith(server.address, expect.any(Function));
 });
