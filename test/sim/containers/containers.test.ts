@@ -147,7 +147,8 @@ describe('simulated containers', () => {
         { image: 'wrong-port', port: 3000 },
         { image: 'unpullable', fail: { pull: { times: 1 } } },
         { labels: { app: 'job' }, exit: { times: 1 } },
-        { image: 'db', ready: '4s' },
+        // Between two of the client's checks, so that both of its dependencies start to respond in the same one.
+        { image: 'db', ready: '4500ms' },
         { image: 'client', 'depends-on': [{ service: 'db' }, { service: 'db-headless' }] },
       ],
       timeline: [
