@@ -41,6 +41,36 @@ describe('preemption', () => {
     expect(world.decide()).toEqual([expect.stringMatching(/^replacement: .*anti-affinity/), 'unrelated → a']);
   });
 
+  describe.each(['nominee', 'replacement'])('with anti-affinity for a zone on the %s', (owner) => {
+    const spec = (name, other) => {
+      const term = { labelSelector: { matchLabels: { app: other } }, topologyKey: 'zone' };
+      const affinity = { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } };
+      return name === owner ? { affinity } : {};
+    };
+    const low = [spec('replacement', 'high'), { labels: { app: 'low' } }];
+    const afterPreemption = () => {
+      const world = new CoreDriver();
+      world.node('a', { labels: { zone: '1' } });
+      world.node('b', { labels: { zone: '1' } });
+      world.pod('victim', { ...low[0], nodeName: 'a' }, low[1]);
+      world.pod('p', { priority: 100, ...spec('nominee', 'low') }, { labels: { app: 'high' } });
+      expect(world.decide()).toContain('p evicts victim');
+      return world;
+    };
+
+    it('keeps the replacement out of the whole zone', () => {
+      const world = afterPreemption();
+      world.pod('replacement', ...low);
+      expect(world.decide()).toEqual([expect.stringMatching(/^replacement: .*2 node.*anti-affinity/)]);
+    });
+
+    it('does not hold back a pod of higher priority', () => {
+      const world = afterPreemption();
+      world.pod('urgent', { ...low[0], priority: 101 }, low[1]);
+      expect(world.decide()[0]).toMatch(/^urgent → [ab]$/);
+    });
+  });
+
   it('retries a pod when the nominated pod that blocked it is deleted', () => {
     const world = new CoreDriver();
     world.node('a', { allocatable: { cpu: '2' } });

@@ -34,6 +34,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'new-member-unknown-leader.yaml': [],
   'orphaned-revision.yaml': ['event-delayed'],
   'parallel-namesake.yaml': [],
+  'preemption-alternates-in-zone.yaml': ['pod-preempted'],
   'preemption-becomes-possible.yaml': [],
   'quota-stalls-replicaset.yaml': [],
   'recreate-stalls.yaml': [],

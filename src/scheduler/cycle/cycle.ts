@@ -24,7 +24,7 @@ import {
   type Verdict,
 } from '../framework.ts';
 import { mayPreempt } from '../plugins/default-preemption.ts';
-import type { NodeView } from '../state/node-view.ts';
+import { competingNominees, type NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
 import { numFeasibleNodesToFind } from './sampling.ts';
@@ -471,13 +471,6 @@ function withPoint<K extends keyof Plugin>(
   const implementsPoint = (entry: Weighted<Plugin>): entry is Weighted<Plugin & Required<Pick<Plugin, K>>> =>
     entry.plugin[point] !== undefined;
   return plugins.filter(implementsPoint);
-}
-
-/** Returns the other pods that are nominated for the node and have at least this pod's priority. */
-function competingNominees(pod: PodView, node: NodeView): readonly PodView[] {
-  return node.nominated.filter(
-    ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.pods.has(uid),
-  );
 }
 
 interface Candidates {

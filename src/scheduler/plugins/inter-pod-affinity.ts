@@ -1,6 +1,6 @@
 import { fields, integer, bool, type Decoder } from '../config/decoders.ts';
 import { nodeScoreMax, unresolvable, unschedulable, type NodeFilter, type Plugin } from '../framework.ts';
-import type { NodeView } from '../state/node-view.ts';
+import { competingNominees, type NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import { DomainSums } from './domain-sums.ts';
 import { affinityTermsOf, matchesTerm, type AffinityTerm } from './pod-affinity-terms.ts';
@@ -44,12 +44,15 @@ export function interPodAffinity({
   return {
     name: 'InterPodAffinity',
     uses: ['namespaces'],
-    preFilter({ shape }, snapshot) {
-      const { affinity, antiAffinity } = affinityTermsOf(shape);
-      const isNeeded = affinity.length + antiAffinity.length > 0 || isRepelledByNominee(shape, snapshot);
-      if (!isNeeded && snapshot.index(termCounts).antiAffinity === 0) return undefined;
-      const counts = snapshot.index(indexesFor(shape).counts);
-      return !isNeeded && counts.hasNoExistingAntiAffinity() ? undefined : new AffinityFilter(counts);
+    preFilter(pod, snapshot) {
+      const { affinity, antiAffinity } = affinityTermsOf(pod.shape);
+      const hasTerms = affinity.length + antiAffinity.length > 0;
+      const nominees = conflictingNominees(pod, snapshot);
+      if (!hasTerms && nominees.length === 0 && snapshot.index(termCounts).antiAffinity === 0)
+        return undefined;
+      const placed = snapshot.index(indexesFor(pod.shape).counts);
+      const counts = nominees.length === 0 ? placed : placed.withNominees(nominees);
+      return !hasTerms && counts.hasNoExistingAntiAffinity() ? undefined : new AffinityFilter(counts);
     },
     preScore({ shape }, _, snapshot) {
       if (affinityTermsOf(shape).preferred.length === 0) {
@@ -61,15 +64,27 @@ export function interPodAffinity({
   };
 }
 
+interface Nominee {
+  readonly shape: PodShape;
+  readonly node: NodeView;
+}
+
 /**
- * Reports whether the anti-affinity of a nominated pod matches the shape. kube-scheduler skips the filter even
- * then, so the replacement of each victim takes the nominated node and is preempted in turn.
+ * Returns the nominated pods that the pod must avoid because of its anti-affinity or theirs. kube-scheduler
+ * protects at most the nominated node, so the replacement of each victim takes another node of the same domain
+ * and is preempted in turn.
  */
-function isRepelledByNominee(shape: PodShape, snapshot: NodeSnapshot): boolean {
-  if (!snapshot.isRoomMade()) return false;
-  const repels = (nominee: PodView): boolean =>
-    affinityTermsOf(nominee.shape).antiAffinity.some((term) => matchesTerm(term, shape, snapshot.objects));
-  return snapshot.nodes.some(({ nominated }) => nominated.some(repels));
+function conflictingNominees(pod: PodView, snapshot: NodeSnapshot): readonly Nominee[] {
+  if (!snapshot.isRoomMade()) return [];
+  const repels = (owner: PodShape, other: PodShape): boolean =>
+    affinityTermsOf(owner).antiAffinity.some((term) => matchesTerm(term, other, snapshot.objects));
+  const nominees: Nominee[] = [];
+  for (const node of snapshot.nodes) {
+    if (node.nominated.length === 0) continue;
+    for (const { shape } of competingNominees(pod, node))
+      if (repels(shape, pod.shape) || repels(pod.shape, shape)) nominees.push({ shape, node });
+  }
+  return nominees;
 }
 
 interface IndexFactories {
@@ -135,8 +150,19 @@ class AffinityCounts implements PodIndex {
   }
 
   podMoved({ shape }: PodView, node: NodeView, by: 1 | -1): void {
-    const { affinity, antiAffinity, existingAntiAffinity } = this.#relationTo(shape);
-    for (const key of affinity) this.affinity.add(key, node, by);
+    const relation = this.#relationTo(shape);
+    for (const key of relation.affinity) this.affinity.add(key, node, by);
+    this.#countAntiAffinity(relation, node, by);
+  }
+
+  /** Returns a copy that counts the nominees for anti-affinity. They may never run, so they satisfy no affinity. */
+  withNominees(nominees: readonly Nominee[]): AffinityCounts {
+    const copy = this.copy();
+    for (const { shape, node } of nominees) copy.#countAntiAffinity(this.#relationTo(shape), node, 1);
+    return copy;
+  }
+
+  #countAntiAffinity({ antiAffinity, existingAntiAffinity }: Relation, node: NodeView, by: 1 | -1): void {
     for (const key of antiAffinity) this.antiAffinity.add(key, node, by);
     for (const key of existingAntiAffinity) this.existingAntiAffinity.add(key, node, by);
   }

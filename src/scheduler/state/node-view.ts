@@ -138,3 +138,10 @@ export class NodeInfo implements NodeView {
     }
   }
 }
+
+/** Returns the other pods that are nominated for the node and have at least this pod's priority. */
+export function competingNominees(pod: PodView, node: NodeView): readonly PodView[] {
+  return node.nominated.filter(
+    ({ uid, shape }) => uid !== pod.uid && shape.priority >= pod.shape.priority && !node.pods.has(uid),
+  );
+}
