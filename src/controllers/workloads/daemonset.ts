@@ -11,7 +11,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { writeStatus } from '../status.ts';
+import { isSameStatus, writeStatus } from '../status.ts';
 import { nextAvailabilityMillis } from './replicaset-decision.ts';
 import { revisionLabel, templateHash } from './template-hash.ts';
 import { calculateStatus, nextSteps, podSpecForNode } from './daemonset-decision.ts';
@@ -93,7 +93,7 @@ class DaemonSetReconciler {
         // A stale copy of the set must not restore an older count.
         const collisionCount = Math.max(templates.collisionCount, current.status?.collisionCount ?? 0);
         const status = calculateStatus(set, nodes, pods, { hash, collisionCount }, nowMillis);
-        return equalJson(current.status, status) ? undefined : { ...current, status };
+        return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
       });
     }
     const hashes = new Set(pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []));

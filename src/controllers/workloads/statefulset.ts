@@ -14,7 +14,7 @@ import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { nextAvailabilityMillis } from './replicaset-decision.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { writeStatus } from '../status.ts';
+import { isSameStatus, writeStatus } from '../status.ts';
 import {
   claimOwners,
   calculateStatus,
@@ -86,7 +86,7 @@ class StatefulSetReconciler {
           collisionCount: Math.max(templates.collisionCount, current.status?.collisionCount ?? 0),
         };
         const status = calculateStatus(set, pods, revisions, nowMillis);
-        return equalJson(current.status, status) ? undefined : { ...current, status };
+        return isSameStatus(current.status ?? {}, status) ? undefined : { ...current, status };
       });
     }
     const inUse = pods.flatMap((pod) => pod.metadata.labels?.[revisionLabel] ?? []);

@@ -45,6 +45,18 @@ const placements = (): string[] =>
     .toSorted();
 
 describe('a DaemonSet', () => {
+  it('does not write a status only to add zero counts, which the API omits', async () => {
+    lab = new ControllerHarness(daemonSet);
+    apply('1');
+    await lab.advanceSeconds(2);
+    const { numberUnavailable, ...status } = stored().status;
+    expect(numberUnavailable).toBe(0);
+    lab.server.put('/apis/apps/v1/daemonsets', { ...stored(), status });
+    lab.server.writes.length = 0;
+    await lab.advanceSeconds(2);
+    expect(lab.server.writes).toEqual([]);
+  });
+
   it('runs a pod on each eligible node, and follows node changes', async () => {
     lab = new ControllerHarness(daemonSet);
     node('a');

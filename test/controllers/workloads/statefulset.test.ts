@@ -38,6 +38,18 @@ const names = (): string[] => lab.pods().map(({ metadata }) => metadata.name);
 const images = (): string[] => lab.pods().map(({ spec }) => spec.containers[0]!.image);
 
 describe('a StatefulSet', () => {
+  it('does not write a status only to add zero counts, which the API omits', async () => {
+    lab = new ControllerHarness(statefulSet);
+    apply('a', { replicas: 0 });
+    await lab.advanceSeconds(2);
+    const { readyReplicas, ...status } = stored().status;
+    expect(readyReplicas).toBe(0);
+    lab.server.put('/apis/apps/v1/statefulsets', { ...stored(), status });
+    lab.server.writes.length = 0;
+    await lab.advanceSeconds(2);
+    expect(lab.server.writes).toEqual([]);
+  });
+
   it('creates pods in order, with stable names and their own claims', async () => {
     lab = new ControllerHarness(statefulSet);
     apply('a');
