@@ -209,7 +209,16 @@ export class SchedulerCore {
       if (first === undefined) throw error;
       this.#contain(error, first.pod.key);
       return this.#undoCycle(now);
+    } finally {
+      this.#notifyReleasedNominations(now);
     }
+  }
+
+  /** Wakes the pods that wait for room which is no longer reserved for a nominated pod. */
+  #notifyReleasedNominations(now: number): void {
+    const released = this.#cache.takeReleasedNominations();
+    if (this.#options.retriesPreemption === false) return;
+    for (const { pod, nodeName } of released) this.#state.notifyPodLeft(pod, nodeName, now);
   }
 
   /**
@@ -253,6 +262,7 @@ export class SchedulerCore {
     } else if (this.hasProfile(view.shape.schedulerName)) {
       this.#enqueue(view, now);
     }
+    this.#notifyReleasedNominations(now);
   }
 
   #enqueue(pod: PodView, now: number): void {
@@ -277,11 +287,8 @@ export class SchedulerCore {
 
   /** Like the input `pod-gone`. */
   deletePod(pod: PodView, now: number): void {
-    const nominatedNode = this.#cache.nominatedNodeOf(pod.uid);
     this.#removePending(pod);
-    // The room that was reserved for the pod is free again.
-    if (nominatedNode !== undefined && this.#options.retriesPreemption !== false)
-      this.#state.notifyPodLeft(pod, nominatedNode, now);
+    this.#notifyReleasedNominations(now);
     const nodeName = this.#cache.nodeOf(pod.uid);
     if (nodeName === undefined) return;
     this.#cache.remove(pod.uid);

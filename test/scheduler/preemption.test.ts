@@ -71,16 +71,40 @@ describe('preemption', () => {
     });
   });
 
-  it('retries a pod when the nominated pod that blocked it is deleted', () => {
-    const world = new CoreDriver();
-    world.node('a', { allocatable: { cpu: '2' } });
-    world.pod('victim', on('a', 1));
-    world.pod('p', { ...important, requests: { cpu: '2' } });
-    world.pod('late', { ...oneCpu, priority: 1 });
-    expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`, `late: ${noCpu(1)}`]);
-    world.now = 20_000;
-    world.gone('p', important);
-    expect(world.decide()).toEqual(['late → a']);
+  describe('retries a pod that a nominated pod blocked', () => {
+    const nominee = { ...important, requests: { cpu: '2' }, nodeSelector: { pool: 'x' } };
+    const pool = { allocatable: { cpu: '2' }, labels: { pool: 'x' } };
+    const blocked = () => {
+      const world = new CoreDriver();
+      world.node('a', pool);
+      world.pod('victim', on('a', 1));
+      world.pod('p', nominee);
+      world.pod('late', { ...oneCpu, priority: 1 });
+      expect(world.decide()).toEqual(['p evicts victim', `p: ${noCpu(1)}`, `late: ${noCpu(1)}`]);
+      world.now = 20_000;
+      return world;
+    };
+
+    it.each([
+      ['is deleted', (world) => world.gone('p', nominee)],
+      ['is terminating', (world) => world.pod('p', nominee, { deletionTimestamp: '2026-01-01T00:00:00Z' })],
+      ['is bound elsewhere', (world) => world.pod('p', { ...nominee, nodeName: 'b' })],
+      // The new shape is tried at once, and no event reaches the other pod.
+      [
+        'no longer fits',
+        (world) => world.pod('p', { ...nominee, requests: { cpu: '3' }, nodeSelector: { pool: 'y' } }),
+      ],
+    ])('when that pod %s', (_, change) => {
+      const world = blocked();
+      change(world);
+      expect(world.decide()).toContain('late → a');
+    });
+
+    it('but not when that pod keeps its nomination', () => {
+      const world = blocked();
+      world.pod('p', nominee, { labels: { changed: 'yes' } });
+      expect(world.decide().filter((action) => !action.startsWith('p '))).toEqual([`p: ${noCpu(1)}`]);
+    });
   });
 
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {

@@ -32,6 +32,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'many-waiting-volumes.yaml': ['event-delayed'],
   'namespace-recreated.yaml': ['event-delayed'],
   'new-member-unknown-leader.yaml': [],
+  'nomination-withdrawn.yaml': ['pod-preempted'],
   'orphaned-revision.yaml': ['event-delayed'],
   'parallel-namesake.yaml': [],
   'preemption-alternates-in-zone.yaml': ['pod-preempted'],

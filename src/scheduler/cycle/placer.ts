@@ -16,8 +16,8 @@ export interface PlacerOptions {
   /** Whether a gang that does not fit may preempt. Defaults to true. Recordings of version 1 need false. */
   readonly preemptsForGangs?: boolean;
   /**
-   * Whether a pod is retried after an event that may only let it preempt, or after the deletion of a nominated
-   * pod. Defaults to true. Recordings before version 3 need false.
+   * Whether a pod is retried after an event that may only let it preempt, or after a nomination is
+   * released. Defaults to true. Recordings before version 3 need false.
    */
   readonly retriesPreemption?: boolean;
   /**

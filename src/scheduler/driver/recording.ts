@@ -6,7 +6,7 @@ import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
 /**
  * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
- * when preemption may have become possible or a nominated pod is deleted.
+ * when preemption may have become possible or a nomination is released.
  */
 export const recordingVersion = 3;
 

@@ -8,6 +8,11 @@ import type { PodView } from './pod-view.ts';
 import { Topology } from './topology.ts';
 import type { NodeSnapshot } from './node-snapshot.ts';
 
+interface ReleasedNomination {
+  readonly pod: PodView;
+  readonly nodeName: string;
+}
+
 interface CachedPod {
   readonly pod: PodView;
   readonly nodeName: string;
@@ -41,6 +46,8 @@ export class SchedulerCache {
   #indexes = new PodIndexes();
   /** Each pod's nominated node, by pod uid. */
   readonly #nominations = new Map<string, NodeInfo>();
+  /** The nominations that ended since `takeReleasedNominations`, by pod uid. */
+  readonly #endedNominations = new Map<string, ReleasedNomination>();
   readonly #freeSlots: number[] = [];
   #slotCount = 0;
   #generation = 0;
@@ -85,8 +92,14 @@ export class SchedulerCache {
     return changed;
   }
 
-  nominatedNodeOf(uid: string): string | undefined {
-    return this.#nominations.get(uid)?.name;
+  /** Returns the nominations that ended since the last call, unless the pod was placed or nominated there again. */
+  takeReleasedNominations(): readonly ReleasedNomination[] {
+    if (this.#endedNominations.size === 0) return [];
+    const ended = [...this.#endedNominations.values()];
+    this.#endedNominations.clear();
+    return ended.filter(
+      ({ pod: { uid }, nodeName }) => nodeName !== (this.nodeOf(uid) ?? this.#nominations.get(uid)?.name),
+    );
   }
 
   /**
@@ -97,6 +110,8 @@ export class SchedulerCache {
     if (before !== undefined) {
       before.nominated = before.nominated.filter(({ uid }) => uid !== pod.uid);
       this.#nominations.delete(pod.uid);
+      if (!this.#endedNominations.has(pod.uid))
+        this.#endedNominations.set(pod.uid, { pod, nodeName: before.name });
     }
     const info = nodeName === undefined ? undefined : this.#nodes.get(nodeName);
     if (info?.known !== true) return;
