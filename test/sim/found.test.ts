@@ -15,6 +15,7 @@ const directory = 'test/sim/found';
 
 /** The faults and probes that each run must still reach. */
 const reaches: Readonly<Record<string, readonly string[]>> = {
+  'adoption-before-cache.yaml': ['event-delayed'],
   'append-overtakes-after-snapshot.yaml': ['sync-slow', 'snapshot-installed'],
   'budget-ignores-scale.yaml': [],
   'budget-without-controller.yaml': ['crash', 'write-rejected'],

@@ -78,6 +78,8 @@ export class AuthorView {
    *
    * - `expectations`: the acknowledged ones, because the controller waits until it has observed them;
    * - `batch`: only those that were sent together with this request.
+   *
+   * They may also include orphans that it has adopted, because the response shows them before the cache does.
    */
   *dependents<T extends ApiObject>(
     ref: ResourceRef<T>,
@@ -87,8 +89,25 @@ export class AuthorView {
   ): Generator<Snapshot<T>> {
     const tracks = ofKind(this.#history.ownedBy(ownerUid), ref);
     const isOwn = knowledge === 'batch' ? this.#isSameBatch : this.#ownWrites(ref, tracks);
-    for (const { objects, revision } of this.#snapshots(ref, tracks, isOwn, notBeforeRevision))
-      yield { objects: objects.filter((object) => controllerUidOf(object) === ownerUid), revision };
+    for (const { objects, revision } of this.#snapshots(ref, tracks, isOwn, notBeforeRevision)) {
+      const controlled = objects.filter((object) => controllerUidOf(object) === ownerUid);
+      yield { objects: controlled, revision };
+      const adopted = objects
+        .filter((object) => controllerUidOf(object) === undefined)
+        .map((orphan) => this.#versionsSinceAdoption(orphan, ownerUid, revision))
+        .filter((versions) => versions.length > 0);
+      if (adopted.length === 0) continue;
+      // Each reconcile repeats the adoption until the cache shows it, and gets a newer version.
+      for (const index of [-1, 0])
+        yield { objects: [...controlled, ...adopted.map((versions) => versions.at(index)!)], revision };
+    }
+  }
+
+  #versionsSinceAdoption<T extends ApiObject>(orphan: T, ownerUid: string, afterRevision: number): T[] {
+    return (this.#history.track<T>(orphan.metadata.uid) ?? [])
+      .filter(({ revision, atMillis }) => revision > afterRevision && atMillis <= this.#request.sentAtMillis)
+      .filter(({ object, isRemoval }) => !isRemoval && controllerUidOf(object) === ownerUid)
+      .map(({ object }) => object);
   }
 
   /** Yields the states of the objects of a kind that have a version for which `mayMatter` is true, newest first. */

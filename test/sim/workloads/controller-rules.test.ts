@@ -110,6 +110,18 @@ describe('rollout-bounds', () => {
     expect(recreating().remove(pod).write(author, set('new', 10))).toBeUndefined();
   });
 
+  it('counts a pod that was adopted although the cache does not show that yet', () => {
+    const pod = (name: string, owner?: ApiObject) => object('Pod', name, { owner, status: ready() });
+    const report = (available: number): string | undefined => {
+      const owner = set('new', 3);
+      const fed = cluster(owner, pod('a', owner), pod('stray'), pod('other')).lag('pods');
+      fed.remove(pod('a', owner)).write('replicaset-controller', pod('stray', owner));
+      return fed.write('replicaset-controller', set('new', 3, available));
+    };
+    expect(report(2)).toBeUndefined();
+    expect(report(3)).toContain('reported 3 available pods');
+  });
+
   it('applies minReadySeconds, unless clocks are faulty', () => {
     const pod = object('Pod', 'a', { owner: set('new', 1), status: ready() });
     const report = (millis: number, fields = {}): string | undefined =>
