@@ -17,6 +17,7 @@ const directory = 'test/sim/found';
 const reaches: Readonly<Record<string, readonly string[]>> = {
   'adoption-before-cache.yaml': ['event-delayed'],
   'append-overtakes-after-snapshot.yaml': ['sync-slow', 'snapshot-installed'],
+  'assumed-pod-relabelled.yaml': ['event-delayed'],
   'budget-ignores-scale.yaml': [],
   'budget-without-controller.yaml': ['crash', 'write-rejected'],
   'claim-replaced.yaml': ['event-delayed'],

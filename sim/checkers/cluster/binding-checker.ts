@@ -5,6 +5,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { namespaces, nodes, persistentVolumeClaims, pods } from '../../../src/client/resources.ts';
 import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
+import type { Track } from '../../cluster/object-history.ts';
 import type {
   Checker,
   FactType,
@@ -49,6 +50,8 @@ interface Attempt {
   readonly node: string;
   readonly sequence: number;
   readonly atMillis: number;
+  /** The revision up to which the scheduler must have known the pods when it decided. */
+  readonly podsRevision: number;
   /** False once the scheduler may no longer count the pod: the request failed, or its cache was rebuilt. */
   isAssumed: boolean;
 }
@@ -157,7 +160,14 @@ export abstract class BindingChecker implements Checker {
   #sent({ host, podUid, node, atMillis }: Observation & { type: 'binding-sent' }, state: ClusterState): void {
     const pod = state.byUid(podUid) as Pod | undefined;
     const known = this.#knownAtCreation.get(podUid) ?? this.#knowledgeOf(host, atMillis, state);
-    const attempt = { host, node, sequence: ++this.#sequence, atMillis, isAssumed: true };
+    const attempt = {
+      host,
+      node,
+      sequence: ++this.#sequence,
+      atMillis,
+      podsRevision: known.pods,
+      isAssumed: true,
+    };
     if (pod === undefined) return;
     const earlier = (this.#attempts.get(podUid) ?? []).filter((one) => one.node !== node);
     this.#attempts.set(podUid, [...earlier, attempt]);
@@ -231,7 +241,8 @@ export abstract class BindingChecker implements Checker {
       const node = nodeName ?? attempt?.node;
       if (node === undefined) continue;
       const versions = isInCache ? [] : versionsSince(track, known.pods);
-      if (!versions.every((version) => hasSameFootprint(version, pod))) continue;
+      if (!isInCache && !this.#countedVersions(track, known).every((one) => hasSameFootprint(one, pod)))
+        continue;
       const wasSeen = isInCache || (versions[0]?.spec.nodeName === node && track[0]!.revision <= known.pods);
       const isAssumed =
         attempt?.isAssumed === true &&
@@ -253,6 +264,17 @@ export abstract class BindingChecker implements Checker {
     };
   }
 
+  /** Returns the versions that the scheduler may count. An assumed pod keeps its version until the binding is seen. */
+  #countedVersions(track: Track<Pod>, known: Knowledge): readonly Pod[] {
+    const versions = versionsSince(track, known.pods);
+    const [oldest] = versions;
+    if (oldest === undefined || oldest.spec.nodeName !== undefined) return versions;
+    const { uid } = oldest.metadata;
+    const decidedAt = (this.#attempts.get(uid) ?? []).map(({ podsRevision }) => podsRevision);
+    const waitingSince = this.#knownAtCreation.get(uid)?.pods ?? known.pods;
+    return versionsSince(track, Math.min(known.pods, waitingSince, ...decidedAt));
+  }
+
   #possible(own: string, known: Knowledge, state: ClusterState): readonly Placed[] {
     const everywhere = state.list(nodes).map(({ metadata }) => metadata.name);
     const nodesOf = (pod: Pod): readonly string[] => {
@@ -262,8 +284,8 @@ export abstract class BindingChecker implements Checker {
       return (this.#attempts.get(pod.metadata.uid) ?? []).map(({ node }) => node);
     };
     return [...state.history.ofKind('Pod')]
-      .flatMap((track) => versionsSince(track, known.pods))
-      .filter((pod) => isKind(pod, pods))
+      .filter((track): track is Track<Pod> => isKind(track[0]!.object, pods))
+      .flatMap((track) => this.#countedVersions(track, known))
       .filter(({ metadata }) => metadata.uid !== own)
       .flatMap((pod) => (isPodTerminal(pod) ? [] : nodesOf(pod).map((node) => ({ pod, node }))));
   }
