@@ -84,15 +84,19 @@ function usesLess(
 async function reconcile(context: ControllerContext, queue: WorkQueue, key: ObjectKey): Promise<void> {
   const client = context.client.resource(resourceQuotas);
   const [namespace = '', name = ''] = key.split('/');
+  // Use list, because the controller's role does not allow get.
+  const read = async (): Promise<ResourceQuota | undefined> =>
+    (await client.list({ namespace, fieldSelector: `metadata.name=${name}` })).items[0];
   try {
-    // Use list, because the controller's role does not allow get.
-    const { items } = await client.list({ namespace, fieldSelector: `metadata.name=${name}` });
-    const [quota] = items;
+    const quota = await read();
     if (quota === undefined) return;
     const { hard = {} } = quota.spec;
     const status = { hard, used: await calculateUsage(context, quota) };
-    if (!equalJson(status, quota.status)) await client.updateStatus({ ...quota, status });
-    queue.addAfter(key, recountMillis);
+    const isSame = equalJson(status, quota.status);
+    if (!isSame) await client.updateStatus({ ...quota, status });
+    // An object that was created during the count can hide a deletion. Without a write, no conflict reveals that.
+    const isStale = isSame && (await read())?.metadata.resourceVersion !== quota.metadata.resourceVersion;
+    queue.addAfter(key, isStale ? debounceMillis : recountMillis);
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }

@@ -40,3 +40,22 @@ it('calculates usage, and recalculates it when an object is deleted or terminate
   await lab.advanceSeconds(2);
   expect(used()).toEqual({ 'requests.cpu': '1500m', pods: '1', 'count/configmaps': '0' });
 });
+
+it('releases a deleted pod although a pod created during the recount makes the old usage look right', async () => {
+  lab = new ControllerHarness(resourceQuota);
+  const path = '/api/v1/resourcequotas';
+  const spec = { hard: { pods: '10' } };
+  lab.server.put(path, { apiVersion: 'v1', kind: 'ResourceQuota', metadata: meta('q'), spec });
+  pod('a', '1');
+  await lab.advanceSeconds(3);
+  lab.server.intercept = (request) => {
+    if (!request.path.startsWith('/api/v1/namespaces/default/pods') || lab.pods().length > 0) return;
+    pod('b', '1');
+    const quota = lab.server.get('/api/v1/namespaces/default/resourcequotas/q');
+    lab.server.put(path, { ...quota, status: { ...spec, used: { pods: '2' } } });
+  };
+  lab.server.remove('/api/v1/namespaces/default/pods/a');
+  await lab.advanceSeconds(2);
+  expect(lab.pods().map(({ metadata }) => metadata.name)).toEqual(['b']);
+  expect(used()).toEqual({ pods: '1' });
+});
