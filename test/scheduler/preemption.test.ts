@@ -89,15 +89,17 @@ describe('preemption', () => {
       ['is deleted', (world) => world.gone('p', nominee)],
       ['is terminating', (world) => world.pod('p', nominee, { deletionTimestamp: '2026-01-01T00:00:00Z' })],
       ['is bound elsewhere', (world) => world.pod('p', { ...nominee, nodeName: 'b' })],
-      // The new shape is tried at once, and no event reaches the other pod.
-      [
-        'no longer fits',
-        (world) => world.pod('p', { ...nominee, requests: { cpu: '3' }, nodeSelector: { pool: 'y' } }),
-      ],
     ])('when that pod %s', (_, change) => {
       const world = blocked();
       change(world);
-      expect(world.decide()).toContain('late → a');
+      expect(world.decide()).toEqual(['late → a']);
+    });
+
+    it('when that pod no longer fits', () => {
+      const world = blocked();
+      // The new shape is tried at once, and no event reaches the other pod.
+      world.pod('p', { ...nominee, requests: { cpu: '3' }, nodeSelector: { pool: 'y' } });
+      expect(world.decide()).toEqual([expect.stringMatching(/^p: .*node affinity/), 'late → a']);
     });
 
     it('but not when that pod keeps its nomination', () => {
