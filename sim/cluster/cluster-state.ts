@@ -1,6 +1,6 @@
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
-import { ObjectHistory } from './object-history.ts';
+import { ObjectHistory, type Track } from './object-history.ts';
 
 /** A container process on a simulated host. */
 export interface ContainerProcess {
@@ -134,4 +134,11 @@ function kindKey({ group, kind }: GroupKind<ApiObject>): string {
 
 function nameKey(namespace: string | undefined, name: string): string {
   return namespace === undefined || namespace === '' ? name : `${namespace}/${name}`;
+}
+
+export function tracksOfKind<T extends ApiObject>(
+  tracks: Iterable<Track>,
+  ref: ResourceRef<T>,
+): readonly Track<T>[] {
+  return [...tracks].filter((track): track is Track<T> => isKind(track[0]!.object, ref));
 }

@@ -4,7 +4,7 @@ import { claimsOf } from '../../../src/api/storage/binding.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { namespaces, nodes, persistentVolumeClaims, pods } from '../../../src/client/resources.ts';
-import { isKind, objectLabel, type ClusterState } from '../../cluster/cluster-state.ts';
+import { isKind, objectLabel, tracksOfKind, type ClusterState } from '../../cluster/cluster-state.ts';
 import type { Track } from '../../cluster/object-history.ts';
 import type {
   Checker,
@@ -240,10 +240,11 @@ export abstract class BindingChecker implements Checker {
       const attempt = isInCache ? undefined : this.#attempts.get(uid)?.at(-1);
       const node = nodeName ?? attempt?.node;
       if (node === undefined) continue;
-      const versions = isInCache ? [] : versionsSince(track, known.pods);
       if (!isInCache && !this.#countedVersions(track, known).every((one) => hasSameFootprint(one, pod)))
         continue;
-      const wasSeen = isInCache || (versions[0]?.spec.nodeName === node && track[0]!.revision <= known.pods);
+      const wasSeen =
+        isInCache ||
+        (versionsSince(track, known.pods)[0]?.spec.nodeName === node && track[0]!.revision <= known.pods);
       const isAssumed =
         attempt?.isAssumed === true &&
         attempt.host === host &&
@@ -283,8 +284,7 @@ export abstract class BindingChecker implements Checker {
       if (claimsOf(pod).length > 0 || state.byUid(pod.metadata.uid) === undefined) return everywhere;
       return (this.#attempts.get(pod.metadata.uid) ?? []).map(({ node }) => node);
     };
-    return [...state.history.ofKind('Pod')]
-      .filter((track): track is Track<Pod> => isKind(track[0]!.object, pods))
+    return tracksOfKind(state.history.ofKind('Pod'), pods)
       .flatMap((track) => this.#countedVersions(track, known))
       .filter(({ metadata }) => metadata.uid !== own)
       .flatMap((pod) => (isPodTerminal(pod) ? [] : nodesOf(pod).map((node) => ({ pod, node }))));

@@ -4,7 +4,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
 import { electedComponentOf, type ApiRequest } from '../../cluster/api-request.ts';
-import { isKind } from '../../cluster/cluster-state.ts';
+import { isKind, tracksOfKind } from '../../cluster/cluster-state.ts';
 import type { CachePosition, ObjectHistory, Track, Version } from '../../cluster/object-history.ts';
 import { controllerUidOf } from './objects.ts';
 
@@ -87,7 +87,7 @@ export class AuthorView {
     knowledge: 'expectations' | 'batch',
     notBeforeRevision = 0,
   ): Generator<Snapshot<T>> {
-    const tracks = ofKind(this.#history.ownedBy(ownerUid), ref);
+    const tracks = tracksOfKind(this.#history.ownedBy(ownerUid), ref);
     const isOwn = knowledge === 'batch' ? this.#isSameBatch : this.#ownWrites(ref, tracks);
     for (const { objects, revision } of this.#snapshots(ref, tracks, isOwn, notBeforeRevision)) {
       const controlled = objects.filter((object) => controllerUidOf(object) === ownerUid);
@@ -120,7 +120,7 @@ export class AuthorView {
   }
 
   tracks<T extends ApiObject>(ref: ResourceRef<T>): readonly Track<T>[] {
-    return ofKind(this.#history.ofKind(ref.kind), ref);
+    return tracksOfKind(this.#history.ofKind(ref.kind), ref);
   }
 
   /** Reports whether the author's wall clock can have reached `wallMillis`. */
@@ -225,10 +225,6 @@ export class AuthorView {
 interface Snapshot<T extends ApiObject> {
   readonly objects: readonly T[];
   readonly revision: number;
-}
-
-function ofKind<T extends ApiObject>(tracks: Iterable<Track>, ref: ResourceRef<T>): readonly Track<T>[] {
-  return [...tracks].filter((track): track is Track<T> => isKind(track[0]!.object, ref));
 }
 
 function readySince(pod: Pod): number | undefined {
