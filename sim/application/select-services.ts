@@ -2,6 +2,7 @@ import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
 import type { NewObject } from '../../src/api/types/meta.ts';
 import type { Service } from '../../src/api/types/service.ts';
 import { isService, targetLabel, testedPort, type ServiceTarget } from '../availability/service-workload.ts';
+import { decode } from '../manifests/decode.ts';
 import type { Manifest } from '../manifests/manifest.ts';
 import type { Workload } from './workloads.ts';
 
@@ -22,7 +23,7 @@ export function selectServices(
   const hasCustomResources = manifests.some(({ resource }) => resource.isCustom === true);
   const tested: ServiceTarget[] = [];
   const untested: UntestedService[] = [];
-  for (const { object, hook } of manifests) {
+  for (const { object, hook } of manifests.map(decode)) {
     if (!isService(object) || hook !== undefined) continue;
     const { name = '', namespace = 'default' } = object.metadata;
     const target = { name, ...(namespace !== 'default' && { namespace }) };

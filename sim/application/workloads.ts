@@ -1,6 +1,7 @@
 import { mapOf } from '../../src/api/formats/json.ts';
 import type { Labels } from '../../src/api/meta/selector.ts';
 import type { PodSpec } from '../../src/api/types/pod.ts';
+import { decode } from '../manifests/decode.ts';
 import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
 import { labelsOf, podTemplateOf } from '../manifests/pod-templates.ts';
 
@@ -17,20 +18,16 @@ export interface Workload {
 
 export function workloadsOf(manifests: readonly Manifest[]): readonly Workload[] {
   return manifests.flatMap((manifest) => {
-    const template = podTemplateOf(manifest);
+    const template = podTemplateOf(decode(manifest));
     if (template === undefined) return [];
     const { kind, metadata } = manifest.object;
     const namespace = namespaceOf(manifest) ?? 'default';
     const { replicas, parallelism } = specOf(manifest);
     // Charts leave `replicas` out if an autoscaler sets it.
     const autoscaler = manifests.find((other) => {
+      if (other.object.kind !== 'HorizontalPodAutoscaler' || namespaceOf(other) !== namespace) return false;
       const target = mapOf(specOf(other)['scaleTargetRef']);
-      return (
-        other.object.kind === 'HorizontalPodAutoscaler' &&
-        namespaceOf(other) === namespace &&
-        target['kind'] === kind &&
-        target['name'] === metadata.name
-      );
+      return target['kind'] === kind && target['name'] === metadata.name;
     });
     const count = Number(replicas ?? parallelism ?? 1);
     const scaledMin =
@@ -47,6 +44,7 @@ export function workloadsOf(manifests: readonly Manifest[]): readonly Workload[]
   });
 }
 
-export function specOf({ object }: Manifest): ReturnType<typeof mapOf> {
-  return mapOf(mapOf(object)['spec']);
+/** Returns the spec as the API server stores it. */
+export function specOf(manifest: Manifest): ReturnType<typeof mapOf> {
+  return mapOf(mapOf(decode(manifest).object)['spec']);
 }

@@ -64,6 +64,33 @@ describe('the cluster of an application', () => {
     });
   });
 
+  it('reads quantities that are written as numbers', () => {
+    const container = { resources: { requests: { cpu: 2.5, memory: 8e9 }, limits: { 'nvidia.com/gpu': 1 } } };
+    expect(groupsOf([workload('a', { container, pod: { overhead: { cpu: 1 } } })])[0]?.capacity).toEqual({
+      cpu: '7',
+      memory: '19Gi',
+      'nvidia.com/gpu': '2',
+    });
+  });
+
+  it('reads empty and zero fields as unset, as the API server does', () => {
+    const spec = {
+      accessModes: ['ReadWriteMany'],
+      volumeName: '',
+      resources: { requests: { storage: 1e9 } },
+    };
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'files' }, spec };
+    const container = { readinessProbe: { httpGet: { port: 80 }, periodSeconds: 0 } };
+    const { application } = planOf([
+      claim,
+      workload('web', { container }),
+      service('web', { ports: [{ port: 80, protocol: '' }] }),
+    ]);
+    expect(application.objects[0]).toMatchObject({ kind: 'PersistentVolume' });
+    expect(application.services).toEqual([{ name: 'web' }]);
+    expect(application.drainSecondsMax).toBe(50);
+  });
+
   it('provides the classes and shared volumes that the manifests only refer to', () => {
     const spec = {
       accessModes: ['ReadWriteMany'],
