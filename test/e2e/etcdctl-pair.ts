@@ -91,16 +91,11 @@ export class CtlSide {
     }
   }
 
-  /**
-   * Binds `name` to the hexadecimal form of an ID and `name.decimal` to the decimal form. `written` may be
-   * either.
-   */
-  nameId(name: string, written: string): void {
-    const id = /^\d{16,}$/.test(written) && BigInt(written) < 2n ** 64n ? BigInt(written) : undefined;
-    // A hexadecimal ID may consist of decimal digits only. etcdctl prints hexadecimal except in JSON, alarms
-    // and `fields`.
-    this.names.set(name, id === undefined ? written : id.toString(16));
-    this.names.set(`${name}.decimal`, id === undefined ? String(BigInt(`0x${written}`)) : written);
+  /** Binds `name` to the hexadecimal form of an ID and `name.decimal` to the decimal form. */
+  nameId(name: string, written: string, isDecimal = true): void {
+    const id = BigInt(isDecimal ? written : `0x${written}`);
+    this.names.set(name, isDecimal ? id.toString(16) : written);
+    this.names.set(`${name}.decimal`, String(id));
   }
 
   /** Runs etcdctl to completion. */
@@ -183,7 +178,8 @@ export class CtlSide {
         found !== undefined,
         () => `etcdctl ${run} of ${this.flavour}: no ${name} in ${stdout}${stderr}`,
       );
-      this.nameId(name, found);
+      // A hexadecimal ID may consist of decimal digits only, so the format decides.
+      this.nameId(name, found, /-w (json|fields)/.test(run));
     }
   }
 
