@@ -57,7 +57,7 @@ export function placeController(
     const single =
       found.workload.replicas === 1
         ? manifest.object
-        : { ...manifest.object, spec: { ...specOf(manifest), replicas: 1 } };
+        : { ...manifest.object, spec: { ...mapOf(mapOf(manifest.object)['spec']), replicas: 1 } };
     return ok({
       objects: objects.map((object) => (object === manifest.object ? single : object)),
       serviceAccount: accountOf(found.workload),
