@@ -218,7 +218,8 @@ export class SchedulerCore {
   #notifyReleasedNominations(now: number): void {
     const released = this.#cache.takeReleasedNominations();
     if (this.#options.retriesPreemption === false) return;
-    for (const { pod, nodeName } of released) this.#state.notifyPodLeft(pod, nodeName, now);
+    for (const { pod, nodeName } of released)
+      this.#emit({ type: 'pod-left', pod, node: this.#cache.node(nodeName), wasNominated: true }, now);
   }
 
   /**

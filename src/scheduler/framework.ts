@@ -129,8 +129,14 @@ export type ClusterEvent =
   | { readonly type: 'pod-placed'; readonly pod: PodView }
   /**
    * A pod was deleted or terminated, which frees its resources. `node` is undefined if the node is gone too.
+   * `wasNominated` means that the pod was not on the node, but has lost its nomination for it.
    */
-  | { readonly type: 'pod-left'; readonly pod: PodView; readonly node: NodeView | undefined }
+  | {
+      readonly type: 'pod-left';
+      readonly pod: PodView;
+      readonly node: NodeView | undefined;
+      readonly wasNominated?: true;
+    }
   /** An unbound pod was added. */
   | { readonly type: 'pod-waiting'; readonly pod: PodView }
   /** An object of a kind that a plugin `uses` was added, changed or deleted. */

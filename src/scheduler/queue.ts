@@ -73,7 +73,7 @@ const noRejectors: ReadonlySet<string> = new Set();
  *
  * - Active: ready to be scheduled.
  * - Backoff: failed recently, and waits 1 s, doubling per attempt up to 10 s. It is popped early if no pod is
- *   active, unless it failed with an error.
+ *   active, unless it failed with an error or was woken by a released nomination.
  * - Unschedulable: waits for an event that may satisfy the plugins that rejected it.
  * - Gated: waits for an update of the pod itself.
  */
@@ -82,7 +82,8 @@ export class SchedulingQueue implements PodQueue {
   readonly #backoffTiming: BackoffTiming;
   readonly #active: Heap<Entry>;
   readonly #backoff = new Heap<BackoffEntry>(isReadyBefore);
-  readonly #errorBackoff = new Heap<BackoffEntry>(isReadyBefore);
+  /** The pods in backoff that are not popped early. */
+  readonly #fullBackoff = new Heap<BackoffEntry>(isReadyBefore);
   readonly #unschedulable = new Map<PodShape, Unschedulable>();
   /** The unschedulable pods by uid, in order of failure. */
   readonly #byFailure = new Map<string, BackoffEntry>();
@@ -196,7 +197,7 @@ export class SchedulingQueue implements PodQueue {
     const waiting = this.#withBackoff(entry, nowMillis);
     this.#current.set(entry.pod.uid, waiting);
     this.#inFlightEvents.delete(entry.pod.uid);
-    this.#errorBackoff.push(waiting);
+    this.#fullBackoff.push(waiting);
   }
 
   /** Wakes the pods that the event may help. A pod's own events do not wake it. */
@@ -207,12 +208,17 @@ export class SchedulingQueue implements PodQueue {
       events.push(event);
       if (events.length > inFlightEventsMax) this.#inFlightEvents.set(uid, undefined);
     }
+    const nominee = event.type === 'pod-left' && event.wasNominated === true ? event.pod : undefined;
     for (const [shape, { rejectors, requeuesOnAnyEvent, pods }] of this.#unschedulable) {
+      // A nomination does not hold back pods of higher priority.
+      if (nominee !== undefined && shape.priority > nominee.shape.priority) continue;
       if (!requeuesOnAnyEvent && !this.#rules.helps(event, shape, rejectors)) continue;
       for (const [uid, waiting] of pods) {
         if (uid === sourceUid) continue;
         this.#forgetUnschedulable(uid);
-        this.#requeue(waiting, nowMillis);
+        // A retry can release another nomination, so pods could wake each other without a pause.
+        if (nominee === undefined) this.#requeue(waiting, nowMillis);
+        else this.#fullBackoff.push(waiting);
       }
     }
   }
@@ -222,7 +228,7 @@ export class SchedulingQueue implements PodQueue {
    * none.
    */
   nextWakeMillis(): number | undefined {
-    const backoffs = [this.#backoff, this.#errorBackoff].map((heap) => this.#first(heap)?.readyAtMillis);
+    const backoffs = [this.#backoff, this.#fullBackoff].map((heap) => this.#first(heap)?.readyAtMillis);
     const [oldest] = this.#byFailure.values();
     const flushAt = oldest === undefined ? undefined : oldest.failedAtMillis + unschedulableMillisMax;
     const next = Math.min(...[...backoffs, flushAt].map((millis) => millis ?? Infinity));
@@ -230,7 +236,7 @@ export class SchedulingQueue implements PodQueue {
   }
 
   #activateDue(nowMillis: number): void {
-    for (const heap of [this.#backoff, this.#errorBackoff]) {
+    for (const heap of [this.#backoff, this.#fullBackoff]) {
       for (
         let first = this.#first(heap);
         first !== undefined && first.readyAtMillis <= nowMillis;

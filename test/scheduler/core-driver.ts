@@ -4,6 +4,8 @@ import type { Plugin } from '../../src/scheduler/framework.ts';
 import { defaultPolicy } from '../../src/scheduler/policies/registry.ts';
 import { node, pod, type NodeOptions, type PodOptions } from './objects.ts';
 
+const cyclesMax = 10_000;
+
 /** A test driver for the core, which records its actions and confirms bindings. */
 export class CoreDriver {
   readonly #core: SchedulerCore;
@@ -44,11 +46,12 @@ export class CoreDriver {
 
   /** Runs cycles until the core is idle, and returns the new actions. */
   decide(): readonly string[] {
-    for (;;) {
+    for (let cycle = 0; cycle < cyclesMax; cycle++) {
       const actions = this.#core.step({ type: 'decide', atMillis: this.now });
       if (actions.length === 0) return this.actions.splice(0);
       for (const action of actions) this.#record(action);
     }
+    throw new Error(`the scheduler is still busy after ${cyclesMax} cycles`);
   }
 
   get nextWakeMillis(): number | undefined {

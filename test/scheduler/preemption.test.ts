@@ -1,3 +1,4 @@
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { RecordingReplayer } from '../../src/scheduler/driver/recording.ts';
@@ -102,11 +103,45 @@ describe('preemption', () => {
       expect(world.decide()).toEqual([expect.stringMatching(/^p: .*node affinity/), 'late → a']);
     });
 
+    it('only after its backoff, so that nominations cannot alternate without a pause', () => {
+      const world = blocked();
+      world.now = 0;
+      world.gone('p', nominee);
+      expect(world.decide()).toEqual([]);
+      world.now = world.nextWakeMillis;
+      expect([world.now, world.decide()]).toEqual([1_000, ['late → a']]);
+    });
+
     it('but not when that pod keeps its nomination', () => {
       const world = blocked();
       world.pod('p', nominee, { labels: { changed: 'yes' } });
       expect(world.decide().filter((action) => !action.startsWith('p '))).toEqual([`p: ${noCpu(1)}`]);
     });
+  });
+
+  it('comes to rest while victims terminate, whichever pods compete for their nodes', () => {
+    const spec = fc.record({
+      priority: fc.constantFrom(1, 10, 100),
+      requests: fc.record({ cpu: fc.constantFrom('1', '2') }),
+      nodeSelector: fc.constantFrom({}, { name: 'a' }, { name: 'b' }),
+    });
+    const property = fc.property(fc.array(spec, { minLength: 4, maxLength: 8 }), (specs) => {
+      const world = new CoreDriver();
+      for (const name of ['a', 'b']) {
+        world.node(name, { allocatable: { cpu: '2' }, labels: { name } });
+        const victim = { ...on(name, 0), requests: { cpu: '2' } };
+        world.pod(`victim-${name}`, victim, { deletionTimestamp: '2026-01-01T00:00:00Z' });
+      }
+      for (const [i, options] of specs.entries()) {
+        world.pod(`p${i}`, options);
+        world.decide();
+      }
+      // A change of the node retries every pod.
+      world.node('a', { allocatable: { cpu: '2' }, labels: { name: 'a', changed: 'yes' } });
+      for (; world.now < 60_000; world.now += 10_000) world.decide();
+      expect(world.decide()).toEqual([]);
+    });
+    fc.assert(property, { seed: 1, numRuns: 100 });
   });
 
   it('does not apply to pods with preemptionPolicy Never, or to victims of equal priority', () => {
