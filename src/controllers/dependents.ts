@@ -1,3 +1,4 @@
+import { conflict } from '../api/meta/errors.ts';
 import { isApiError } from '../api/meta/status.ts';
 import { matchesLabelSelector } from '../api/meta/selector.ts';
 import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/meta.ts';
@@ -95,13 +96,14 @@ export class Dependents<O extends ApiObject, D extends ApiObject> {
 
   /**
    * Adopts orphans after confirming with the server that the owner still exists (M3 in
-   * controller-manager.ts).
+   * controller-manager.ts). Otherwise it ends the reconcile, which would create replacements for the orphans.
    */
   async #adopt(owner: O, orphans: readonly D[]): Promise<readonly D[]> {
     if (orphans.length === 0) return [];
     const { name, namespace = '', uid } = owner.metadata;
     const fresh = await this.#ownerClient.get(name, namespace);
-    if (fresh.metadata.uid !== uid || fresh.metadata.deletionTimestamp !== undefined) return [];
+    if (fresh.metadata.uid !== uid || fresh.metadata.deletionTimestamp !== undefined)
+      throw conflict(this.#relation.owners, name, 'it has been deleted, so it cannot adopt');
     const adopted: D[] = [];
     await forEachParallel(orphans, async (object) => {
       const owners = [...(object.metadata.ownerReferences ?? []), controllerReference(owner)];

@@ -175,6 +175,23 @@ describe('the replication controller', () => {
     await end();
   });
 
+  it('does not create pods in place of orphans that a deleted owner may not adopt', async () => {
+    const { platform, server, pods, scaleTo, close, end } = await setup();
+    scaleTo(1);
+    await platform.clock.advance(100);
+    close('replicationcontrollers');
+    const owner = server.get<ReplicationController>(webPath)!;
+    server.put('/api/v1/replicationcontrollers', {
+      ...owner,
+      metadata: { ...owner.metadata, deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: ['orphan'] },
+    });
+    const [first] = pods() as [Pod];
+    server.put('/api/v1/pods', { ...first, metadata: { ...first.metadata, ownerReferences: [] } });
+    await platform.clock.advance(1_000);
+    expect(pods().map(({ metadata }) => metadata.name)).toEqual([first.metadata.name]);
+    await end();
+  });
+
   it('sends one request for a template that the server rejects, and reports the failure', async () => {
     const { platform, server, pods, scaleTo, end } = await setup();
     let rejected = 0;
