@@ -3,7 +3,7 @@ import type { CronJob, Job } from '../../../src/api/types/batch.ts';
 import { cronJobs, jobs } from '../../../src/client/resources.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import { conditionOf } from './job-pods.ts';
-import { controllerUidOf, controllerUidsOf, isSameObject, isTerminating } from './objects.ts';
+import { controllerUidOf, controllerUidsOf, isSameObject, isTerminating, versionsSince } from './objects.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 /**
@@ -18,10 +18,11 @@ export class CronJobRules extends WorkloadChecker {
     if ((previous !== undefined && !isDeletion) || !isKind(job, jobs)) return undefined;
     if (!isFrom(request, 'cronjob-controller')) return undefined;
     this.exercised = true;
+    const knowledge = isDeletion ? 'batch' : 'expectations';
     const problem = unlessAny(
       controllerUidsOf(state.history, job).flatMap((uid) => view.versions(cronJobs, uid)),
       (cronJob) =>
-        unlessAny(view.dependents(jobs, cronJob.metadata.uid, 'batch'), ({ objects }) => {
+        unlessAny(view.dependents(jobs, cronJob.metadata.uid, knowledge), ({ objects }) => {
           const reason = isDeletion
             ? checkDeletion(cronJob, job, objects)
             : checkCreation(write as Write<Job>, cronJob, objects);
@@ -34,7 +35,7 @@ export class CronJobRules extends WorkloadChecker {
 }
 
 function checkCreation(
-  { object: job, view, state }: Write<Job>,
+  { object: job, request, view, state }: Write<Job>,
   cronJob: CronJob,
   seen: readonly Job[],
 ): Problem {
@@ -57,7 +58,12 @@ function checkCreation(
         scheduledTimeOf(other) === time,
     );
   if (twin !== undefined) return `already has ${objectLabel(twin)} for ${time}`;
-  const running = seen.find((other) => finishOf(other) === undefined && !isTerminating(other));
+  // The cache may still show a Job that the controller has found to be deleted.
+  const exists = ({ metadata }: Job): boolean =>
+    versionsSince(state.history.track(metadata.uid) ?? [], request.sentAtMillis).every(
+      (one) => one !== undefined && !isTerminating(one),
+    );
+  const running = seen.find((other) => finishOf(other) === undefined && exists(other));
   if (running === undefined || concurrencyPolicy === 'Allow') return undefined;
   return `has the concurrency policy ${concurrencyPolicy}, and ${objectLabel(running)} is still running`;
 }

@@ -4,7 +4,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { CronJob, CronJobStatus, Job } from '../../api/types/batch.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
-import type { Lister, ObjectKey } from '../../client/informer.ts';
+import { keyOf, type Lister, type ObjectKey } from '../../client/informer.ts';
 import { listNamespace } from '../../client/object-store.ts';
 import { cronJobs, jobs } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
@@ -32,6 +32,8 @@ class CronJobReconciler {
   readonly #jobs: ResourceClient<Job>;
   readonly #cronJobLister: Lister<CronJob>;
   readonly #jobLister: Lister<Job>;
+  /** The names of the Jobs that may have been created but are not in the cache yet, by CronJob. */
+  readonly #unobserved = new Map<ObjectKey, ReadonlySet<string>>();
 
   constructor(context: ControllerContext, queue: WorkQueue) {
     const { client, informers } = context;
@@ -48,12 +50,16 @@ class CronJobReconciler {
 
   async reconcile(key: ObjectKey): Promise<void> {
     const cronJob = this.#cronJobLister.get(key);
-    if (cronJob === undefined || cronJob.metadata.deletionTimestamp !== undefined) return;
+    if (cronJob === undefined || cronJob.metadata.deletionTimestamp !== undefined) {
+      this.#unobserved.delete(key);
+      return;
+    }
     const { spec, metadata } = cronJob;
-    const ownedJobs = listNamespace(this.#jobLister, metadata.namespace ?? '').filter(
+    const cachedJobs = listNamespace(this.#jobLister, metadata.namespace ?? '').filter(
       (job) => controllerOf(job)?.uid === metadata.uid,
     );
-    await this.#pruneHistory(cronJob, ownedJobs);
+    await this.#pruneHistory(cronJob, cachedJobs);
+    const ownedJobs = [...cachedJobs, ...(await this.#fetchUnobserved(cronJob, cachedJobs))];
     let status = statusOf(cronJob, ownedJobs);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const timeZone = spec.timeZone ?? 'UTC';
@@ -63,6 +69,24 @@ class CronJobReconciler {
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
     const next = spec.suspend === true ? undefined : nextRun(spec.schedule, timeZone, nowMillis);
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
+  }
+
+  /** Reads the Jobs that the cache does not show yet, because the concurrency policy applies to them too. */
+  async #fetchUnobserved(cronJob: CronJob, cachedJobs: readonly Job[]): Promise<readonly Job[]> {
+    const key = keyOf(cronJob);
+    const found: Job[] = [];
+    for (const name of this.#unobserved.get(key) ?? []) {
+      if (cachedJobs.some(({ metadata }) => metadata.name === name)) continue;
+      try {
+        found.push(await this.#jobs.get(name, cronJob.metadata.namespace));
+      } catch (error) {
+        if (!isApiError(error, 'NotFound')) throw error;
+      }
+    }
+    const owned = found.filter((job) => controllerOf(job)?.uid === cronJob.metadata.uid);
+    if (owned.length === 0) this.#unobserved.delete(key);
+    else this.#unobserved.set(key, new Set(owned.map(({ metadata }) => metadata.name)));
+    return owned;
   }
 
   async #startJob(
@@ -90,6 +114,9 @@ class CronJobReconciler {
       }
     }
     const { metadata = {}, spec } = cronJob.spec.jobTemplate;
+    const key = keyOf(cronJob);
+    // Recorded first, because a request that fails may still create the Job.
+    this.#unobserved.set(key, new Set(this.#unobserved.get(key)).add(name));
     let created: Job;
     try {
       created = await this.#jobs.create({
