@@ -1,9 +1,10 @@
-import { LineCounter, parseAllDocuments } from 'yaml';
+import { LineCounter, parseAllDocuments, type Document } from 'yaml';
 
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { roundingProblem } from '../formats/rounded-integers.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
+import { indentContinuations } from './yaml-continuations.ts';
 import {
   lineOf,
   manifestSyntax,
@@ -54,9 +55,7 @@ export function parseLocatedManifests(
   file: string,
   onDuplicateKey?: (location: string) => void,
 ): Result<LocatedObject[], string> {
-  const lines = new LineCounter();
-  const documents = parseAllDocuments(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
-  if (!Array.isArray(documents)) return ok([]);
+  const { documents, lines } = parseDocuments(text);
   if (documents.length > documentsMax) {
     return err(`${file}: holds more than ${documentsMax} documents; split it into several files`);
   }
@@ -83,6 +82,22 @@ export function parseLocatedManifests(
     }
   }
   return ok(objects);
+}
+
+function parseDocuments(text: string): {
+  readonly documents: readonly Document.Parsed[];
+  readonly lines: LineCounter;
+} {
+  const parse = (source: string): ReturnType<typeof parseDocuments> => {
+    const lines = new LineCounter();
+    const documents = parseAllDocuments(source, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
+    return { documents, lines };
+  };
+  const strict = parse(text);
+  const isValid = strict.documents.every(({ errors }) =>
+    errors.every(({ code }) => code === 'DUPLICATE_KEY'),
+  );
+  return isValid ? strict : parse(indentContinuations(text));
 }
 
 /** An object and its path within its document. */
