@@ -10,6 +10,9 @@ import type {
 import { secondsText } from '../core/seconds-text.ts';
 import { violationOf, type Monitor } from './monitor.ts';
 
+/** Begins the message for a condition that was false throughout the run. */
+export const neverHeld = 'never held: ';
+
 /**
  * Checks that a condition holds after every change. It applies from `fromMillis`, or else from when the
  * condition first holds, because a run starts with an empty cluster.
@@ -50,7 +53,7 @@ export class Always implements Checker {
   /** Returns a violation if a complete run never reached the point from which the condition applies. */
   finalViolation(atMillis: number): Violation | undefined {
     if (this.exercised) return undefined;
-    if (this.#fromMillis === undefined) return violationOf(this.#monitor, atMillis, 'never held: ');
+    if (this.#fromMillis === undefined) return violationOf(this.#monitor, atMillis, neverHeld);
     const message = `the run ended before \`from\` (${secondsText(this.#fromMillis)}); increase \`duration\``;
     return { checker: 'scenario', atMillis, message };
   }

@@ -1,4 +1,5 @@
 import { UserError } from '../../src/base/user-error.ts';
+import { neverHeld } from '../assertions/always.ts';
 import { checkers } from '../checkers/registry.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { shrink, type Shrunk } from '../shrink/shrink.ts';
@@ -20,25 +21,33 @@ export async function shrinkFailure(
   onSmaller?: (scenario: RawScenario, checker: string, runs: number) => void,
 ): Promise<Shrunk & { readonly report: TimedReport }> {
   const { seed, violations } = await run(original);
-  const checker = violations[0]?.checker;
-  if (checker === undefined) {
+  const [first] = violations;
+  if (first === undefined) {
     throw new UserError(
       `seed ${seed} passes, so there is nothing to shrink; find a failing seed with --seeds`,
     );
   }
+  const { checker } = first;
   onSmaller?.(original, checker, 0);
   const stillFails = async (candidate: RawScenario): Promise<boolean> => {
     try {
-      return (await run(candidate)).violations[0]?.checker === checker;
+      const [found] = (await run(candidate)).violations;
+      return (
+        found?.checker === checker &&
+        found.message.startsWith(neverHeld) === first.message.startsWith(neverHeld)
+      );
     } catch (error) {
       // The candidate is invalid because it lacks something that another part refers to.
       if (error instanceof UserError) return false;
       throw error;
     }
   };
+  const keepsCluster = !(checker in checkers || internalFailures.has(checker));
   const shrunk = await shrink(original, stillFails, {
     runsMax,
-    keepsCluster: !(checker in checkers || internalFailures.has(checker)),
+    keepsCluster,
+    // An expectation that fails without any step may describe a state that only the steps ask for.
+    keepsChanges: keepsCluster && (await stillFails({ ...original, timeline: [] })),
     tried: (smallest, runs, failed) => {
       if (failed) onSmaller?.(smallest, checker, runs);
     },

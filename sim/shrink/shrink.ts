@@ -13,6 +13,8 @@ export interface ShrinkOptions {
    * reason.
    */
   readonly keepsCluster?: boolean;
+  /** Keeps the steps that change the desired state, such as `scale`, for the same reason. */
+  readonly keepsChanges?: boolean;
   /** Called after each candidate has run. */
   readonly tried?: (smallest: RawScenario, runs: number, failed: boolean) => void;
 }
@@ -34,7 +36,7 @@ export interface Shrunk {
 export async function shrink(
   failing: RawScenario,
   stillFails: StillFails,
-  { runsMax, keepsCluster = false, tried }: ShrinkOptions,
+  { runsMax, keepsCluster = false, keepsChanges = false, tried }: ShrinkOptions,
 ): Promise<Shrunk> {
   let smallest = failing;
   let runs = 0;
@@ -50,7 +52,11 @@ export async function shrink(
   const applicable = keepsCluster ? simplifications : [...clusterSimplifications, ...simplifications];
   for (;;) {
     const before = smallest;
-    for (const list of lists) await dropItems(list, () => smallest, attempt);
+    for (const list of lists) {
+      const isKept = (item: object): boolean =>
+        keepsChanges && list === 'timeline' && changes.some((action) => action in item);
+      await dropItems(list, () => smallest, isKept, attempt);
+    }
     for (const simplify of applicable) {
       // Repeat a successful simplification, for example to halve the clients again.
       for (let next = simplify(smallest); next !== undefined; next = simplify(smallest)) {
@@ -62,18 +68,24 @@ export async function shrink(
   return { scenario: smallest, runs, minimal: runs < runsMax };
 }
 
+/** The actions that change the desired state of the cluster. */
+const changes = ['apply', 'patch', 'scale', 'rollout', 'delete', 'join'];
+
 type ListKey = 'timeline' | 'objects' | 'behaviours';
 
 /** Tries to remove halves of a list, then quarters, and so on down to single items. */
 async function dropItems(
   key: ListKey,
   current: () => RawScenario,
+  isKept: (item: object) => boolean,
   attempt: (candidate: RawScenario) => Promise<boolean>,
 ): Promise<void> {
-  const items = (): readonly unknown[] => current()[key] ?? [];
+  const all = (): readonly object[] => current()[key] ?? [];
+  const items = (): readonly number[] => all().flatMap((item, i) => (isKept(item) ? [] : i));
   for (let chunk = Math.ceil(items().length / 2); chunk >= 1; chunk = Math.floor(chunk / 2)) {
     for (let from = 0; from < items().length;) {
-      const without = [...items().slice(0, from), ...items().slice(from + chunk)];
+      const dropped = new Set(items().slice(from, from + chunk));
+      const without = all().filter((_, i) => !dropped.has(i));
       if (!(await attempt({ ...current(), [key]: without }))) from += chunk;
     }
   }
