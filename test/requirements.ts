@@ -11,7 +11,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 
-import { isThorough } from './thorough.ts';
 import {
   findCachedTool,
   findChromium,
@@ -48,11 +47,6 @@ const canMountOverlay = () =>
 const installHostTools = 'run .ci/fetch-host-tools as root';
 
 export const requirements = {
-  thorough: {
-    probe: () => isThorough,
-    description: 'thorough mode',
-    remedy: 'run npm run test:thorough',
-  },
   'reference-data': {
     probe: () => existsSync(referenceData),
     description: 'recorded Kubernetes responses and published traces',

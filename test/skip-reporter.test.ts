@@ -19,8 +19,7 @@ function runVitest(tests: string, { isStrict }: { isStrict: boolean }) {
   );
   writeFileSync(
     join(directory, 'sample.test.js'),
-    `import { requires } from ${pathOf('requirements.ts')};
-    const pass = () => {};
+    `const pass = () => {};
     // What requires() returns on a machine without the tool.
     const without = (name) => ({ skip: true, meta: { ['unmet:' + name]: true } });
     it('passes', pass);
@@ -31,9 +30,9 @@ function runVitest(tests: string, { isStrict }: { isStrict: boolean }) {
   return spawnSync(process.execPath, [vitest, 'run', '--globals'], { cwd: directory, env, encoding: 'utf8' });
 }
 
-const slowSuite = `describe('slow', requires('thorough'), () => { it('a', pass); it('b', pass); });`;
+const rootSuite = `describe('privileged', without('root'), () => { it('a', pass); it('b', pass); });`;
 const forbiddenSkips = `
-  describe('slow', requires('thorough'), () => it('needs etcd too', without('etcd'), pass));
+  describe('privileged', without('root'), () => it('needs etcd too', without('etcd'), pass));
   it.skip('static', pass);
   it('dynamic', ({ skip }) => skip());
   it.todo('todo');
@@ -51,19 +50,19 @@ describe('the skip reporter', { timeout: 60_000 }, () => {
   });
 
   it('allows exempt requirements in strict mode, and prints the reason', () => {
-    const { status, stdout } = runVitest(slowSuite, { isStrict: true });
+    const { status, stdout } = runVitest(rootSuite, { isStrict: true });
     expect(stdout).toContain(
-      'Requires thorough mode (2 tests). To enable: run npm run test:thorough.\n' +
-        'Allowed in strict mode: these suites exceed the time limit of CI.\n',
+      'Requires root (2 tests). To enable: run the tests as root.\n' +
+        'Allowed in strict mode: CI does not choose its user.\n',
     );
     expect(status).toBe(0);
   });
 
   it('fails the run in strict mode for a missing tool and for every undeclared skip', () => {
-    const { status, stdout } = runVitest(slowSuite + forbiddenSkips, { isStrict: true });
+    const { status, stdout } = runVitest(rootSuite + forbiddenSkips, { isStrict: true });
     expect(stdout.slice(stdout.indexOf('FAIL')).trimEnd().split('\n')).toEqual([
       'FAIL: strict mode does not allow skipping 5 tests:',
-      ...['slow > needs etcd too', 'static', 'dynamic', 'todo', 'empty'].map(
+      ...['privileged > needs etcd too', 'static', 'dynamic', 'todo', 'empty'].map(
         (name) => `  sample.test.js > ${name}`,
       ),
     ]);

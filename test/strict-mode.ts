@@ -9,7 +9,6 @@ export function strictModeExemptions(isRoot: boolean): Partial<Record<Requiremen
   const kernel = 'CI does not choose its kernel or distribution';
   const packages = 'only root can install system packages';
   return {
-    thorough: 'these suites exceed the time limit of CI',
     'reference-data': 'the data is not in the repository and cannot be downloaded',
     'release-history': 'the checkout may be a shallow clone or an exported tree',
     root: privileges,

@@ -11,7 +11,7 @@ import { requires } from '../requirements.ts';
 // `npm run bench:controllers` searches for all ten bugs.
 it(
   'finds the crash between two status writes in a Go operator',
-  { ...requires('go', 'thorough'), timeout: 900_000 },
+  { ...requires('go'), timeout: 900_000 },
   () => {
     // The path is fixed, because each new one would add a module to the build cache.
     const directory = join(tmpdir(), `drydock-variants-test-${process.getuid?.()}`);

@@ -52,7 +52,7 @@ const shellArguments = (script) => ['-c', `${setPath}mkdir -p ~ && cd\n${script}
 const runOn = async (host, script) => expectSuccess(await host.run('bash', shellArguments(script)));
 
 describe('the manual', { timeout }, () => {
-  it('finds, shrinks and fixes a failing scenario', requires('thorough'), async () => {
+  it('finds, shrinks and fixes a failing scenario', async () => {
     const { stdout, read } = await runLocally('failure-scenarios');
     expect(stdout).toContain('write-gap');
     expect(stdout).toContain('the only replica of web was on agent-');

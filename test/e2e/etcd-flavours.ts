@@ -5,11 +5,11 @@ import type { Flavour } from './etcd-process.ts';
 
 /**
  * Defines a suite for drydock and again for a real etcd. `%s` is the flavour. The second suite validates the
- * expectations, so run it in thorough mode after changing them.
+ * expectations.
  */
 export function describeFlavours(name: string, options: object, body: (flavour: Flavour) => void): void {
   describe(name.replace('%s', 'drydock'), options, () => body('drydock'));
-  const etcd = requires('thorough', 'etcd');
+  const etcd = requires('etcd');
   const meta = { ...(options as typeof etcd).meta, ...etcd.meta };
   describe(name.replace('%s', 'etcd'), { ...options, ...etcd, meta }, () => body('etcd'));
 }

@@ -42,58 +42,51 @@ async function readStore(store: EtcdProcess) {
   return { kvs, revision: header.revision, hash: (await gateway(store, '/v3/maintenance/hashkv', {})).hash };
 }
 
-describe(
-  'the state of kube-apiserver',
-  requires('thorough', 'kubernetes', 'etcd', 'etcdctl', 'etcdutl'),
-  () => {
-    it('moves from etcd to drydock and back with every object intact', { timeout: 600_000 }, async () => {
-      let store = await EtcdProcess.start({ flavour: 'etcd' });
-      const stores = [store];
-      const options = () =>
-        ({ flavour: 'kubernetes', flags: [`--etcd-servers=${store.clientUrl}`] }) as const;
-      const server = await ApiServerProcess.start(options());
-      onTestFinished(async () => {
-        await server.close();
-        for (const one of stores) await one.close();
-      });
-      const listAll = () =>
-        eventually('all lists', () =>
-          Promise.all(
-            [...Object.keys(objects), '/apis/rbac.authorization.k8s.io/v1/clusterroles'].map(
-              async (path) => (await server.requestOk('GET', path)).items,
-            ),
-          ),
-        );
-
-      async function moveTo(flavour: Flavour): Promise<void> {
-        const listed = await listAll();
-        await server.stop();
-        const stored = await readStore(store);
-        expect(stored.kvs.length).toBeGreaterThan(150);
-        const file = server.path(`for-${flavour}.db`);
-        await etcdctlOk(store, 'snapshot', 'save', file);
-        const dataDirectory = server.path(flavour);
-        const args = ['snapshot', 'restore', file, '--data-dir', dataDirectory];
-        const { code, output } = await (flavour === 'etcd'
-          ? run(findTool('etcdutl'), args)
-          : runDrydock(['etcd', ...args]));
-        expect(code, output).toBe(0);
-        store = await EtcdProcess.start({ flavour, dataDirectory });
-        stores.push(store);
-        expect(await eventually('the gateway', () => readStore(store))).toEqual(stored);
-        await server.replace(options());
-        expect(await listAll()).toEqual(listed);
-        await server.requestOk('POST', '/api/v1/namespaces/shop/configmaps', {
-          metadata: { name: `on-${flavour}` },
-        });
-      }
-
-      for (const [path, object] of Object.entries(objects))
-        await eventually(path, () =>
-          server.requestOk('POST', path, { metadata: { name: 'shop' }, ...object }),
-        );
-      await moveTo('drydock');
-      await moveTo('etcd');
+describe('the state of kube-apiserver', requires('kubernetes', 'etcd', 'etcdctl', 'etcdutl'), () => {
+  it('moves from etcd to drydock and back with every object intact', { timeout: 600_000 }, async () => {
+    let store = await EtcdProcess.start({ flavour: 'etcd' });
+    const stores = [store];
+    const options = () => ({ flavour: 'kubernetes', flags: [`--etcd-servers=${store.clientUrl}`] }) as const;
+    const server = await ApiServerProcess.start(options());
+    onTestFinished(async () => {
+      await server.close();
+      for (const one of stores) await one.close();
     });
-  },
-);
+    const listAll = () =>
+      eventually('all lists', () =>
+        Promise.all(
+          [...Object.keys(objects), '/apis/rbac.authorization.k8s.io/v1/clusterroles'].map(
+            async (path) => (await server.requestOk('GET', path)).items,
+          ),
+        ),
+      );
+
+    async function moveTo(flavour: Flavour): Promise<void> {
+      const listed = await listAll();
+      await server.stop();
+      const stored = await readStore(store);
+      expect(stored.kvs.length).toBeGreaterThan(150);
+      const file = server.path(`for-${flavour}.db`);
+      await etcdctlOk(store, 'snapshot', 'save', file);
+      const dataDirectory = server.path(flavour);
+      const args = ['snapshot', 'restore', file, '--data-dir', dataDirectory];
+      const { code, output } = await (flavour === 'etcd'
+        ? run(findTool('etcdutl'), args)
+        : runDrydock(['etcd', ...args]));
+      expect(code, output).toBe(0);
+      store = await EtcdProcess.start({ flavour, dataDirectory });
+      stores.push(store);
+      expect(await eventually('the gateway', () => readStore(store))).toEqual(stored);
+      await server.replace(options());
+      expect(await listAll()).toEqual(listed);
+      await server.requestOk('POST', '/api/v1/namespaces/shop/configmaps', {
+        metadata: { name: `on-${flavour}` },
+      });
+    }
+
+    for (const [path, object] of Object.entries(objects))
+      await eventually(path, () => server.requestOk('POST', path, { metadata: { name: 'shop' }, ...object }));
+    await moveTo('drydock');
+    await moveTo('etcd');
+  });
+});

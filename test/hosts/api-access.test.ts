@@ -56,7 +56,7 @@ async function startCluster(hosts, flags, joinHost) {
   };
 }
 
-describe('the kubeconfig', { ...requires('test-hosts', 'kubectl', 'thorough'), timeout: 600_000 }, () => {
+describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_000 }, () => {
   it('survives the loss of each server through the virtual IP', async () => {
     await using hosts = await TestHosts.create(4);
     const virtualIp = '10.77.0.100';

@@ -224,7 +224,7 @@ ${more}
     });
   });
 
-  it('create no server whose port is in use', requires('thorough'), async () => {
+  it('create no server whose port is in use', async () => {
     const { stderr } = await cluster.run(h1, 'server', '--data-dir', '/var/lib/other');
     expect(stderr).toMatch(/:6443 is in use: .*--port/);
     expect(existsSync(h1.pathOf('/var/lib/other'))).toBe(false);
@@ -237,14 +237,14 @@ ${more}
     expect(stdout).toContain('KillMode=process');
   });
 
-  it('reject a wrong secret without creating anything', requires('thorough'), async () => {
+  it('reject a wrong secret without creating anything', async () => {
     const flags = ['--server', h1.address, '--token', `${secret}!`, '--data-dir', '/var/lib/other'];
     const { code, stderr } = await cluster.run(h3, 'agent', ...flags);
     expect([code, stderr]).toEqual([1, expect.stringContaining('does not know the token')]);
     expect(existsSync(h3.pathOf('/var/lib/other'))).toBe(false);
   });
 
-  it('run a separate agent from the file of a server', requires('thorough'), async () => {
+  it('run a separate agent from the file of a server', async () => {
     expect(await running.get(h2)!.stop()).toBe(0);
     const server = h2.start(process.execPath, [drydock, 'server', '--agent=false', ...config]);
     await server.waitForOutput('ready to serve client requests', millisMax);
@@ -266,7 +266,7 @@ ${more}
     expect(await sleepers(h2)).toBe('');
   });
 
-  it('get their Node back when they replace a server of the same name', requires('thorough'), async () => {
+  it('get their Node back when they replace a server of the same name', async () => {
     const { uid } = (await nodeOf(h2)).metadata;
     expect(await cluster.run(h1, 'server', 'remove', h2.name)).toMatchObject({ code: 0 });
     await start(h2, 'server', '--agent');

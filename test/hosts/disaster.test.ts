@@ -53,7 +53,7 @@ async function reinstall(host) {
   await host.run('rm', ['-rf', '/var/lib/drydock']);
 }
 
-describe('servers that are nodes too', { ...requires('test-hosts', 'thorough'), timeout: 600_000 }, () => {
+describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600_000 }, () => {
   it('are restored on empty hosts, at the same address and at another, and an agent keeps its pods', async () => {
     const { hosts, cluster, succeed, serve, clientOn } = await createCluster(4);
     const [first, second, other, agent] = hosts.all;

@@ -14,7 +14,7 @@ import { ExposureCluster, millisMax, until } from './exposure-cluster.ts';
 import { probePorts } from './network-probe.ts';
 
 const device = 'drydock0-vx';
-const needs = requires('thorough', 'test-hosts', 'kubectl', 'release', 'containerd');
+const needs = requires('test-hosts', 'kubectl', 'release', 'containerd');
 
 describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax }, () => {
   let lab, containerd;

@@ -98,7 +98,7 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
   });
 
   // The tutorial's test covers the first installation in every run.
-  describe('on a cluster', requires('thorough'), () => {
+  describe('on a cluster', () => {
     const sleepers = `pgrep -xf 'sleep 7777'`;
     const mainPid = (role) => `systemctl show --value -p MainPID drydock-${role}`;
 

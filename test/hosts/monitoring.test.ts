@@ -247,25 +247,21 @@ describe(
       }, patiently);
     });
 
-    it(
-      'scrapes a server that restarts without a quorum, and a node without any server',
-      requires('thorough'),
-      async () => {
-        await cluster.processOf(h1).stop();
-        const [server] = readFileSync(h1.pathOf('/var/lib/drydock/server/pid'), 'utf8').split('\n');
-        await h1.run('kill', ['-KILL', server]);
-        await cluster.startAgent(h1, false);
-        await h2.boot();
-        await cluster.startServer(h2);
-        await vi.waitFor(async () => {
-          expect(await valueOf(`etcd_server_has_leader{instance="${h2.address}:6443"}`)).toBe(0);
-          expect([await valueOf('sum(up{node=""})'), await valueOf('sum(up{node="h1"})')]).toEqual([4, 4]);
-          expect(await alerts('firing')).toContain('DrydockQuorumLost');
-        }, patiently);
-      },
-    );
+    it('scrapes a server that restarts without a quorum, and a node without any server', async () => {
+      await cluster.processOf(h1).stop();
+      const [server] = readFileSync(h1.pathOf('/var/lib/drydock/server/pid'), 'utf8').split('\n');
+      await h1.run('kill', ['-KILL', server]);
+      await cluster.startAgent(h1, false);
+      await h2.boot();
+      await cluster.startServer(h2);
+      await vi.waitFor(async () => {
+        expect(await valueOf(`etcd_server_has_leader{instance="${h2.address}:6443"}`)).toBe(0);
+        expect([await valueOf('sum(up{node=""})'), await valueOf('sum(up{node="h1"})')]).toEqual([4, 4]);
+        expect(await alerts('firing')).toContain('DrydockQuorumLost');
+      }, patiently);
+    });
 
-    it('removes the container logs on uninstall', requires('thorough'), async () => {
+    it('removes the container logs on uninstall', async () => {
       await cluster.processOf(h1).stop();
       writeFileSync(h1.pathOf('/var/log/containers/foreign.log'), '');
       expect(await cluster.run(h1, 'uninstall', '--yes')).toMatchObject({ code: 0 });

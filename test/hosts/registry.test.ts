@@ -25,7 +25,7 @@ const namespace = 'default';
 /** The server and the agent have proxy variables, and no NO_PROXY. A third host has the registry and the proxy. */
 describe(
   'a cluster behind a proxy',
-  { ...requires('thorough', 'test-hosts', 'registry'), timeout: 2 * millisMax },
+  { ...requires('test-hosts', 'registry'), timeout: 2 * millisMax },
   () => {
     let directory, hosts, server, node, outside, proxy, cluster, client;
 

@@ -23,7 +23,7 @@ const kubectl = (server, ...args) =>
 
 describe(
   'agents under both runtimes',
-  { ...requires('thorough', 'test-hosts', 'containerd', 'kubectl'), timeout: 240_000 },
+  { ...requires('test-hosts', 'containerd', 'kubectl'), timeout: 240_000 },
   () => {
     let hosts, cluster, client, containerd, server, agents;
     const flagsOf = (host) =>
@@ -178,7 +178,7 @@ describe(
   },
 );
 
-describe('three servers', { ...requires('thorough', 'test-hosts', 'kubectl'), timeout: 240_000 }, () => {
+describe('three servers', { ...requires('test-hosts', 'kubectl'), timeout: 240_000 }, () => {
   let hosts, cluster, servers, agent;
 
   async function expectAddresses() {

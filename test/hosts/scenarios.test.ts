@@ -6,7 +6,6 @@ import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { runLive } from '../../sim/live/run-live.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough, shareOf } from '../thorough.ts';
 
 function scenario(name: string): Scenario {
   const read = (path: string): string => readFileSync(`scenarios/${path}`, 'utf8');
@@ -21,15 +20,11 @@ function scenario(name: string): Scenario {
 const scenarios = [
   ['leader-partition', { steps: { cut: 1, scale: 1, heal: 1 } }],
   ['host-reboot', { steps: { crash: 2, restart: 2 }, faults: { crash: 1, 'crash-silent': 1 } }],
-] as const;
-
-/** Scenarios that run only in thorough mode. */
-const repairScenarios = [
   ['agent-repairs', { steps: { 'expire-certificates': 1, 'flush-network': 4 } }],
 ] as const;
 
 describe('a scenario on test hosts', requires('test-hosts'), () => {
-  for (const [name, expected] of [...shareOf(scenarios, 2), ...(isThorough ? repairScenarios : [])]) {
+  for (const [name, expected] of scenarios) {
     it(`${name} passes every checker`, async () => {
       const progress: string[] = [];
       const report = await runLive(scenario(name), {

@@ -80,7 +80,7 @@ const valuesOf = (text, pattern) => new Set(Array.from(text.matchAll(pattern), (
 
 describe(
   'metrics compared with upstream',
-  { ...requires('thorough', 'test-hosts', 'containerd', 'kubernetes', 'kubectl'), timeout },
+  { ...requires('test-hosts', 'containerd', 'kubernetes', 'kubectl'), timeout },
   () => {
     let hosts;
     let upstream;

@@ -8,7 +8,6 @@ import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts
 import type { SimulationReport } from '../../sim/scenario/report.ts';
 import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
-import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';
 import { changed, losePuts, repeatReads, skipEvents } from './faulty-clients.ts';
@@ -63,14 +62,6 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'zone-outage.yaml': { seeds: [1], reaches: ['crash'] },
 };
 
-/** The longest runs. Other scenarios and test/sim/swarm.test.ts have the same faults. */
-const thoroughOnly = new Set([
-  'api-races.yaml',
-  'agent-loss.yaml',
-  'relist-herd.yaml',
-  'rolling-restart.yaml',
-]);
-
 const directory = 'scenarios';
 const readFile = (path: string): string => readFileSync(`${directory}/${path}`, 'utf8');
 
@@ -114,7 +105,7 @@ describe('every scenario', () => {
     for (const seed of shareOf(cases[file]?.seeds ?? [], 2)) {
       it(
         `${file} passes with seed ${seed}${twice ? ', deterministically' : ''}`,
-        { timeout: 180_000, ...(thoroughOnly.has(file) && requires('thorough')) },
+        { timeout: 180_000 },
         async () => {
           const report = await (twice ? simulateTwice : simulate)(scenario, { seed, engine });
           expect(report).toMatchObject({ verdict: 'passed', violations: [] });

@@ -10,7 +10,7 @@ import { findTool } from '../tools.ts';
 import { programs } from './builds.ts';
 
 const patiently = { timeout: 60_000, interval: 250 };
-const needs = requires('thorough', 'test-hosts', 'release', 'containerd', 'kubectl');
+const needs = requires('test-hosts', 'release', 'containerd', 'kubectl');
 
 describe('container logs on a node that is upgraded', { ...needs, timeout: 240_000 }, () => {
   it.each(['embedded', 'containerd'])(

@@ -23,7 +23,7 @@ const password = btoa('correct horse battery staple');
 // The tests are consecutive steps on one cluster. cluster.test.ts has a shorter version that always runs.
 describe(
   'Secrets in a cluster of the release',
-  { ...requires('release', 'etcdctl', 'thorough'), timeout: 3 * timeout },
+  { ...requires('release', 'etcdctl'), timeout: 3 * timeout },
   () => {
     let workspace: Workspace;
     const path = (...parts: string[]) => join(workspace.directory, ...parts);

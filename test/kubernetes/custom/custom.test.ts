@@ -24,59 +24,55 @@ function withoutValuesOfRules(response: ApiResponse): ApiResponse {
   return { ...response, body: JSON.parse(body) as ApiResponse['body'] };
 }
 
-describe(
-  'drydock responds like kube-apiserver for a custom resource',
-  requires('thorough', 'kubernetes'),
-  () => {
-    let upstream: ApiServerProcess;
-    let drydock: ApiServerProcess;
-    const known = new KnownDifferences('custom');
-    let requestCount = 0;
+describe('drydock responds like kube-apiserver for a custom resource', requires('kubernetes'), () => {
+  let upstream: ApiServerProcess;
+  let drydock: ApiServerProcess;
+  const known = new KnownDifferences('custom');
+  let requestCount = 0;
 
-    beforeAll(async () => {
-      drydock = await ApiServerProcess.start();
-      upstream = await ApiServerProcess.start({ flavour: 'kubernetes' });
-      for (const server of [upstream, drydock]) {
-        await server.requestOk('POST', definitions, definition([version(fields)]));
-        const isServed = async (): Promise<boolean> => (await server.request('GET', odds)).status === 200;
-        await eventually('the custom resource is served', 60_000, isServed);
+  beforeAll(async () => {
+    drydock = await ApiServerProcess.start();
+    upstream = await ApiServerProcess.start({ flavour: 'kubernetes' });
+    for (const server of [upstream, drydock]) {
+      await server.requestOk('POST', definitions, definition([version(fields)]));
+      const isServed = async (): Promise<boolean> => (await server.request('GET', odds)).status === 200;
+      await eventually('the custom resource is served', 60_000, isServed);
+    }
+  }, 150_000);
+
+  afterAll(() => Promise.all([upstream?.close(), drydock?.close()]), 90_000);
+
+  it.each(Object.keys(fields))('in the field %s', { timeout: 300_000 }, async (field) => {
+    const results: Difference[] = [];
+    /** Sends a request to both servers, and reports whether both accepted it. */
+    const send = async (
+      request: string,
+      ...args: Parameters<ApiServerProcess['request']>
+    ): Promise<boolean> => {
+      const sendTo = (server: ApiServerProcess) => server.request(...args).then(withoutValuesOfRules);
+      const responses = await Promise.all([sendTo(upstream), sendTo(drydock)]);
+      results.push(diffResponses(request, ...responses));
+      return responses.every(({ status }) => status < 300);
+    };
+    for (const [index, first] of values.entries()) {
+      const name = `${field.toLowerCase()}-${index}`;
+      const having = (value: unknown) => odd({ [field]: value }, { metadata: { name } });
+      const [path, before] = [`${odds}/${name}?fieldManager=`, JSON.stringify(first)];
+      await send(`create ${before}`, 'POST', `${odds}?dryRun=All`, having(first));
+      if (!(await send(`apply ${before}`, 'PATCH', `${path}one`, having(first), applying))) continue;
+      for (const second of before.includes('null') ? [] : values) {
+        const [url, change] = [`${path}other&dryRun=All`, `${JSON.stringify(second)} over ${before}`];
+        await send(`merge ${change}`, 'PATCH', url, having(second), merging);
+        await send(`apply ${change}`, 'PATCH', url, having(second), applying);
+        await send(`force ${change}`, 'PATCH', `${url}&force=true`, having(second), applying);
       }
-    }, 150_000);
+    }
+    requestCount += results.length;
+    known.expectExactly(field, results);
+  });
 
-    afterAll(() => Promise.all([upstream?.close(), drydock?.close()]), 90_000);
-
-    it.each(Object.keys(fields))('in the field %s', { timeout: 300_000 }, async (field) => {
-      const results: Difference[] = [];
-      /** Sends a request to both servers, and reports whether both accepted it. */
-      const send = async (
-        request: string,
-        ...args: Parameters<ApiServerProcess['request']>
-      ): Promise<boolean> => {
-        const sendTo = (server: ApiServerProcess) => server.request(...args).then(withoutValuesOfRules);
-        const responses = await Promise.all([sendTo(upstream), sendTo(drydock)]);
-        results.push(diffResponses(request, ...responses));
-        return responses.every(({ status }) => status < 300);
-      };
-      for (const [index, first] of values.entries()) {
-        const name = `${field.toLowerCase()}-${index}`;
-        const having = (value: unknown) => odd({ [field]: value }, { metadata: { name } });
-        const [path, before] = [`${odds}/${name}?fieldManager=`, JSON.stringify(first)];
-        await send(`create ${before}`, 'POST', `${odds}?dryRun=All`, having(first));
-        if (!(await send(`apply ${before}`, 'PATCH', `${path}one`, having(first), applying))) continue;
-        for (const second of before.includes('null') ? [] : values) {
-          const [url, change] = [`${path}other&dryRun=All`, `${JSON.stringify(second)} over ${before}`];
-          await send(`merge ${change}`, 'PATCH', url, having(second), merging);
-          await send(`apply ${change}`, 'PATCH', url, having(second), applying);
-          await send(`force ${change}`, 'PATCH', `${url}&force=true`, having(second), applying);
-        }
-      }
-      requestCount += results.length;
-      known.expectExactly(field, results);
-    });
-
-    it('in the expected number of requests, with known differences only for existing fields', () => {
-      expect(requestCount).toBe(expectedRequests);
-      expect(known.cases.filter(({ group }) => !(group in fields))).toEqual([]);
-    });
-  },
-);
+  it('in the expected number of requests, with known differences only for existing fields', () => {
+    expect(requestCount).toBe(expectedRequests);
+    expect(known.cases.filter(({ group }) => !(group in fields))).toEqual([]);
+  });
+});

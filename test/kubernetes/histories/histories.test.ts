@@ -19,7 +19,7 @@ function findUniqueStatements({ response, state }: StepResult, other: StepResult
 
 describe(
   'an object with several field managers has the same history as in kube-apiserver',
-  requires('thorough', 'kubernetes'),
+  requires('kubernetes'),
   () => {
     let upstream: ApiServerProcess;
     let drydock: ApiServerProcess;

@@ -3,7 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { searchJunit } from '../../../sim/controller-test/search-report.ts';
 import { testScenario } from '../../../sim/controller-test/test-scenario.ts';
 import { simulateRequest } from '../../../sim/node/controller-simulation.ts';
-import { requires } from '../../requirements.ts';
 import { account, configMapsPath, listConfigMaps, parseScripted, send } from '../guests/scripted-guest.ts';
 import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
 import { request, testWithWebhook } from './webhook-manifests.ts';
@@ -46,7 +45,7 @@ describe('the controller search', { timeout: 300_000 }, () => {
     expect(searchJunit(report)).toContain('failures="1" errors="0"');
   });
 
-  it('tries the faults that follow a finding in its run', requires('thorough'), async () => {
+  it('tries the faults that follow a finding in its run', async () => {
     const script = operator(async (api) => {
       const size = api.cache.get('app')?.data.size;
       if (size === undefined || api.cache.has(`size-${size}`)) return;
@@ -144,7 +143,7 @@ describe('the controller search', { timeout: 300_000 }, () => {
     });
   });
 
-  it('reports nothing on random values, generated names and heartbeats', requires('thorough'), async () => {
+  it('reports nothing on random values, generated names and heartbeats', async () => {
     const reconciler = operator(async (api) => {
       const app = await api.get('app');
       if (app === undefined) return;
@@ -172,44 +171,40 @@ describe('the controller search', { timeout: 300_000 }, () => {
     expect(report.runs.crash).toBeLessThan(9);
   });
 
-  it('reports nothing on a correct controller', requires('thorough'), async () => {
+  it('reports nothing on a correct controller', async () => {
     const options = { strategies: ['crash', 'stale', 'hide', 'interrupt', 'random'], seeds: [1, 2, 3, 4, 5] };
     const report = await searchOf(correct, [create, shrink, create], options).run();
     expect(report).toMatchObject({ verdict: 'passed', skippedFaults: 0, runs: { crash: 2, random: 5 } });
   });
 });
 
-describe(
-  'a controller that acts after the settle time',
-  { ...requires('thorough'), timeout: 300_000 },
-  () => {
-    const options = { strategies: ['crash'], settleMillis: 1000, differenceMillis: 4000, waitMillis: 10_000 };
+describe('a controller that acts after the settle time', { timeout: 300_000 }, () => {
+  const options = { strategies: ['crash'], settleMillis: 1000, differenceMillis: 4000, waitMillis: 10_000 };
 
-    it('has time to remove a difference', async () => {
-      const script = operator(async (api, event) => {
-        if (!api.cache.has('app') || api.cache.has('second')) return;
-        if (event === undefined) await api.environment.clock.sleep(2500);
-        await api.create('first');
-        await api.create('second');
-      });
-      const report = await searchOf(script, [create], options).run();
-      expect(report).toMatchObject({ verdict: 'passed', injectedFaults: 2 });
+  it('has time to remove a difference', async () => {
+    const script = operator(async (api, event) => {
+      if (!api.cache.has('app') || api.cache.has('second')) return;
+      if (event === undefined) await api.environment.clock.sleep(2500);
+      await api.create('first');
+      await api.create('second');
     });
+    const report = await searchOf(script, [create], options).run();
+    expect(report).toMatchObject({ verdict: 'passed', injectedFaults: 2 });
+  });
 
-    it('is not blamed for what it also does later without faults', async () => {
-      const script = operator(async (api, event) => {
-        if (!api.cache.has('app') || api.cache.has('late')) return;
-        if (event !== undefined) await api.create('first');
-        if (event !== undefined) await api.environment.clock.sleep(2500);
-        await api.create('late');
-      });
-      expect(await searchOf(script, [create], options).run()).toMatchObject({
-        verdict: 'passed',
-        notices: [expect.stringMatching(/longer run without faults: ConfigMap default\/late .*--settle/)],
-      });
+  it('is not blamed for what it also does later without faults', async () => {
+    const script = operator(async (api, event) => {
+      if (!api.cache.has('app') || api.cache.has('late')) return;
+      if (event !== undefined) await api.create('first');
+      if (event !== undefined) await api.environment.clock.sleep(2500);
+      await api.create('late');
     });
-  },
-);
+    expect(await searchOf(script, [create], options).run()).toMatchObject({
+      verdict: 'passed',
+      notices: [expect.stringMatching(/longer run without faults: ConfigMap default\/late .*--settle/)],
+    });
+  });
+});
 
 it('goes on with a notice if the controller has no webhook server', { timeout: 120_000 }, async () => {
   const test = testWithWebhook(9443);
