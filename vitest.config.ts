@@ -4,9 +4,23 @@ import { SkipReporter } from './test/skip-reporter.ts';
 
 const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
 
+const slow = 'test/**/*.slow.test.ts';
+const system = [
+  'test/**/*.system.test.ts',
+  'test/{e2e,hosts,kubernetes,monitoring,package,upgrade}/**/*.test.ts',
+  'test/{etcd/differential,kubelet/runtime,sim/live}/**/*.test.ts',
+];
+
 export default defineConfig({
   test: {
-    include: ['test/**/*.test.ts'],
+    projects: [
+      // Needs only Node.js. `npm test` runs this project, and `npm run test:system` runs the other two.
+      { extends: true, test: { name: 'unit', include: ['test/**/*.test.ts'], exclude: [...system, slow] } },
+      // Long simulations and searches. They have no real deadlines, so they can share a core with other tests.
+      { extends: true, test: { name: 'slow', include: [slow] } },
+      // Real processes, hosts, browsers, outside programs or reference data.
+      { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
+    ],
     setupFiles: ['test/seed.ts'],
     reporters: ['default', new SkipReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
@@ -28,7 +42,8 @@ export default defineConfig({
       // An exception that a real cluster would contain must fail the test that caused it.
       DRYDOCK_FAIL_ON_EXCEPTION: '1',
     },
-    testTimeout: 30_000,
+    // It only ends a test that hangs. In CI, a worker may not have a core to itself.
+    testTimeout: 120_000,
     hookTimeout: 30_000,
   },
 });

@@ -1,4 +1,4 @@
-/** `npm test` runs a fixed sample of the slow suites. `npm run test:thorough` runs all their cases. */
+/** CI runs a fixed sample of the largest suites. With DRYDOCK_THOROUGH=1, they run all their cases. */
 export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
 
 /** Returns every `stride`-th case, or all cases in thorough mode. */

@@ -16,7 +16,7 @@ import { EtcdProcess, freePorts, type EtcdOptions, type Flavour } from './etcd-p
 import { base64, call, gateway } from './etcd-tools.ts';
 
 /**
- * Tests the effect of flags on real `drydock etcd` processes. test/cli/etcd-flags.test.ts tests their
+ * Tests the effect of flags on real `drydock etcd` processes. test/cli/etcd-flags.system.test.ts tests their
  * parsing.
  */
 

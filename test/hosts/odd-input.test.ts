@@ -20,11 +20,11 @@ import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
 
 /**
- * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.test.ts cannot cover
+ * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.slow.test.ts cannot cover
  * them. One of them may be created as a hostPath, so it is below /run, which is private to the test host.
  */
 const oddStrings = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
-/** Fields whose values go directly to a system call. `npm run test:thorough` tries all fields. */
+/** Fields whose values go directly to a system call. Thorough mode tries all fields. */
 const sampledFields = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
 const podsAtOnce = 8;
 /** Enough time for a valid pod to start and be probed. */
