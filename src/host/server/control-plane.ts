@@ -1,6 +1,6 @@
 /** The control plane and its Node.js adapters. A server loads this module while its store opens. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import {
@@ -8,6 +8,7 @@ import {
   type ConfiguredApiServer,
   type ControlPlaneAdapters,
 } from '../../cluster/server/control-plane.ts';
+import { DiskError } from '../../platform/errors.ts';
 import { osCiphers } from '../../platform/os/crypto/ciphers.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
@@ -65,9 +66,19 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     serveBackups: host.serveBackups,
     openDecisionLog: () => openDecisionLog(join(directory, decisionLogName), decisionLogMegabytesMax),
     onListening() {
-      writeFileAtomically(join(directory, 'pid'), `${process.pid}\n`);
+      writePidFile(join(directory, 'pid'), platform);
       host.onListening();
     },
   };
   return { run: runControlPlane, adapters };
+}
+
+/** The file also records that this member has served, which guards against a lost WAL. Its first write must succeed. */
+function writePidFile(path: string, { logger }: Platform): void {
+  try {
+    writeFileAtomically(path, `${process.pid}\n`);
+  } catch (error) {
+    if (!(error instanceof DiskError) || !existsSync(path)) throw error;
+    logger.warn('failed to update the PID file', { problem: error.message });
+  }
 }

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -34,6 +34,25 @@ async function createServer() {
     kubeconfig: () => parse(readFileSync(join(directory, 'kubeconfig'), 'utf8')),
   };
 }
+
+describe('the cached names of the API', () => {
+  it.each(['', '\0\0\0', '{"entries":7}'])('are recreated from the contents %j', async (contents) => {
+    const { directory, start } = await createServer();
+    const path = join(directory, 'api-access.json');
+    writeFileSync(path, contents);
+    await start('api.example.com');
+    expect(JSON.parse(readFileSync(path, 'utf8')).entries.h1.tlsSan).toEqual(['api.example.com']);
+  });
+
+  it('apply even if their file can be neither read nor written', async () => {
+    const { directory, start, renew, certificate } = await createServer();
+    rmSync(join(directory, 'api-access.json'), { force: true });
+    mkdirSync(join(directory, 'api-access.json'));
+    await start('api.example.com');
+    await renew();
+    expect(certificate().checkHost('api.example.com')).toBe('api.example.com');
+  });
+});
 
 describe('the certificate of a server', () => {
   it('gains and loses names at a start, and keeps them at a renewal', async () => {

@@ -13,6 +13,7 @@ import { membersPath, type ListedMember } from '../../../cluster/join/join-servi
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import { runContained } from '../../../platform/containment.ts';
 import { DiskError, NetworkError } from '../../../platform/errors.ts';
+import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { tlsFiles } from '../../../platform/os/net/tls.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
@@ -62,6 +63,7 @@ export class AccessSync {
   readonly #config: ServerConfig;
   readonly #own: AccessEntry;
   #access: ApiAccess;
+  #isSaved = true;
   #isFrontShared = false;
   #lastWarning = '';
 
@@ -84,7 +86,13 @@ export class AccessSync {
     await this.#save(this.#access);
     // A server without the CA key keeps working with the certificates that it has. `run` logs what it lacks.
     if (readClusterCa(config.pkiDirectory) === undefined) return;
-    await ensureServerCertificates(this.#directory, config, isDue(config.pkiDirectory, 'client', Date.now()));
+    const isForced = isDue(config.pkiDirectory, 'client', Date.now());
+    await ensureServerCertificates(this.#directory, config, isForced).catch((error: unknown) => {
+      if (!(error instanceof DiskError)) throw error;
+      new ConsoleLogger().warn('failed to reissue the server certificate, retrying', {
+        problem: error.message,
+      });
+    });
   }
 
   /** Runs the server and this synchronization. The server stops last, because a lease is released through its API. */
@@ -159,7 +167,7 @@ export class AccessSync {
     );
   }
 
-  /** Saves `found` with this server's own settings, and updates the kubeconfig. */
+  /** Saves `found` with this server's own settings, and updates the kubeconfig. The next call repeats a failed write. */
   async #save(found: ApiAccess): Promise<void> {
     const { members } = found;
     const entries = { ...found.entries, [this.#config.name]: this.#own };
@@ -169,11 +177,22 @@ export class AccessSync {
     const front = isOnSubnet ? virtualIp : names.find((name) => name === found.front);
     if (front !== found.front) this.#isFrontShared = false;
     const access = { entries, members, ...(front !== undefined && { front }) };
-    if (!isDeepStrictEqual(access, this.#access)) {
+    // Compare with the file, because it may have been damaged since the last call.
+    const isCurrent =
+      this.#isSaved && isDeepStrictEqual(access, readApiAccess(this.#directory, this.#config));
+    this.#access = access;
+    if (isCurrent) return;
+    try {
       // The kubeconfig is written first, so that a crash in between repeats both.
-      await writeServerKubeconfig(this.#directory, this.#config, access);
-      writeApiAccess(this.#directory, access);
-      this.#access = access;
+      await writeServerKubeconfig(this.#directory, this.#config, access).finally(() =>
+        writeApiAccess(this.#directory, access),
+      );
+      this.#isSaved = true;
+    } catch (error) {
+      if (!(error instanceof DiskError || error instanceof UserError)) throw error;
+      if (this.#isSaved)
+        new ConsoleLogger().warn('failed to save the names of the API, retrying', { problem: error.message });
+      this.#isSaved = false;
     }
   }
 

@@ -16,7 +16,10 @@ import { listOf, mapOf } from '../../../api/formats/json.ts';
 import { dnsSubdomainProblems } from '../../../api/validation/names.ts';
 import { formatIp, parseStrictIp } from '../../../base/ip.ts';
 import { compareStrings } from '../../../base/order.ts';
+import { UserError } from '../../../base/user-error.ts';
 import type { ServerSettings } from '../../../cluster/settings.ts';
+import { DiskError } from '../../../platform/errors.ts';
+import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { writeConfig } from '../../files/config-file.ts';
 import { readConfig } from '../../files/read-config.ts';
 
@@ -68,19 +71,30 @@ const accessSchema: JSONSchemaType<ApiAccess> = {
   required: ['entries', 'members'],
 };
 
-/** Reads the copy in a server's data directory. Without one, only the servers in `config` are known. */
+/** The copy that could not be written, by data directory, so that a renewed certificate still has the current names. */
+const unsaved = new Map<string, ApiAccess>();
+
+/** Reads the copy in a server's data directory. If it is missing or damaged, only the servers in `config` are known. */
 export function readApiAccess(directory: string, config: Pick<ServerSettings, 'members'>): ApiAccess {
-  const stored = readConfig(
-    join(directory, accessFile),
-    accessSchema,
-    'remove it, and the server recreates it',
-  );
   const members = config.members.map(({ name, peerAddress }) => ({ name, host: peerAddress.host }));
-  return stored ?? { entries: {}, members };
+  return unsaved.get(directory) ?? readCopy(directory) ?? { entries: {}, members };
 }
 
+function readCopy(directory: string): ApiAccess | undefined {
+  try {
+    return readConfig(join(directory, accessFile), accessSchema, 'the server recreates it');
+  } catch (error) {
+    if (!(error instanceof UserError || error instanceof DiskError)) throw error;
+    new ConsoleLogger().warn('ignoring the cached names of the API', { problem: error.message });
+    return undefined;
+  }
+}
+
+/** @throws DiskError, after which `readApiAccess` still returns `access` in this process */
 export function writeApiAccess(directory: string, access: ApiAccess): void {
+  unsaved.set(directory, access);
   writeConfig(join(directory, accessFile), access);
+  unsaved.delete(directory);
 }
 
 /** Returns the canonical form of an IP address, a DNS name or a wildcard name, or undefined if it is none. */
