@@ -322,7 +322,10 @@ describe('the choice of a cluster', () => {
   it.each([
     [() => listed(undefined, undefined), /missing not found: correct or unset \$KUBECONFIG/],
     [() => listed(''), /has no current-context/],
-    [() => file({ ...config({}), 'current-context': '' }), /has no current-context.*one of main/],
+    [
+      () => listed({ ...config({}), 'current-context': '' }, { ...second(), 'current-context': '' }),
+      /has no current-context.*one of main/,
+    ],
     [() => file({ ...config({}), clusters: null }), /cluster "c" does not exist/],
     [() => file({ ...config({}), users: [] }), /user "u" does not exist/],
     [() => ({ kubeconfig: '' }), /invalid --kubeconfig ""/],
@@ -330,6 +333,11 @@ describe('the choice of a cluster', () => {
   ])('never falls back to another (%#)', async (prepare, message) => {
     await expect(drydock(prepare())).rejects.toThrow(message);
     expect(seen).toEqual([]);
+  });
+
+  it('is the only context if there is no current-context', async () => {
+    await drydock(file({ ...config({ token: 'sole' }), 'current-context': '' }));
+    expect(seen.at(-1)).toEqual({ path: '/version', ...bearer('sole') });
   });
 
   it("prefers this host's server to ~/.kube/config, and reaches it without a proxy", () => {

@@ -48,7 +48,7 @@ export interface Credentials {
 interface LoadOptions {
   /** Replaces the server of the context's cluster. */
   readonly server?: URL | undefined;
-  /** Accepts a file without `current-context` if it has only one context, or only one cluster. */
+  /** Selects the only cluster and the only user if no context names one. The only context is always selected. */
   readonly allowsSoleEntry?: boolean;
 }
 
@@ -122,7 +122,7 @@ function findEntries(
       : `expected one of ${[...entries[kind].keys()].join(', ')}`;
   const find = (kind: keyof typeof entries, reference: YamlField): YamlField => {
     const name = reference.text();
-    const isSole = allowsSoleEntry && name === '' && entries[kind].size === 1;
+    const isSole = (allowsSoleEntry || kind === 'context') && name === '' && entries[kind].size === 1;
     const found = isSole ? [...entries[kind].values()][0] : entries[kind].get(name);
     if (found !== undefined || name === '') return found ?? absent;
     throw reference.error(`${kind} "${name}" does not exist: ${known(kind)}`);
