@@ -1,12 +1,16 @@
 /**
  * Returns the word with the smallest edit distance to `wrong`, preferring the first on a tie. Returns
- * undefined if no word is close.
+ * undefined if every word is more than `editsMax` edits away.
  *
  * @example nearest('losst', ['leader', 'lost']) === 'lost'
  */
-export function nearest(wrong: string, words: readonly string[]): string | undefined {
+export function nearest(
+  wrong: string,
+  words: readonly string[],
+  editsMax = Math.ceil(wrong.length / 3),
+): string | undefined {
   let best: string | undefined;
-  let bestDistance = Math.ceil(wrong.length / 3) + 1;
+  let bestDistance = editsMax + 1;
   for (const word of words) {
     const distance = editDistance(wrong.toLowerCase(), word.toLowerCase());
     if (distance < bestDistance) [best, bestDistance] = [word, distance];

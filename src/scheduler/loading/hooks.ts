@@ -39,19 +39,21 @@ const queueSettings = [
 export const queueMembers = [...queueHooks, ...queueSettings];
 export type QueueMember = (typeof queueMembers)[number];
 
-const hookNames: readonly string[] = [...queueHooks, ...pluginHooks];
+export const hookNames: readonly string[] = [...queueHooks, ...pluginHooks];
 
 export type PolicyObject = Readonly<Record<string, unknown>>;
 
 export interface FoundHooks {
   readonly plugin: readonly PluginHook[];
   readonly queue: readonly QueueMember[];
+  /** Methods that are not hooks, and that the policy's code never calls. */
+  readonly unused: readonly string[];
 }
 
 /**
- * Returns the hooks and settings that `policy` defines. Other members are helpers, if the policy's `code` uses them.
- * A method that nothing calls is taken for a misspelt hook. If `code` is undefined, the policy belongs to a program
- * that may call its methods, so only a name that resembles a hook is rejected.
+ * Returns the hooks and settings that `policy` defines. Other members are helpers. One that the policy's `code`
+ * does not use is rejected if its name resembles a hook. If `code` is undefined, the policy belongs to a program
+ * that may call its methods, so none is reported as unused.
  *
  * @throws Error with a message for the user
  */
@@ -61,19 +63,23 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
     code ??
       members.map((name) => (typeof policy[name] === 'function' ? String(policy[name]) : '')).join('\n'),
   );
+  const unused: string[] = [];
   for (const name of members) {
     if ([...hookNames, ...queueSettings, 'name', 'uses'].includes(name) || name.startsWith('_')) continue;
     const isMethod = typeof policy[name] === 'function';
-    const intended = nearest(name, isMethod ? hookNames : queueSettings);
+    // With two edits, ordinary names such as `helper` and `scale` would resemble hooks.
+    const intended = isMethod ? nearest(name, hookNames, 1) : nearest(name, queueSettings);
     if (
       (intended === undefined && (!isMethod || code === undefined)) ||
       isUsed(name, text, code !== undefined)
     )
       continue;
-    const remedy =
-      intended === undefined ? `expected one of ${hookNames.join(', ')}` : `did you mean ${intended}?`;
+    if (intended === undefined) {
+      unused.push(name);
+      continue;
+    }
     throw new Error(
-      `unknown ${isMethod ? 'hook' : 'setting'} ${name}: ${remedy} (name an unused helper _${name})`,
+      `unknown ${isMethod ? 'hook' : 'setting'} ${name}: did you mean ${intended}? (name an unused helper _${name})`,
     );
   }
   const plugin = pluginHooks.filter((name) => members.includes(name));
@@ -91,7 +97,7 @@ export function findHooks(policy: PolicyObject, code: string | undefined): Found
     );
   }
   if (plugin.includes('normalize') && !scores) throw new Error('`normalize` has no effect without `score`');
-  return { plugin, queue };
+  return { plugin, queue, unused };
 }
 
 /** Returns the names of the members that have a value, including the methods of a class. */

@@ -7,7 +7,7 @@ import { policies } from '../policies/registry.ts';
 import type { BundlePart, PolicyBundle } from './bundle.ts';
 import { combineParts, type PolicyPart } from './combine.ts';
 import { guardPlugin, guardQueue } from './guards.ts';
-import { findHooks, type PolicyObject } from './hooks.ts';
+import { findHooks, hookNames, type PolicyObject } from './hooks.ts';
 import { describeThrown, ModuleEvaluator, type ModuleExports, type RequireBuiltIn } from './modules.ts';
 import { checkDefaults, resolveParameters } from './parameters.ts';
 
@@ -98,7 +98,19 @@ function factoryOf(policy: string, part: BundlePart, host: PolicyHost): () => Po
       const code = Object.values(part.modules)
         .map((module) => module.code)
         .join('\n');
-      return () => userPart(policy, part, host.evaluated?.get(part.path) ?? evaluator.evaluate(), code);
+      // Each run creates the policy again, but only the first creation warns.
+      let { warn } = host;
+      return () => {
+        const created = userPart(
+          policy,
+          part,
+          host.evaluated?.get(part.path) ?? evaluator.evaluate(),
+          code,
+          warn,
+        );
+        warn = undefined;
+        return created;
+      };
     }
     case 'configuration':
       resolveParameters({}, part.values);
@@ -135,9 +147,12 @@ function userPart(
   { name, values }: Pick<BundlePart, 'name' | 'values'>,
   exports: ModuleExports,
   code: string | undefined,
+  warn?: PolicyHost['warn'],
 ): PolicyPart {
   const object = instantiate(exports, values);
   const hooks = findHooks(object, code);
+  for (const method of hooks.unused)
+    warn?.(`policy ${name}: method ${method} is never called: the hooks are ${hookNames.join(', ')}`);
   return {
     name,
     ...(hooks.queue.length > 0 && { queue: guardQueue(policy, object, hooks.queue) }),

@@ -88,9 +88,6 @@ describe('a policy file', () => {
 
   it.each([
     ['{ scroe: () => 1 }', 'unknown hook scroe: did you mean score?'],
-    ['{ score: () => 1, onTick() {} }', 'unknown hook onTick: expected one of order, admit'],
-    ['{ blocking: true, priority: (job) => job.priority }', 'unknown hook priority'],
-    ['{ schedule(pass) { pass.preempt(pass.running[0]); }, preempt() {} }', 'unknown hook preempt'],
     ['{ order: () => 0, clairvoyent: true }', 'unknown setting clairvoyent: did you mean clairvoyant?'],
     ['{ schedule() {}, admit: () => true }', '`admit` has no effect beside `schedule`'],
     ['{ schedule() {}, blocking: true }', '`blocking` has no effect beside `schedule`'],
@@ -109,6 +106,21 @@ describe('a policy file', () => {
     ["{}; import 'lodash'", 'cannot import lodash: a policy can import only'],
   ])('rejects %s', async (object, message) => {
     await expect(loadObject(object)).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['{ score: () => 1, describe() {} }', 'describe'],
+    ['{ score: () => 1, helper() {} }', 'helper'],
+    ['{ score: () => 1, onTick() {} }', 'onTick'],
+    ['{ blocking: true, priority: (job) => job.priority }', 'priority'],
+    ['{ schedule(pass) { pass.preempt(pass.running[0]); }, preempt() {} }', 'preempt'],
+  ])('loads %s, and reports the unused method once', async (object, method) => {
+    const warnings = [];
+    const files = { 'p.ts': `export const policy = ${object};` };
+    (await load('./p.ts', files, (line) => warnings.push(line))).create();
+    expect(warnings).toEqual([
+      expect.stringContaining(`method ${method} is never called: the hooks are order, admit`),
+    ]);
   });
 
   it.each([
