@@ -17,8 +17,8 @@ import {
   findOnPath,
   findTool,
   referenceData,
-  releaseCommit,
-  releaseDirectory,
+  releaseCommits,
+  releaseDirectories,
 } from './tools.ts';
 
 interface Definition {
@@ -196,15 +196,15 @@ export const requirements = {
   },
   'release-history': {
     probe: () =>
-      areCached(releaseDirectory) ||
-      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${releaseCommit}^{commit}`),
-    description: `the released commit, ${releaseCommit.slice(0, 8)}, in the git history`,
+      areCached(...releaseDirectories) ||
+      succeeds('git', '-C', import.meta.dirname, 'cat-file', '-e', `${releaseCommits[0]}^{commit}`),
+    description: 'the released commits in the git history',
     remedy: 'use a full clone, or run git fetch --unshallow',
   },
   release: {
     after: ['release-history'],
-    probe: () => areCached(releaseDirectory),
-    description: 'a build of the released commit',
+    probe: () => areCached(...releaseDirectories),
+    description: 'builds of the released commits',
     remedy: 'run .ci/build-release',
   },
 } satisfies Record<string, Definition>;

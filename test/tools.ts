@@ -8,14 +8,13 @@ export const toolCache = resolve(import.meta.dirname, '../node_modules/.cache/dr
 /** Recorded Kubernetes responses and published traces, which are not part of the repository. */
 export const referenceData = resolve(import.meta.dirname, '../../shared/data');
 
-/** The released commit that the current build must stay compatible with. */
-export const releaseCommit = readFileSync(
-  resolve(import.meta.dirname, '../.ci/released-commit'),
-  'utf8',
-).trim();
+/** The released commits that the current build must stay compatible with, oldest first. */
+export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')
+  .trim()
+  .split('\n');
 
-/** The directory in the tool cache that .ci/build-release builds `releaseCommit` into. */
-export const releaseDirectory = `release-${releaseCommit}`;
+/** The directories in the tool cache that .ci/build-release builds `releaseCommits` into. */
+export const releaseDirectories = releaseCommits.map((commit) => `release-${commit}`);
 
 /** Returns the path of a program in the tool cache. Use it when a test depends on the exact version. */
 export function findCachedTool(name: string): string | undefined {

@@ -9,12 +9,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { drydock, runCommand } from '../e2e/live-cluster.ts';
-import { releaseDirectory, toolCache } from '../tools.ts';
+import { releaseCommits, releaseDirectories, toolCache } from '../tools.ts';
 
-/** The source tree of the release. */
-export const releaseRoot = join(toolCache, releaseDirectory);
+/** The source tree and the program of each release, oldest first. */
+export const releases = releaseDirectories.map((directory, index) => ({
+  commit: releaseCommits[index].slice(0, 8),
+  root: join(toolCache, directory),
+  program: join(toolCache, directory, 'dist/program/cli/drydock.js'),
+}));
 
-export const programs = { released: join(releaseRoot, 'dist/program/cli/drydock.js'), current: drydock };
+/** Tests of a migration use the oldest release, because its data goes through every step. */
+export const programs = { released: releases[0].program, current: drydock };
 export type Build = keyof typeof programs;
 
 const outputCharsMax = 4000;
@@ -23,12 +28,17 @@ const outputCharsMax = 4000;
 export class Workspace {
   readonly directory = mkdtempSync(join(tmpdir(), 'drydock-upgrade-'));
   readonly #daemons = new Map<string, { child: ChildProcess; output: string }>();
+  readonly #programs: typeof programs;
+
+  constructor(release = releases[0]) {
+    this.#programs = { ...programs, released: release.program };
+  }
 
   /** Runs a command and returns its standard output. Throws if it fails. */
   async run(build: Build, ...args: string[]): Promise<string> {
     const { code, stdout, stderr } = await runCommand(
       process.execPath,
-      [programs[build], ...args],
+      [this.#programs[build], ...args],
       this.directory,
     );
     if (code !== 0)
@@ -38,7 +48,7 @@ export class Workspace {
 
   /** Starts a long-running command under `name`. */
   start(name: string, build: Build, ...args: string[]): void {
-    const child = spawn(process.execPath, [programs[build], ...args], { cwd: this.directory });
+    const child = spawn(process.execPath, [this.#programs[build], ...args], { cwd: this.directory });
     const daemon = { child, output: '' };
     for (const stream of [child.stdout, child.stderr]) {
       stream.on(

@@ -9,7 +9,7 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { Writer } from '../hosts/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { Workspace, type Build } from './builds.ts';
+import { releases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 import { filesContaining } from './stored-files.ts';
 
@@ -24,148 +24,156 @@ const timeout = 90_000;
 const polling = { timeout, interval: 200 };
 
 // The tests are consecutive steps on one cluster.
-describe('a cluster created by the release', { ...requires('release'), timeout: 3 * timeout }, () => {
-  let workspace: Workspace;
-  /** Fails over among all servers. */
-  let client: ApiClient;
-  /** One client for each server. */
-  let serverClients: ApiClient[];
+describe.each(releases)(
+  'a cluster created by release $commit',
+  { ...requires('release'), timeout: 3 * timeout },
+  (release) => {
+    let workspace: Workspace;
+    /** Fails over among all servers. */
+    let client: ApiClient;
+    /** One client for each server. */
+    let serverClients: ApiClient[];
 
-  const start = (name: string, build: Build) =>
-    workspace.start(name, build, name === agent ? 'agent' : 'server', '--data-dir', `cluster/${name}`);
-  const waitUntilServing = (index: number) =>
-    vi.waitFor(() => serverClients[index].resource(pods).list({ namespace }), polling);
-  const listConfigMaps = async (from: ApiClient) =>
-    (await from.resource(configMaps).list({ namespace })).items;
+    const start = (name: string, build: Build) =>
+      workspace.start(name, build, name === agent ? 'agent' : 'server', '--data-dir', `cluster/${name}`);
+    const waitUntilServing = (index: number) =>
+      vi.waitFor(() => serverClients[index].resource(pods).list({ namespace }), polling);
+    const listConfigMaps = async (from: ApiClient) =>
+      (await from.resource(configMaps).list({ namespace })).items;
 
-  /** Creates a pod and returns its container's status once it runs. */
-  async function runPod(name: string, schedulerName = 'default-scheduler') {
-    // The container exits by itself even if this process is killed before it can delete the pod.
-    const containers = [{ name: 'main', image: 'host', command: ['sleep', '900'] }];
-    const spec = { schedulerName, terminationGracePeriodSeconds: 1, containers };
-    const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec };
-    const options = { type: 'apply', fieldManager: 'test', namespace } as const;
-    await vi.waitFor(() => client.resource(pods).patch(name, pod, options), polling);
-    return await vi.waitFor(async () => {
-      const status = await readContainerStatus(name);
-      expect(status).toMatchObject({ ready: true });
-      return status;
-    }, polling);
-  }
-
-  async function readContainerStatus(name: string) {
-    return (await client.resource(pods).get(name, namespace)).status?.containerStatuses?.[0];
-  }
-
-  beforeAll(async () => {
-    workspace = new Workspace();
-    const addresses = ['--base-port', `${basePort}`, '--loopback-block', `${loopbackBlock}`];
-    await workspace.run('released', 'init', '--data-dir', 'cluster', '--agents', '1', ...addresses);
-    for (const name of [...servers, agent]) start(name, 'released');
-    const tls = await loadTlsMaterial(join(workspace.directory, 'cluster/pki/admin'));
-    const platform = createOsPlatform({ hostname: 'upgrade', tls });
-    const connect = (endpoints: typeof all) =>
-      createApiClient(platform, {
-        servers: endpoints,
-        tls: 'mutual',
-        userAgent: 'upgrade',
-        requestTimeoutMillis: 10_000,
-      });
-    const all = servers.map((_, index) => ({ host: '127.0.0.1', port: basePort + index }));
-    client = connect(all);
-    serverClients = all.map((endpoint) => connect([endpoint]));
-    for (const index of servers.keys()) await waitUntilServing(index);
-  }, 2 * timeout);
-
-  beforeEach(({ onTestFailed }) => onTestFailed(() => workspace.printLogs()));
-
-  afterAll(async () => {
-    try {
-      // Pods outlive their agent, so they are deleted while it still runs.
-      const listPods = async () => (await client.resource(pods).list({ namespace })).items;
-      for (const { metadata } of await listPods())
-        await client.resource(pods).delete(metadata.name, { namespace });
-      await vi.waitFor(async () => expect(await listPods()).toEqual([]), polling);
-    } finally {
-      await workspace.close();
+    /** Creates a pod and returns its container's status once it runs. */
+    async function runPod(name: string, schedulerName = 'default-scheduler') {
+      // The container exits by itself even if this process is killed before it can delete the pod.
+      const containers = [{ name: 'main', image: 'host', command: ['sleep', '900'] }];
+      const spec = { schedulerName, terminationGracePeriodSeconds: 1, containers };
+      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec };
+      const options = { type: 'apply', fieldManager: 'test', namespace } as const;
+      await vi.waitFor(() => client.resource(pods).patch(name, pod, options), polling);
+      return await vi.waitFor(async () => {
+        const status = await readContainerStatus(name);
+        expect(status).toMatchObject({ ready: true });
+        return status;
+      }, polling);
     }
-  }, 2 * timeout);
 
-  it('is upgraded one server at a time under writes, and loses no acknowledged write', async () => {
-    await runPod('before');
-    const writer = new Writer(client, 'write');
-    try {
-      await writer.progress(20, timeout);
-      for (const [index, name] of servers.entries()) {
-        expect(await workspace.stop(name)).toBe(0);
-        // From the second server on, the remaining quorum needs an upgraded member to work with a released one.
-        await writer.progress(20, timeout);
-        start(name, 'current');
-        await waitUntilServing(index);
-        await writer.progress(20, timeout);
+    async function readContainerStatus(name: string) {
+      return (await client.resource(pods).get(name, namespace)).status?.containerStatuses?.[0];
+    }
+
+    beforeAll(async () => {
+      workspace = new Workspace(release);
+      const addresses = ['--base-port', `${basePort}`, '--loopback-block', `${loopbackBlock}`];
+      await workspace.run('released', 'init', '--data-dir', 'cluster', '--agents', '1', ...addresses);
+      for (const name of [...servers, agent]) start(name, 'released');
+      const tls = await loadTlsMaterial(join(workspace.directory, 'cluster/pki/admin'));
+      const platform = createOsPlatform({ hostname: 'upgrade', tls });
+      const connect = (endpoints: typeof all) =>
+        createApiClient(platform, {
+          servers: endpoints,
+          tls: 'mutual',
+          userAgent: 'upgrade',
+          requestTimeoutMillis: 10_000,
+        });
+      const all = servers.map((_, index) => ({ host: '127.0.0.1', port: basePort + index }));
+      client = connect(all);
+      serverClients = all.map((endpoint) => connect([endpoint]));
+      for (const index of servers.keys()) await waitUntilServing(index);
+    }, 2 * timeout);
+
+    beforeEach(({ onTestFailed }) => onTestFailed(() => workspace.printLogs()));
+
+    afterAll(async () => {
+      try {
+        // Pods outlive their agent, so they are deleted while it still runs.
+        const listPods = async () => (await client.resource(pods).list({ namespace })).items;
+        for (const { metadata } of await listPods())
+          await client.resource(pods).delete(metadata.name, { namespace });
+        await vi.waitFor(async () => expect(await listPods()).toEqual([]), polling);
+      } finally {
+        await workspace.close();
       }
-    } finally {
-      await writer.stop();
-    }
-    const stored = await listConfigMaps(client);
-    expect(stored.map(({ metadata }) => metadata.name)).toEqual(expect.arrayContaining(writer.acknowledged));
-    for (const serverClient of serverClients) expect(await listConfigMaps(serverClient)).toEqual(stored);
-  });
+    }, 2 * timeout);
 
-  it('stores Secrets in plaintext until one command encrypts them and purges the files', async () => {
-    const data = { password: btoa('correct horse battery staple') };
-    const holders = () =>
-      servers.filter(
-        (name) => filesContaining(join(workspace.directory, 'cluster', name), data.password).length > 0,
+    it('is upgraded one server at a time under writes, and loses no acknowledged write', async () => {
+      await runPod('before');
+      const writer = new Writer(client, 'write');
+      try {
+        await writer.progress(20, timeout);
+        for (const [index, name] of servers.entries()) {
+          expect(await workspace.stop(name)).toBe(0);
+          // From the second server on, the remaining quorum needs an upgraded member to work with a released one.
+          await writer.progress(20, timeout);
+          start(name, 'current');
+          await waitUntilServing(index);
+          await writer.progress(20, timeout);
+        }
+      } finally {
+        await writer.stop();
+      }
+      const stored = await listConfigMaps(client);
+      expect(stored.map(({ metadata }) => metadata.name)).toEqual(
+        expect.arrayContaining(writer.acknowledged),
       );
-    await client.resource(secrets).create({ metadata: { name: 'login' }, data }, namespace);
-    await vi.waitFor(() => expect(holders()).toEqual(servers), polling);
-    const enable = () =>
-      workspace.run('current', 'secrets-encrypt', 'enable', '--kubeconfig', 'cluster/kubeconfig');
-    await vi.waitFor(async () => expect(await enable()).toContain('Secrets: enabled\n'), polling);
-    expect(holders()).toEqual([]);
-    for (const each of serverClients)
-      expect((await each.resource(secrets).get('login', namespace)).data).toEqual(data);
-  });
-
-  it('runs pods on the released agent, which is then upgraded without restarting them', async () => {
-    const { containerID, state } = (await runPod('on-released-agent'))!;
-    expect(await workspace.stop(agent)).toBe(0);
-    start(agent, 'current');
-    await runPod('on-current-agent');
-    expect(await readContainerStatus('on-released-agent')).toMatchObject({
-      containerID,
-      state,
-      restartCount: 0,
+      for (const serverClient of serverClients) expect(await listConfigMaps(serverClient)).toEqual(stored);
     });
-    expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
-  });
 
-  it.each(['status --data-dir cluster', 'explain pod before --kubeconfig cluster/kubeconfig'])(
-    'is described by `%s` with the JSON fields of the release',
-    (command) => expectReleasedFields(workspace, ...command.split(' ')),
-  );
+    // Later releases encrypt Secrets from the start.
+    if (release === releases[0])
+      it('stores Secrets in plaintext until one command encrypts them and purges the files', async () => {
+        const data = { password: btoa('correct horse battery staple') };
+        const holders = () =>
+          servers.filter(
+            (name) => filesContaining(join(workspace.directory, 'cluster', name), data.password).length > 0,
+          );
+        await client.resource(secrets).create({ metadata: { name: 'login' }, data }, namespace);
+        await vi.waitFor(() => expect(holders()).toEqual(servers), polling);
+        const enable = () =>
+          workspace.run('current', 'secrets-encrypt', 'enable', '--kubeconfig', 'cluster/kubeconfig');
+        await vi.waitFor(async () => expect(await enable()).toContain('Secrets: enabled\n'), polling);
+        expect(holders()).toEqual([]);
+        for (const each of serverClients)
+          expect((await each.resource(secrets).get('login', namespace)).data).toEqual(data);
+      });
 
-  it('yields a recording of the released scheduler that the current build replays identically', async () => {
-    const config = {
-      apiVersion: 'kubescheduler.config.k8s.io/v1',
-      kind: 'KubeSchedulerConfiguration',
-      profiles: [{ schedulerName: 'recorded' }],
-    };
-    writeFileSync(join(workspace.directory, 'scheduler.json'), JSON.stringify(config));
-    const flags = ['--kubeconfig=cluster/kubeconfig', '--secure-port=0', '--leader-elect=false'];
-    workspace.start(
-      'scheduler',
-      'released',
-      'scheduler',
-      ...flags,
-      '--config=scheduler.json',
-      '--recording=recording',
+    it('runs pods on the released agent, which is then upgraded without restarting them', async () => {
+      const { containerID, state } = (await runPod('on-released-agent'))!;
+      expect(await workspace.stop(agent)).toBe(0);
+      start(agent, 'current');
+      await runPod('on-current-agent');
+      expect(await readContainerStatus('on-released-agent')).toMatchObject({
+        containerID,
+        state,
+        restartCount: 0,
+      });
+      expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
+    });
+
+    it.each(['status --data-dir cluster', 'explain pod before --kubeconfig cluster/kubeconfig'])(
+      'is described by `%s` with the JSON fields of the release',
+      (command) => expectReleasedFields(workspace, ...command.split(' ')),
     );
-    await Promise.all(['recorded-1', 'recorded-2'].map((name) => runPod(name, 'recorded')));
-    await workspace.stop('scheduler');
-    const replay = ['bench', 'again', 'recording', '--config=scheduler.json', '--json'];
-    const report = JSON.parse(await workspace.run('current', ...replay));
-    expect(report).toMatchObject({ decisions: 2, otherwise: 0, hashNow: report.hash });
-  });
-});
+
+    it('yields a recording of the released scheduler that the current build replays identically', async () => {
+      const config = {
+        apiVersion: 'kubescheduler.config.k8s.io/v1',
+        kind: 'KubeSchedulerConfiguration',
+        profiles: [{ schedulerName: 'recorded' }],
+      };
+      writeFileSync(join(workspace.directory, 'scheduler.json'), JSON.stringify(config));
+      const flags = ['--kubeconfig=cluster/kubeconfig', '--secure-port=0', '--leader-elect=false'];
+      workspace.start(
+        'scheduler',
+        'released',
+        'scheduler',
+        ...flags,
+        '--config=scheduler.json',
+        '--recording=recording',
+      );
+      await Promise.all(['recorded-1', 'recorded-2'].map((name) => runPod(name, 'recorded')));
+      await workspace.stop('scheduler');
+      const replay = ['bench', 'again', 'recording', '--config=scheduler.json', '--json'];
+      const report = JSON.parse(await workspace.run('current', ...replay));
+      expect(report).toMatchObject({ decisions: 2, otherwise: 0, hashNow: report.hash });
+    });
+  },
+);

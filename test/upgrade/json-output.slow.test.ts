@@ -2,23 +2,27 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { releaseRoot, Workspace } from './builds.ts';
+import { releases, Workspace } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 
-const scenario = join(releaseRoot, 'scenarios/single-node-lost-write.yaml');
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 
-describe('the JSON output of the release', { ...requires('release'), timeout: 120_000 }, () => {
-  let workspace;
-  beforeAll(() => void (workspace = new Workspace()));
-  afterAll(() => workspace.close());
+describe.each(releases)(
+  'the JSON output of release $commit',
+  { ...requires('release'), timeout: 120_000 },
+  (release) => {
+    const scenario = join(release.root, 'scenarios/single-node-lost-write.yaml');
+    let workspace;
+    beforeAll(() => void (workspace = new Workspace(release)));
+    afterAll(() => workspace.close());
 
-  it.each([
-    ['sim', `sim ${scenario}`],
-    ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --twice`],
-    ['sim replay', `sim replay ${scenario} --seed 1 --futures 1 --points 1`],
-    ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --patience 60`],
-  ])('has no field that %s has lost', async (_, command) => {
-    await expectReleasedFields(workspace, ...command.split(' '));
-  });
-});
+    it.each([
+      ['sim', `sim ${scenario}`],
+      ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --twice`],
+      ['sim replay', `sim replay ${scenario} --seed 1 --futures 1 --points 1`],
+      ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --patience 60`],
+    ])('has no field that %s has lost', async (_, command) => {
+      await expectReleasedFields(workspace, ...command.split(' '));
+    });
+  },
+);

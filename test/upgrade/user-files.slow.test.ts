@@ -4,58 +4,61 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { requires } from '../requirements.ts';
-import { releaseRoot, Workspace, type Build } from './builds.ts';
+import { releases, Workspace, type Build } from './builds.ts';
 
-const scenarios = join(releaseRoot, 'scenarios');
+describe.each(releases)(
+  'files written for release $commit',
+  { ...requires('release'), timeout: 120_000 },
+  (release) => {
+    const scenarios = join(release.root, 'scenarios');
+    let workspace: Workspace;
+    beforeAll(() => void (workspace = new Workspace(release)));
+    afterAll(() => workspace.close());
 
-describe('files written for the release', { ...requires('release'), timeout: 120_000 }, () => {
-  let workspace: Workspace;
-  beforeAll(() => void (workspace = new Workspace()));
-  afterAll(() => workspace.close());
+    it('every scenario of the release is still valid', () => {
+      const read = (path: string) => readFileSync(join(scenarios, path), 'utf8');
+      const files = readdirSync(scenarios).filter((name) => name.endsWith('.yaml'));
+      expect(files).toContain('leader-crash.yaml');
+      expect(files.map((file) => parseScenario(read(file), file, read)).filter(({ ok }) => !ok)).toEqual([]);
+    });
 
-  it('every scenario of the release is still valid', () => {
-    const read = (path: string) => readFileSync(join(scenarios, path), 'utf8');
-    const files = readdirSync(scenarios).filter((name) => name.endsWith('.yaml'));
-    expect(files).toContain('leader-crash.yaml');
-    expect(files.map((file) => parseScenario(read(file), file, read)).filter(({ ok }) => !ok)).toEqual([]);
-  });
+    // The first simulates only a store. The second simulates a whole cluster and loads a manifest.
+    it.each(['single-node-lost-write', 'leader-crash'])('the scenario %s passes', async (scenario) => {
+      const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), '--json');
+      expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
+    });
 
-  // The first simulates only a store. The second simulates a whole cluster and loads a manifest.
-  it.each(['single-node-lost-write', 'leader-crash'])('the scenario %s passes', async (scenario) => {
-    const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), '--json');
-    expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
-  });
-
-  // The release retried and logged every waiting job at each event, in the order of their backoffs. So the
-  // decision logs differ, and so do the results of a trace in which waiting jobs compete for one place.
-  it('a policy passes its check and produces the same metrics', async () => {
-    await workspace.run('released', 'policy', 'new', 'mine');
-    await workspace.run('current', 'policy', 'check', './mine.ts');
-    const flags = [
-      '--trace',
-      'synthetic,nodes=10,jobs=200,load=0.3',
-      '--policies',
-      './mine.ts',
-      '--jobs',
-      '1',
-      '--json',
-    ];
-    const replay = async (build: Build) =>
-      JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
-    const [released, current] = await Promise.all([replay('released'), replay('current')]);
-    expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
-    const { policy, seed, metrics } = released[0];
-    expect(metrics.wait).toBeGreaterThan(0);
-    const close = Object.entries(metrics).map(([name, value]) => [name, expect.closeTo(value, 12)]);
-    expect(current).toMatchObject([
-      {
-        policy,
-        seed,
-        metrics: Object.fromEntries(close),
-        decisions: expect.any(Number),
-        decisionsPerSecond: expect.any(Number),
-        decisionHash: expect.any(String),
-      },
-    ]);
-  });
-});
+    // The release retried and logged every waiting job at each event, in the order of their backoffs. So the
+    // decision logs differ, and so do the results of a trace in which waiting jobs compete for one place.
+    it('a policy passes its check and produces the same metrics', async () => {
+      await workspace.run('released', 'policy', 'new', 'mine');
+      await workspace.run('current', 'policy', 'check', './mine.ts');
+      const flags = [
+        '--trace',
+        'synthetic,nodes=10,jobs=200,load=0.3',
+        '--policies',
+        './mine.ts',
+        '--jobs',
+        '1',
+        '--json',
+      ];
+      const replay = async (build: Build) =>
+        JSON.parse(await workspace.run(build, 'bench', 'replay', ...flags));
+      const [released, current] = await Promise.all([replay('released'), replay('current')]);
+      expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
+      const { policy, seed, metrics } = released[0];
+      expect(metrics.wait).toBeGreaterThan(0);
+      const close = Object.entries(metrics).map(([name, value]) => [name, expect.closeTo(value, 12)]);
+      expect(current).toMatchObject([
+        {
+          policy,
+          seed,
+          metrics: Object.fromEntries(close),
+          decisions: expect.any(Number),
+          decisionsPerSecond: expect.any(Number),
+          decisionHash: expect.any(String),
+        },
+      ]);
+    });
+  },
+);
