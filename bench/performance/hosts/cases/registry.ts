@@ -4,6 +4,7 @@ import { idle } from './idle.ts';
 import { install } from './install.ts';
 import { pods } from './pods.ts';
 import { restore } from './restore.ts';
+import { tenant } from './tenant.ts';
 
 /** The cases of `npm run bench:hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
@@ -12,4 +13,5 @@ export const benchCases: Readonly<Record<string, BenchCase>> = {
   idle,
   failover,
   restore,
+  tenant,
 };
