@@ -1,8 +1,13 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 
-/** The largest default size of V8's young generation, which the heap limit includes. */
-const youngGenerationBytes = 48 * 1024 * 1024;
+const mebibyte = 1024 * 1024;
+
+/** Returns the memory of the machine, or the limit of this process's cgroup if that is lower. */
+export function physicalMemoryBytes(): number {
+  // Without a cgroup limit, Node returns 0, undefined or a huge number, depending on its version.
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+}
 
 /**
  * Returns the memory that a store member may use for its keys, revisions and leases: half of this thread's
@@ -11,9 +16,25 @@ const youngGenerationBytes = 48 * 1024 * 1024;
  * compaction, and so does installing a leader's snapshot.
  */
 export function storeMemoryQuotaBytes(): number {
-  const heapBytes = getHeapStatistics().heap_size_limit;
-  const oldGenerationBytes = Math.max(heapBytes - youngGenerationBytes, heapBytes / 2);
-  // Without a cgroup limit, Node returns 0, undefined or a huge number, depending on its version.
-  const physicalBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  return Math.floor(Math.min(oldGenerationBytes / 2, physicalBytes / 4));
+  const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ');
+  const major = Number.parseInt(process.versions.node, 10);
+  const heapBytes = oldGenerationBytes(getHeapStatistics().heap_size_limit, flags, major);
+  return Math.floor(Math.min(heapBytes / 2, physicalMemoryBytes() / 4));
+}
+
+/**
+ * Returns the limit of V8's old generation. V8 reports only its sum with the young generation, which has three
+ * semi-spaces. If no flag sets either size, this assumes the largest default semi-space: 16 MiB up to Node 22,
+ * and 64 MiB later.
+ */
+export function oldGenerationBytes(heapLimitBytes: number, flags: string, nodeMajor: number): number {
+  const bytesOf = (space: 'old' | 'semi'): number => {
+    const matches = flags
+      .replaceAll('_', '-')
+      .matchAll(new RegExp(`--max-${space}-space-size="?(\\d+)`, 'g'));
+    return Number([...matches].at(-1)?.[1] ?? 0) * mebibyte;
+  };
+  if (bytesOf('old') > 0) return Math.min(bytesOf('old'), heapLimitBytes);
+  const semiSpaceBytes = bytesOf('semi') || (nodeMajor <= 22 ? 16 : 64) * mebibyte;
+  return Math.max(heapLimitBytes - 3 * semiSpaceBytes, heapLimitBytes / 2);
 }
