@@ -53,6 +53,7 @@ const cases = {
     [`etcd_server_quota_backend_bytes{${etcd()}}`]: [steady(100)],
     [`etcd_mvcc_db_total_size_in_use_in_bytes{${etcd()}}`]: [steady(79), steady(81)],
   },
+  DrydockStoreFull: { drydock_store_nospace_alarm: [steady(0), steady(1)] },
   DrydockSnapshotFailed: { drydock_snapshot_last_attempt_failed: [steady(0), steady(1)] },
   // The test's clock starts at 0.
   DrydockSnapshotTooOld: {

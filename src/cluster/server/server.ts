@@ -88,5 +88,6 @@ function memberOptionsOf(settings: ServerSettings): ServerMemberOptions {
     peerHints: settings.peerHints ?? [],
     // Servers that join in quick succession need not wait until the links between the others have been up for a while.
     healthyLinkMillis: 0,
+    reclaimsSpace: true,
   };
 }

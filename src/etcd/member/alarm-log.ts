@@ -2,7 +2,8 @@ import type { Logger } from '../../platform/logger.ts';
 import type { Alarm, AlarmType } from '../storage/alarms.ts';
 
 const remedies: Readonly<Record<AlarmType, string>> = {
-  nospace: 'delete keys and compact, or raise the limit that was reached; then run `etcdctl alarm disarm`',
+  nospace:
+    'delete keys and compact, or raise the limit that was reached; then run `etcdctl alarm disarm` (`drydock server` compacts and disarms by itself)',
   corrupt: 'replace the member whose data differs; then run `etcdctl alarm disarm`',
 };
 

@@ -8,7 +8,6 @@ import type { Platform } from '../../platform/platform.ts';
 import type { Index, MemberId, Term } from '../../raft/types.ts';
 import type { Alarm } from '../storage/alarms.ts';
 import type { Watch, WatchEvents, WatchRequest } from '../client/client.ts';
-import type { EtcdError } from '../errors.ts';
 import type { ClusterMember, Downgrade } from '../membership/membership.ts';
 import type { Applied, Request, RequestAuth } from './request.ts';
 
@@ -98,8 +97,6 @@ export interface EtcdServer {
   readonly quotaBytes: number;
   readonly dbSizeBytes: number;
   readonly dbSizeInUseBytes: number;
-  /** If the request needs memory beyond the quota, raises NOSPACE and resolves with the error. */
-  checkMemory(request: Request): Promise<EtcdError> | undefined;
 
   /** Resolves once the latest compaction has been physically applied locally (Compact with `physical`). */
   compacted(): Promise<void>;

@@ -17,7 +17,7 @@ import type { CorruptionCheck } from './corruption-check.ts';
 import type { LeaseTracker } from './lease-tracker.ts';
 import { loadState } from './load-state.ts';
 import type { LocalState } from './local-state.ts';
-import type { MemoryQuota } from './memory-quota.ts';
+import type { Quota } from './quota.ts';
 import { logBytesMaxOf } from './options.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';
@@ -36,7 +36,7 @@ export interface LogApplierParts {
   readonly confChanges: ConfChanges;
   readonly version: VersionMonitor;
   readonly corruption: CorruptionCheck;
-  readonly memory: MemoryQuota;
+  readonly quota: Quota;
 }
 
 /**
@@ -218,8 +218,8 @@ export class LogApplier {
 
   #afterSuccess(request: Request): void {
     const { metrics } = this.#context;
-    const { transport, leases, version, memory } = this.#parts;
-    memory.applied(request);
+    const { transport, leases, version, quota } = this.#parts;
+    quota.applied(request);
     switch (request.type) {
       case 'lease-grant':
         leases.granted(request.id, request.ttlSeconds);

@@ -48,13 +48,14 @@ import { MemberLeases } from './leases.ts';
 import { loadState } from './load-state.ts';
 import { LocalState } from './local-state.ts';
 import { LogApplier } from './log-applier.ts';
-import { MemoryQuota } from './memory-quota.ts';
 import { withDefaults, type MemberOptions, type ResolvedOptions } from './options.ts';
 import { PendingRevocations } from './pending-revocations.ts';
 import { purgeCompactedData } from './purge.ts';
+import { Quota } from './quota.ts';
 import { RaftDriver, type ReadyHandler } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
 import { awaitRead } from './sliced-reads.ts';
+import { SpaceReclaimer } from './space-reclaimer.ts';
 import { Transport, type TransportHandler } from './transport.ts';
 import { VersionMonitor } from './version-monitor.ts';
 
@@ -81,7 +82,7 @@ export class Member implements EtcdServer {
   readonly #admin: ClusterAdmin;
   readonly #version: VersionMonitor;
   readonly #corruption: CorruptionCheck;
-  readonly #memory: MemoryQuota;
+  readonly #quota: Quota;
   readonly #applier: LogApplier;
   readonly #autoCompactor: AutoCompactor | undefined;
 
@@ -161,7 +162,9 @@ export class Member implements EtcdServer {
     this.#admin = new ClusterAdmin(context, this, this.#state, this.#raft, this.#transport);
     this.#version = new VersionMonitor(context, this, this.#state, this.#transport.peers);
     this.#corruption = this.#createCorruptionCheck(options);
-    this.#memory = new MemoryQuota(this, options.memoryQuotaBytes);
+    const { memoryQuotaBytes, reclaimsSpace } = options;
+    const reclaimer = reclaimsSpace ? new SpaceReclaimer(this, lifecycle, memoryQuotaBytes) : undefined;
+    this.#quota = new Quota(this, memoryQuotaBytes, reclaimer);
     this.#applier = new LogApplier(context, {
       state: this.#state,
       raft: this.#raft,
@@ -170,7 +173,7 @@ export class Member implements EtcdServer {
       confChanges: this.#admin.confChanges,
       version: this.#version,
       corruption: this.#corruption,
-      memory: this.#memory,
+      quota: this.#quota,
     });
     this.#autoCompactor = options.autoCompaction && this.#createAutoCompactor(options.autoCompaction);
   }
@@ -353,11 +356,9 @@ export class Member implements EtcdServer {
   }
 
   submit<R extends Request>(request: R, options: ProposeOptions, done: Done<Applied<R>>): void {
-    this.#raft.submit(request, options, done);
-  }
-
-  checkMemory(request: Request): Promise<EtcdError> | undefined {
-    return this.#memory.check(request);
+    const rejection = this.#quota.check(request);
+    if (rejection === undefined) this.#raft.submit(request, options, done);
+    else void rejection.then((error) => done.failed(error));
   }
 
   linearizableRead(): Promise<void> {

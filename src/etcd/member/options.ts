@@ -52,6 +52,8 @@ export interface MemberOptions {
    * and the retained log. Defaults to no limit.
    */
   readonly memoryQuotaBytes?: number;
+  /** Compacts by size, and disarms NOSPACE once there is room. Defaults to false, as etcd does neither. */
+  readonly reclaimsSpace?: boolean;
   /** The maximum number of learners in the cluster. Defaults to 1. */
   readonly learnersMax?: number;
   /** Rejects membership changes that would lose the quorum. Defaults to true. */
@@ -106,6 +108,7 @@ export function withDefaults(options: MemberOptions): ResolvedOptions {
     requestBytesMax: 1.5 * 1024 * 1024,
     quotaBytes: 2 * 1024 * 1024 * 1024,
     memoryQuotaBytes: Infinity,
+    reclaimsSpace: false,
     learnersMax: 1,
     strictReconfigCheck: true,
     healthyLinkMillis: 5000,

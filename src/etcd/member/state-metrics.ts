@@ -72,6 +72,11 @@ export function addMemberMetrics(
     () => member.quotaBytes,
   );
   gauge(
+    'drydock_store_nospace_alarm',
+    '1 if the NOSPACE alarm is raised, so that writes are rejected. 0 if not.',
+    () => flag(member.alarms().some(({ alarm }) => alarm === 'nospace')),
+  );
+  gauge(
     'etcd_mvcc_db_total_size_in_bytes',
     'Total size of the underlying database physically allocated in bytes.',
     () => member.dbSizeBytes,

@@ -16,7 +16,6 @@ import {
 } from '../wire/requests.ts';
 import { encodeDeleteRangeResponse, encodePutResponse, encodeTxnResponse } from '../wire/responses.ts';
 import { requireLeader } from './leader.ts';
-import { checkQuota } from './quota.ts';
 import { RangeStream } from './range-stream.ts';
 import { decodeCheckedRange, requireSendable, serveKey, serveRange } from './range.ts';
 import { statusOf, unary, type ServiceContext } from './service.ts';
@@ -63,11 +62,6 @@ export function kvService(context: ServiceContext): GrpcMethods {
     if (member.learner) throw notSupportedForLearnerError();
     requireLeader(member, call);
     const auth = context.authenticate(call);
-    const rejection = checkQuota(member, request);
-    if (rejection !== undefined) {
-      void rejection.then((error) => call.fail(statusOf(error)));
-      return;
-    }
     const format = request.type === 'put' ? undefined : new EncodedKvs();
     member.submit(request, { auth, encoded, format }, replier(call, encode));
   }

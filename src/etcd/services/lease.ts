@@ -15,7 +15,6 @@ import {
   currentHeader,
   requireServing,
 } from './unary-method.ts';
-import { checkQuota } from './quota.ts';
 import { type ServiceContext, streamStatusOf, unary } from './service.ts';
 
 /** The maximum number of queued renewals per stream. */
@@ -46,8 +45,6 @@ export async function grantLease(
   const id = requested.id === noLease ? member.newLeaseId() : requested.id;
   const ttlSeconds = Math.max(requested.ttlSeconds, ttlSecondsMin(member));
   const request = { type: 'lease-grant', id, ttlSeconds } as const;
-  const rejection = checkQuota(member, request);
-  if (rejection !== undefined) throw await rejection;
   const header = await member.propose(request, { auth });
   return { body: { ID: id, TTL: ttlSeconds }, header };
 }

@@ -39,6 +39,7 @@ import { issueServerCertificates } from './server-files.ts';
 export interface ServerStartOptions extends ApiAccessOptions {
   /** The absolute path of a Unix socket on which the store also serves etcd clients. */
   readonly etcdSocket?: string;
+  readonly etcdQuotaBackendBytes: number;
   /** Takes precedence over the policy in server.json. */
   readonly scheduler?: ConfiguredScheduler;
   /** Opens the audit log, if there is one. */
@@ -160,7 +161,11 @@ async function prepareServer(
         hostname: name,
         pkiDirectory,
         ...(etcdSocket !== undefined && { clientSocket: etcdSocket }),
-        member: { ...member, dataDirectory: join(directory, 'etcd') },
+        member: {
+          ...member,
+          quotaBytes: options.etcdQuotaBackendBytes,
+          dataDirectory: join(directory, 'etcd'),
+        },
       });
       void store.failed.then((failure) => recordIfReplaced(join(directory, 'etcd'), failure));
       backups.attach(store);

@@ -2,7 +2,6 @@ import { describe, expect, it } from 'vitest';
 
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import type { EtcdClient } from '../../../src/etcd/client/client.ts';
-import { checkQuota } from '../../../src/etcd/services/quota.ts';
 import { StoreCluster } from '../store-cluster.ts';
 
 const prefix = { key: 'k', rangeEnd: 'l' };
@@ -39,14 +38,17 @@ describe('the memory quota', () => {
     await alarmed();
     await expect(put()).rejects.toThrow(noSpace);
     const request = { type: 'put', request: { key: 'k', value: emptyBytes } } as const;
-    const error = await cluster.settle('check', async () => await checkQuota(member(), request));
+    const error = await cluster.settle('check', () =>
+      member()
+        .propose(request)
+        .catch((thrown) => thrown),
+    );
     expect(error?.code).toBe('resource-exhausted');
     expect(error?.message).toMatch(new RegExp(`^${noSpace}: .* memory on member ${host.name}`));
-    expect(checkQuota(member(), { type: 'delete-range', request: prefix })).toBeUndefined();
 
     await disarm();
-    await put();
-    await alarmed();
+    await expect(put()).rejects.toThrow(noSpace);
+    expect(member().alarms()).toEqual([{ alarm: 'nospace', memberId: member().id }]);
 
     host.kill();
     host.restart();

@@ -77,10 +77,6 @@ export class SingleMember {
     return result.value as Applied<R>;
   }
 
-  checkMemory(): undefined {
-    return undefined;
-  }
-
   async linearizableRead(): Promise<void> {
     await Promise.resolve();
   }

@@ -86,6 +86,7 @@ async function startEmbeddedStore(
       name,
       cluster: { token: 'apiserver', members: [{ name, peerAddress }] },
       dataDirectory: directory,
+      reclaimsSpace: true,
     },
   });
   return {
