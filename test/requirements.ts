@@ -37,13 +37,6 @@ const succeeds = (program: string, ...args: string[]) =>
   spawnSync(program, args, { stdio: 'ignore' }).status === 0;
 const areOnPath = (...names: string[]) => names.every((name) => findOnPath(name) !== undefined);
 const areCached = (...names: string[]) => names.every((name) => findCachedTool(name) !== undefined);
-const canMountOverlay = () =>
-  succeeds(
-    'sh',
-    '-c',
-    `d=$(mktemp -d) && trap 'rm -rf "$d"' EXIT && mkdir "$d/upper" "$d/work" &&
-    unshare --mount mount -t overlay -o "lowerdir=/etc,upperdir=$d/upper,workdir=$d/work" overlay /etc`,
-  );
 const installHostTools = 'run .ci/fetch-host-tools as root';
 
 export const requirements = {
@@ -74,9 +67,9 @@ export const requirements = {
   },
   'test-hosts': {
     after: ['namespaces', 'network-tools', 'busybox'],
-    probe: () => succeeds('unshare', '--net', 'nft', 'list', 'ruleset'),
-    description: 'nftables in network namespaces',
-    remedy: 'use a kernel with nf_tables',
+    probe: () => succeeds('unshare', '--net', 'nft', 'list', 'ruleset') && existsSync('/dev/loop-control') && areOnPath('mkfs.ext4', 'perl'),
+    description: 'nftables in network namespaces, loop devices, mkfs.ext4 and perl',
+    remedy: 'use a kernel with nf_tables and loop, and install e2fsprogs and perl',
   },
   systemd: {
     probe: () => existsSync('/etc/systemd/system'),
@@ -85,9 +78,9 @@ export const requirements = {
   },
   'systemd-hosts': {
     after: ['test-hosts', 'systemd'],
-    probe: () => existsSync('/lib/systemd/systemd') && areOnPath('systemd-analyze') && canMountOverlay(),
-    description: 'systemd, and a temporary directory that can be the upper layer of an overlay',
-    remedy: 'install systemd, and set $TMPDIR to a directory on ext4, XFS or tmpfs',
+    probe: () => existsSync('/lib/systemd/systemd') && areOnPath('systemd-analyze'),
+    description: 'systemd',
+    remedy: 'install systemd',
   },
 
   // System packages.

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { must } from '../../src/base/assert.ts';
 import { eventually } from '../e2e/live-cluster.ts';
+import { HostDisk } from '../../sim/live/test-hosts/host-disk.ts';
 import type { HostProcess } from '../../sim/live/test-hosts/host-process.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
@@ -49,7 +50,7 @@ describe('test hosts', requires('test-hosts'), () => {
   };
 
   beforeAll(async () => {
-    hosts = await TestHosts.create(3);
+    hosts = await TestHosts.create(3, { diskMegabytes: 1024 });
     [h1, h2, h3] = hosts.all as readonly [TestHost, TestHost, TestHost];
     await Promise.all(hosts.all.map(listen));
   });
@@ -109,15 +110,17 @@ describe('test hosts', requires('test-hosts'), () => {
     expect(arrived).toBeLessThan(80);
   });
 
-  it('lose their processes in a crash and keep their disks', async () => {
-    writeFileSync(h3.pathOf('/var/lib/note'), 'before');
+  it('lose their processes and unsynced writes in a crash', async () => {
+    writeFileSync(h3.pathOf('/var/lib/note'), 'before', { flush: true });
     const read = async (): Promise<string[]> =>
       (
         await h3.run('cat', ['/proc/sys/kernel/random/boot_id', '/etc/machine-id', '/var/lib/note'])
       ).stdout.split('\n');
     const [boot, machine] = await read();
     await h3.run('touch', ['/run/here']);
+    for (const host of [h2, h3]) await host.run('sh', ['-c', 'echo unsynced >>/var/lib/note']);
     await h3.crash();
+    expect(readFileSync(h2.pathOf('/var/lib/note'), 'utf8')).toContain('unsynced');
     expect(await must(receivers.get(h3)).exited).not.toBe(0);
     await h3.boot();
     await listen(h3);
@@ -126,6 +129,23 @@ describe('test hosts', requires('test-hosts'), () => {
     expect(nextBoot).not.toBe(boot);
     expect([sameMachine, note]).toEqual([machine, 'before']);
     expect((await h3.run('ls', ['/run'])).stdout).toBe('');
+  });
+
+  it("do not cut the power of a file system that is not the host's own disk", async () => {
+    const [, rack, directory] = must(/^\/proc\/(\d+)\/root(.*)\/h1\/lib$/.exec(h1.pathOf('/var/lib')));
+    const [own, other] = ['own', 'other'].map((name) => new HostDisk(`${directory}/${name}`, Number(rack)));
+    for (const disk of [own, other]) await disk.create(16);
+    execFileSync('nsenter', ['-t', rack, '-m', 'mount', '--bind', other.mountPoint, own.mountPoint]);
+    expect(() => own.cutPower()).toThrow(`it is not a mount of ${own.mountPoint}.img`);
+    writeFileSync(`${other.path}/note`, 'still writable', { flush: true });
+  });
+
+  it('can have a full disk', async () => {
+    const write = () => h2.run('sh', ['-c', 'head -c 4096 /dev/zero >/var/lib/block']);
+    await h2.setDiskFull(true);
+    expect((await write()).stderr).toContain('No space left');
+    await h2.setDiskFull(false);
+    expect(await write()).toMatchObject({ code: 0 });
   });
 
   it('have forwarded ports that network faults do not affect', async () => {

@@ -12,6 +12,19 @@ export function cgroupTrees(): readonly string[] {
   return [...mounts.matchAll(/^\S+ (\S+) cgroup2? /gm)].map(([, tree]) => must(tree));
 }
 
+/** Returns the PIDs in a cgroup and its descendants. */
+export function processesIn(directory: string): readonly number[] {
+  try {
+    const own = readFileSync(join(directory, 'cgroup.procs'), 'utf8').split('\n').map(Number);
+    const below = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    return [...own.filter((pid) => pid > 0), ...below.flatMap(({ name }) => processesIn(join(directory, name)))];
+  } catch (error) {
+    // The cgroup was removed in the meantime.
+    if (['ENOENT', 'ENODEV'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];
+    throw error;
+  }
+}
+
 /** Removes the cgroup `group` and its descendants from every hierarchy. */
 export async function removeCgroups(group: string): Promise<void> {
   const until = performance.now() + releaseMillisMax;

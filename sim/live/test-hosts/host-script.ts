@@ -3,7 +3,7 @@ import { privateDirectoriesScript, systemdScript } from './systemd-script.ts';
 /**
  * The script for `bash -c` that implements a test host. `boot GROUP NAME DISK INIT` runs the host from power on
  * to power off. `run GROUP PID COMMAND...` runs a command on the host whose init process is PID. GROUP names its
- * cgroups, and DISK is a directory that outlives it. INIT is `bash` or `systemd`.
+ * cgroups, and DISK is the mount point of its disk. INIT is `bash` or `systemd`.
  *
  * The host exits when its standard input closes, so it is cleaned up even if its parent dies.
  */
@@ -56,6 +56,8 @@ esac
 
 name=$1 disk=$2 init=$3
 hostname "$name"
+# The disk of another host can recover from a power cut only if no mount of it is left.
+for image in "\${disk%/*}"/*.img; do [ "$image" = "$disk.img" ] || umount -n -l "\${image%.img}" 2>&- || :; done
 if [ "$init" = systemd ]; then ${privateDirectoriesScript} fi
 mount -t sysfs sysfs /sys
 [[ $trees != */sys/fs/cgroup/* ]] || mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
@@ -71,6 +73,7 @@ done <<<"$trees"
 
 # The identity of the machine and of this boot.
 [ -e "$disk/machine-id" ] || tr -d - </proc/sys/kernel/random/uuid >"$disk/machine-id"
+sync "$disk/machine-id"
 echo "$(</proc/sys/kernel/random/uuid)" >"$disk/boot-id"
 printf '127.0.0.1 localhost %s\\n' "$name" >"$disk/hosts"
 while read -r own place; do

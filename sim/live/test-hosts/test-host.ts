@@ -1,11 +1,12 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { readdirSync, readFileSync, rmSync, statfsSync } from 'node:fs';
+import { readlinkSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
-import { cgroupTrees, removeCgroups } from './cgroups.ts';
+import { cgroupTrees, processesIn, removeCgroups } from './cgroups.ts';
+import type { HostDisk } from './host-disk.ts';
 import { lastChildOf, HostProcess } from './host-process.ts';
 import { hostScript } from './host-script.ts';
 
@@ -19,11 +20,6 @@ createServer((outside) => {
   inside.on('error', () => outside.destroy()).on('close', () => outside.destroy());
 }).listen(path, () => console.log('open'));
 `;
-/**
- * A process may write between measuring the disk's usage and shrinking it to that size, so the fill is
- * retried.
- */
-const fillAttemptsMax = 20;
 /** Hosts start at .11 to .16 and move in steps, so that no two ever have the same address. */
 const [addressStep, addressesMax] = [20, 240];
 const waitForSystemd = 'until systemctl -q is-active basic.target; do sleep 0.02; done';
@@ -40,10 +36,8 @@ export interface TestHostOptions {
   readonly address: string;
   /** The default gateway, if the network has a router. */
   readonly gateway?: string;
-  /** The directory for what survives a crash: /var/lib, /var/log and the host's identity. */
-  readonly disk: string;
-  /** The size of the disk. If unset, it shares this machine's. */
-  readonly diskMegabytes?: number;
+  /** Holds what survives a crash: /var/lib, /var/log and the host's identity. */
+  readonly disk: HostDisk;
   readonly init: 'bash' | 'systemd';
   /** The unique name of the host's cgroup. */
   readonly group: string;
@@ -97,7 +91,7 @@ export class TestHost {
       /^\/var\/(lib|log)(\/.*)?$/.exec(path),
       `${path} is not on the host's disk`,
     );
-    return join(this.#diskFromOutside, must(directory), rest ?? '');
+    return join(this.#options.disk.path, must(directory), rest ?? '');
   }
 
   /** Returns the host's cgroup directories as seen from this machine. */
@@ -111,7 +105,7 @@ export class TestHost {
     const { group, disk, init, plugIn, rack } = this.#options;
     const power = spawn(
       'nsenter',
-      ['-t', String(rack), '-m', 'bash', '-c', hostScript, 'host', 'boot', group, this.name, disk, init],
+      ['-t', String(rack), '-m', 'bash', '-c', hostScript, 'host', 'boot', group, this.name, disk.mountPoint, init],
       { stdio: 'pipe' },
     );
     this.#power = power;
@@ -142,49 +136,29 @@ export class TestHost {
   }
 
   /**
-   * Cuts the power. All processes die at once, and the network, /run and kernel state are lost, but the disk
-   * is kept. The kernel closes their connections, which the peers notice unless `silently` is set.
+   * Cuts the power. All processes die at once, and the network, /run, kernel state and unsynced writes are lost. The
+   * kernel closes the processes' connections, which the peers notice unless `silently` is set.
    */
   async crash({ silently = false } = {}): Promise<void> {
-    const power = must(this.#power, `${this.name} is down`);
-    this.#power = undefined;
-    if (silently) await this.#options.unplug();
-    const ended = once(power, 'exit');
-    process.kill(this.#init, 'SIGKILL');
-    await ended;
-    // The kernel removes a dead network namespace only after a delay.
-    if (!silently) await this.#options.unplug();
-    await removeCgroups(this.#options.group);
+    const { disk, unplug } = this.#options;
+    await this.#powerOff(async () => {
+      if (silently) await unplug();
+      // The disk fails before the processes die, because unmounting their overlays would sync it. They are paused so
+      // that they cannot react to that.
+      this.signalAll('SIGSTOP');
+      disk.cutPower();
+    });
+    await disk.recover();
   }
 
   /** Pauses or resumes every process on the host. */
   signalAll(signal: 'SIGSTOP' | 'SIGCONT'): void {
-    for (const pid of processesIn(must(this.cgroupDirectories()[0]))) {
-      try {
-        process.kill(pid, signal);
-      } catch (error) {
-        // The process has already exited.
-        if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
-      }
-    }
+    this.#signalEach(() => signal);
   }
 
-  /** Makes the disk completely full, or restores its original size. */
-  async setDiskFull(full: boolean): Promise<void> {
-    const { diskMegabytes, disk, rack } = this.#options;
-    assert(diskMegabytes !== undefined, `the disk of ${this.name} has no configured size`);
-    for (let attempt = 1; ; attempt++) {
-      const { blocks, bfree, bsize } = statfsSync(this.#diskFromOutside);
-      const bytes = full ? (blocks - bfree) * bsize : diskMegabytes * 1024 * 1024;
-      const remount = ['mount', '-o', `remount,size=${bytes}`, disk];
-      const child = spawn('nsenter', ['-t', String(rack), '-m', ...remount], { stdio: 'ignore' });
-      const [code] = (await once(child, 'exit')) as [number | null];
-      if (code === 0) return;
-      assert(
-        attempt < fillAttemptsMax,
-        `failed to fill the disk of ${this.name}: it is being written to continuously`,
-      );
-    }
+  /** Makes the disk completely full, or frees that space again. */
+  setDiskFull(full: boolean): Promise<void> {
+    return this.#options.disk.setFull(full);
   }
 
   /** Runs a command on the host to completion. */
@@ -255,11 +229,38 @@ export class TestHost {
   /** Shuts the host down permanently. */
   async close(): Promise<void> {
     for (const { server } of this.#forwards.values()) server.close();
-    if (this.isUp) await this.crash();
+    if (this.isUp) await this.#powerOff();
   }
 
-  get #diskFromOutside(): string {
-    return `/proc/${this.#options.rack}/root${this.#options.disk}`;
+  async #powerOff(prepare?: () => Promise<void>): Promise<void> {
+    const ended = once(must(this.#power, `${this.name} is down`), 'exit');
+    this.#power = undefined;
+    try {
+      await prepare?.();
+    } finally {
+      process.kill(this.#init, 'SIGKILL');
+      // unshare and nsenter run outside the host's PID namespace, and must reap their children. nsenter pauses itself
+      // when it finds its child paused, so one signal may not be enough.
+      const outside = readlinkSync('/proc/self/ns/pid');
+      const signalOf = (pid: number): NodeJS.Signals =>
+        readlinkSync(`/proc/${pid}/ns/pid`) === outside ? 'SIGCONT' : 'SIGKILL';
+      const timer = setInterval(() => this.#signalEach(signalOf), 10);
+      await ended.finally(() => clearInterval(timer));
+      // The kernel removes a dead network namespace only after a delay.
+      await this.#options.unplug();
+      await removeCgroups(this.#options.group);
+    }
+  }
+
+  #signalEach(signalOf: (pid: number) => NodeJS.Signals): void {
+    for (const pid of processesIn(must(this.cgroupDirectories()[0]))) {
+      try {
+        process.kill(pid, signalOf(pid));
+      } catch (error) {
+        // The process has already exited.
+        if (!['ESRCH', 'ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+      }
+    }
   }
 
   async #openForward(socket: string, { host, port }: PortForward): Promise<void> {
@@ -282,11 +283,4 @@ export class TestHost {
       },
     });
   }
-}
-
-/** Returns the PIDs in a cgroup and its descendants. */
-function processesIn(directory: string): readonly number[] {
-  const own = readFileSync(join(directory, 'cgroup.procs'), 'utf8').split('\n').filter(Boolean).map(Number);
-  const below = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  return [...own, ...below.flatMap(({ name }) => processesIn(join(directory, name)))];
 }

@@ -7,26 +7,30 @@
  *   exit with their parent.
  * - Network faults are applied in the switch, not in the hosts, so they affect established connections and
  *   pod traffic too.
- * - A power cut is realistic except for the disk, which keeps written data whether or not it was synced.
+ * - A power cut drops the writes that were not synced.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
 import { removeCgroups } from './cgroups.ts';
+import { HostDisk } from './host-disk.ts';
 import { TestHost } from './test-host.ts';
 
 /** Returns why test hosts cannot run on this machine, with a remedy, or undefined if they can. */
 export function missingForHosts(): string | undefined {
   if (process.platform !== 'linux') return 'test hosts need Linux';
   if (process.getuid?.() !== 0) return 'test hosts need root: run this as root';
+  if (!existsSync('/dev/loop-control')) return 'test hosts need loop devices: run `modprobe loop`';
   for (const [program, source] of [
     ['ip', 'iproute2'],
     ['nft', 'nftables'],
     ['unshare', 'util-linux'],
+    ['mkfs.ext4', 'e2fsprogs'],
+    ['perl', 'perl'],
   ] as const) {
     try {
       execFileSync('sh', ['-c', `command -v ${program}`], { stdio: 'ignore' });
@@ -45,6 +49,7 @@ export function missingForHosts(): string | undefined {
 }
 
 const directoryPrefix = 'drydock-hosts-';
+const diskMegabytesDefault = 32 * 1024;
 
 /** Removes the disks and empty cgroups that killed runs left behind. */
 async function removeLeftovers(): Promise<void> {
@@ -59,10 +64,7 @@ async function removeLeftovers(): Promise<void> {
 }
 
 export interface TestHostsOptions {
-  /**
-   * Gives each host an in-memory disk of this size, which can be filled. By default, hosts use directories on
-   * this machine's disk.
-   */
+  /** The size of each host's disk, which takes space only as it is written. Defaults to 32 GiB. */
   readonly diskMegabytes?: number;
   /** With `systemd`, each host runs it as PID 1, and has its own /etc and /usr/local. Defaults to `bash`. */
   readonly init?: 'bash' | 'systemd';
@@ -94,6 +96,7 @@ export class TestHosts implements AsyncDisposable {
   /** The process that holds the switch's network namespace and the disk mounts. */
   readonly #rack: ChildProcess;
   readonly #directory: string;
+  readonly #disks: HostDisk[] = [];
   readonly #group: string;
   /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
@@ -104,14 +107,14 @@ export class TestHosts implements AsyncDisposable {
     names: readonly string[],
     directory: string,
     rack: ChildProcess,
-    { diskMegabytes, init = 'bash', behindRouter }: TestHostsOptions,
+    { init = 'bash', behindRouter }: TestHostsOptions,
   ) {
     this.#rack = rack;
     this.#directory = directory;
     this.#group = basename(directory);
     this.all = names.map((name, i) => {
-      const disk = join(directory, name);
-      mkdirSync(disk);
+      const disk = new HostDisk(join(directory, name), must(rack.pid));
+      this.#disks.push(disk);
       const { prefix, bridge } = subnets[behindRouter?.includes(name) === true ? 1 : 0];
       return new TestHost({
         name,
@@ -119,7 +122,6 @@ export class TestHosts implements AsyncDisposable {
         ...(behindRouter !== undefined && { gateway: `${prefix}.1` }),
         disk,
         init,
-        ...(diskMegabytes !== undefined && { diskMegabytes }),
         group: `${this.#group}/${name}`,
         rack: must(rack.pid),
         plugIn: (pid) =>
@@ -137,7 +139,7 @@ export class TestHosts implements AsyncDisposable {
   static async create(hosts: number | readonly string[], options: TestHostsOptions = {}): Promise<TestHosts> {
     await removeLeftovers();
     const names = typeof hosts === 'number' ? Array.from({ length: hosts }, (_, i) => `h${i + 1}`) : hosts;
-    const directory = mkdtempSync(join(tmpdir(), `${directoryPrefix}${process.pid}-`));
+    const directory = mkdtempSync(join(realpathSync(tmpdir()), `${directoryPrefix}${process.pid}-`));
     const rack = spawn(
       'unshare',
       ['--net', '--mount', '--propagation', 'private', 'bash', '-c', 'echo ready; read -r _'],
@@ -148,12 +150,7 @@ export class TestHosts implements AsyncDisposable {
     try {
       await created.#atRack('ip', ['-batch', '-'], 'link add br0 type bridge\nlink set br0 up\n');
       if (options.behindRouter !== undefined) await created.#atRack('sh', ['-e'], routerScript);
-      if (options.diskMegabytes !== undefined) {
-        for (const name of names) {
-          const size = `size=${options.diskMegabytes}m`;
-          await created.#atRack('mount', ['-t', 'tmpfs', '-o', size, name, join(directory, name)], '');
-        }
-      }
+      for (const disk of created.#disks) await disk.create(options.diskMegabytes ?? diskMegabytesDefault);
       await Promise.all(created.all.map((host) => host.boot()));
     } catch (error) {
       await created.close();
