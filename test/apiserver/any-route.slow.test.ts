@@ -194,6 +194,7 @@ async function start() {
       files: new Map([[consolePath, { status: 200, headers: {}, body: encodeUtf8('<!doctype html>') }]]),
       compress: gzipIfLarge,
       extraHandler: joinService({
+        platform: testPlatform(1, unreachable),
         settings: {},
         administration,
         adapters: { readClusterKeys: () => ({}) },

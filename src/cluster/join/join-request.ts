@@ -34,6 +34,7 @@ export async function requestJoin(
     body: encodeUtf8(JSON.stringify(joinRequest)),
   };
   const deadlineMillis = platform.clock.monotonicMillis() + joinTimeoutMillis;
+  let loggedProblem = '';
   for (;;) {
     let problem: string;
     try {
@@ -61,6 +62,8 @@ export async function requestJoin(
         `failed to join within ${joinTimeoutMillis / 1000} s (${problem}): run \`drydock status\` on a server to check that all servers are up, and remove any that is permanently lost with \`drydock server remove\``,
       );
     }
+    if (problem !== loggedProblem) platform.logger.info('waiting to join the cluster', { reason: problem });
+    loggedProblem = problem;
     await platform.clock.sleep(retryMillis);
   }
 }

@@ -6,9 +6,11 @@ import { EtcdError } from '../../etcd/errors.ts';
 import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import type { Platform } from '../../platform/platform.ts';
 import { httpsUrl } from '../address.ts';
 import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import { serverUser, type ServerMember, type ServerSettings } from '../settings.ts';
+import { learnerSilenceMillisMax, LearnerSlot } from './learner-slot.ts';
 
 /**
  * join/ is the protocol with which hosts join a cluster. The first server bootstraps the cluster, other hosts
@@ -53,6 +55,7 @@ export interface JoinServiceAdapters {
 }
 
 export interface JoinServiceOptions {
+  readonly platform: Platform;
   readonly settings: ServerSettings;
   readonly administration: StoreMembership;
   readonly adapters: JoinServiceAdapters;
@@ -72,9 +75,10 @@ export function joinService(
 ): (request: HttpServerRequest) => Promise<HttpResponse | undefined> {
   const { administration } = options;
   const { readClusterKeys, serveBackups } = options.adapters;
+  const slot = new LearnerSlot(options.platform, administration);
   const handle = async ({ method, path, body }: HttpServerRequest): Promise<HttpResponse | undefined> => {
     if (path === joinPath && method === 'POST' && readClusterKeys !== undefined)
-      return handleJoin(options, readClusterKeys, readJoinRequest(body));
+      return handleJoin(options, slot, readClusterKeys, readJoinRequest(body));
     if (path === membersPath && method === 'GET') {
       const members = await administration.members();
       return jsonResponse(200, members.map(toListedMember));
@@ -113,6 +117,7 @@ export function joinService(
 
 async function handleJoin(
   { settings, administration }: JoinServiceOptions,
+  slot: LearnerSlot,
   readClusterKeys: NonNullable<JoinServiceAdapters['readClusterKeys']>,
   request: JoinRequest | undefined,
 ): Promise<HttpResponse> {
@@ -132,8 +137,16 @@ async function handleJoin(
   }
   if (known === undefined || serverNameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {
     if (known !== undefined) await administration.remove(known.id);
+    const learner = await slot.tryFree();
+    if (learner !== undefined) {
+      return errorResponse(
+        503,
+        `the server ${serverNameOf(learner)} has not finished joining; it is removed if it does not run within ${learnerSilenceMillisMax / 1000} s`,
+      );
+    }
     await administration.add(peerUrl, serverUser(name));
   }
+  slot.renew();
   const { clusterToken, serviceCidr, clusterCidr, failover } = settings;
   const handle: JoinResponse = {
     cluster: {

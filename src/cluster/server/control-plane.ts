@@ -168,7 +168,7 @@ async function startApiServer(
   const trust = await adapters.openTrust?.(clientOf(platform, settings), async () =>
     (await administration.members()).map(serverNameOf),
   );
-  const handleJoin = joinService({ settings, administration, adapters });
+  const handleJoin = joinService({ platform, settings, administration, adapters });
   const apiServer = new ApiServer(withHttp2(platform), {
     ...adapters.apiServer,
     ...trust?.apiServer,

@@ -100,7 +100,7 @@ export async function findCluster(
   throw (
     lost ??
     new DataDirectoryError(
-      `${name} cannot join: ${reason}; add it first with \`etcdctl member add\`, and start it with the same peer URL`,
+      `${name} cannot join: ${reason}; add it first with \`etcdctl member add\`, and start it with the same peer URL. A \`drydock server\` must join again with an empty data directory`,
     )
   );
 }
