@@ -135,7 +135,8 @@ export class Kubelet {
       listVolumeImages(this.#platform.disk, this.#directories.disk);
     scope.add((taskSignal) => new ImageCollector(this.#platform, runtime, volumeImages).run(taskSignal));
     scope.add((taskSignal) => registrar.run(taskSignal));
-    scope.add((taskSignal) => new NodeLease(this.#platform, this.#options).run(taskSignal));
+    const lease = new NodeLease(this.#platform, this.#options);
+    scope.add((taskSignal) => lease.run(taskSignal));
     const context: PodWorkerContext = {
       platform: this.#platform,
       pods: client.resource(pods),
@@ -175,7 +176,9 @@ export class Kubelet {
     }
     const stop = async (): Promise<void> => {
       try {
-        if ((await this.#options.isMachineStopping?.()) !== true) return;
+        const isMachineStopping = await this.#options.isMachineStopping?.();
+        lease.isStopPlanned = isMachineStopping === false;
+        if (isMachineStopping !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
         await terminateAllPods(this.#platform, workers);

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { isPlannedStop } from '../../src/api/nodes/planned-stop.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Lease } from '../../src/api/types/coordination.ts';
 import type { ConfigMap, CoreEvent } from '../../src/api/types/core.ts';
@@ -473,6 +474,19 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
           // The evicted pod becomes Failed only when its container has exited.
           expect(names.map((each) => status(each)?.phase)).toEqual(['Running', 'Running']);
         }));
+
+    it('announces a stop in its Lease, unless the host shuts down', () =>
+      inWorld(async ({ api, machine, until, restart }) => {
+        const lease = () => api.get('leases', 'node-1', 'kube-node-lease');
+        await until('a lease', lease);
+        await restart(() => expect(isPlannedStop(lease())).toBe(true));
+        await until('a renewal', () => !isPlannedStop(lease()));
+        machine.isStopping = true;
+        await restart(() => {
+          expect(isPlannedStop(lease())).toBe(false);
+          machine.isStopping = false;
+        });
+      }));
 
     it('terminates pods gracefully on node shutdown, and reports it', () =>
       inWorld(async ({ api, machine, apply, container, status, until, restart }) => {

@@ -1,3 +1,4 @@
+import { isPlannedStop } from '../../api/nodes/planned-stop.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Node, Taint } from '../../api/types/node.ts';
@@ -5,12 +6,16 @@ import type { Node, Taint } from '../../api/types/node.ts';
 export const notReadyTaint = 'node.kubernetes.io/not-ready';
 export const unreachableTaint = 'node.kubernetes.io/unreachable';
 
+/** The shortest grace period after a planned stop of the kubelet. It is the default grace period of Kubernetes. */
+const plannedStopGraceMillis = 50_000;
+
 /** A node's last heartbeat, and when it was observed by the local monotonic clock. */
 export interface Heartbeat {
   readonly uid: string;
   /** The timestamps that the node wrote. They are only compared for changes, never interpreted. */
   readonly fingerprint: string;
   readonly seenMillis: number;
+  readonly isPlannedStop: boolean;
 }
 
 /** Returns the updated heartbeat. Any change to the node's timestamps counts as a heartbeat now. */
@@ -21,10 +26,14 @@ export function observeHeartbeat(
   nowMillis: number,
 ): Heartbeat {
   const { uid } = node.metadata;
-  const fingerprint = JSON.stringify([lease?.spec.renewTime, conditionOf(node, 'Ready')?.lastHeartbeatTime]);
+  const fingerprint = JSON.stringify([
+    lease?.spec.renewTime,
+    isPlannedStop(lease),
+    conditionOf(node, 'Ready')?.lastHeartbeatTime,
+  ]);
   return before?.uid === uid && before.fingerprint === fingerprint
     ? before
-    : { uid, fingerprint, seenMillis: nowMillis };
+    : { uid, fingerprint, seenMillis: nowMillis, isPlannedStop: isPlannedStop(lease) };
 }
 
 export interface HealthLimits {
@@ -40,7 +49,9 @@ export function isUnresponsive(
   limits: HealthLimits,
 ): boolean {
   const hasReported = conditionOf(node, 'Ready') !== undefined;
-  return nowMillis - heartbeat.seenMillis > (hasReported ? limits.graceMillis : limits.startupGraceMillis);
+  const silentMillis = nowMillis - heartbeat.seenMillis;
+  if (heartbeat.isPlannedStop && silentMillis <= plannedStopGraceMillis) return false;
+  return silentMillis > (hasReported ? limits.graceMillis : limits.startupGraceMillis);
 }
 
 const reportedConditions = ['Ready', 'MemoryPressure', 'DiskPressure', 'PIDPressure'] as const;

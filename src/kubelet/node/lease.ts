@@ -1,5 +1,6 @@
 import { isApiError } from '../../api/meta/status.ts';
 import { formatMicroTime } from '../../api/formats/time.ts';
+import { plannedStopAnnotation } from '../../api/nodes/planned-stop.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
@@ -18,6 +19,8 @@ const leaseTimeoutMillis = 3_000;
 
 /** Renews the Lease `kube-node-lease/NODE`, which is a much smaller heartbeat than the node's status. */
 export class NodeLease {
+  /** If set when `run` is aborted, it announces that the node's pods keep running without the kubelet. */
+  isStopPlanned = false;
   readonly #platform: Platform;
   readonly #options: KubeletOptions;
   readonly #leases: ResourceClient<Lease>;
@@ -54,6 +57,18 @@ export class NodeLease {
         else logger.warn('failed to renew node lease, retrying', fields);
       }
       await clock.sleep(delayMillis, signal);
+    }
+    if (this.isStopPlanned) await this.#announceStop();
+  }
+
+  async #announceStop(): Promise<void> {
+    const renewTime = formatMicroTime(this.#platform.clock.wallMillis());
+    const patch = { metadata: { annotations: { [plannedStopAnnotation]: renewTime } }, spec: { renewTime } };
+    try {
+      await this.#leases.patch(this.#options.nodeName, patch, { type: 'merge', namespace: leaseNamespace });
+    } catch (error) {
+      const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
+      this.#platform.logger.info('stopping without a last renewal of the node lease', { problem });
     }
   }
 

@@ -46,6 +46,18 @@ describe('observeHeartbeat', () => {
 
 describe('isUnresponsive', () => {
   it.each([
+    ['waits 50 s after a planned stop', 'stop', 50_000, false],
+    ['waits no longer than that', 'stop', 50_001, true],
+    ['ignores a planned stop before the last renewal', 'later', 4_001, true],
+  ])('with a short grace period, %s', (_name, renewTime, silenceMillis, expected) => {
+    const metadata = { ...meta('n1'), annotations: { 'drydock.dev/planned-stop': 'stop' } };
+    const heartbeat = observeHeartbeat(undefined, node('n1'), { ...lease(renewTime), metadata }, 0);
+    expect(isUnresponsive(node('n1'), heartbeat, silenceMillis, { ...limits, graceMillis: 4_000 })).toBe(
+      expected,
+    );
+  });
+
+  it.each([
     ['is false within the grace period', node('n1'), 50_000, false],
     ['is true after the grace period', node('n1'), 50_001, true],
     [
