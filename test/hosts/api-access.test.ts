@@ -131,6 +131,21 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
 
     await h1.crash({ silently: true });
     await eventually(() => succeed(write()));
+
+    // An empty host that takes the place and the name of h1 does not withdraw its settings.
+    await eventually(() => succeed(cluster.run(h2, 'server', 'remove', 'h1')));
+    const token = cluster.token('server');
+    await h1.boot();
+    await succeed(h1.run('rm', ['-r', serverData]));
+    await start(h1, '--join', `https://${h2.address}:6443`, '--token', token);
+    for (const host of servers) {
+      await eventually(async () => {
+        const { entries } = JSON.parse(readFileSync(host.pathOf(`${serverData}/api-access.json`), 'utf8'));
+        expect(entries).toMatchObject({ h1: { tlsSan: [] }, h1_replaced: { tlsSan: ['api.test'] } });
+        await succeed(cluster.run(host, 'kubeconfig', '--server', 'api.test'));
+      });
+    }
+    await eventually(() => succeed(write()));
   });
 
   it('falls back to the other servers without a front', async () => {

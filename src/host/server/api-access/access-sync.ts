@@ -23,6 +23,7 @@ import { isDue } from '../../pki/node-certificate-files.ts';
 import type { ServerConfig } from '../../supervisor/cluster-plan.ts';
 import { ensureServerCertificates, writeServerKubeconfig } from '../server-files.ts';
 import {
+  inheritedEntries,
   parseAccessEntry,
   readApiAccess,
   sharedNamesOf,
@@ -62,6 +63,8 @@ export class AccessSync {
   readonly #directory: string;
   readonly #config: ServerConfig;
   readonly #own: AccessEntry;
+  /** The settings at this server's previous start. Only those may be withdrawn from the entry with its name. */
+  readonly #previous: AccessEntry;
   #access: ApiAccess;
   #isSaved = true;
   #isFrontShared = false;
@@ -72,6 +75,7 @@ export class AccessSync {
     this.#config = config;
     this.#own = { port: config.apiListen.port, tlsSan, ...(virtualIp !== undefined && { virtualIp }) };
     this.#access = readApiAccess(directory, config);
+    this.#previous = this.#access.entries[config.name] ?? this.#own;
   }
 
   /**
@@ -149,9 +153,15 @@ export class AccessSync {
           // Without the ConfigMap, keep the known entries until the other servers have published theirs again.
           const entries = published === undefined ? this.#access.entries : parseEntries(published);
           const members = (await this.#fetchMembers(platform)) ?? this.#access.members;
-          await update({ ...this.#access, entries, members });
+          const inherited = inheritedEntries(entries, this.#config.name, [this.#own, this.#previous]);
+          await update({ ...this.#access, entries: { ...entries, ...inherited }, members });
           if (!isDeepStrictEqual(parseEntries(published ?? {})[this.#config.name], this.#own))
-            await this.#publish(client);
+            await this.#publish(client, { ...inherited, [this.#config.name]: this.#own });
+          for (const key of Object.keys(inherited))
+            logger.info('kept the API names of an earlier server of this name', {
+              configMap: configMap.name,
+              key,
+            });
           await update(await this.#withProbedFront());
         } catch (error) {
           if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type))
@@ -207,13 +217,12 @@ export class AccessSync {
     });
   }
 
-  async #publish(client: ApiClient): Promise<void> {
-    const { name } = this.#config;
+  async #publish(client: ApiClient, entries: ApiAccess['entries']): Promise<void> {
     const object = {
       apiVersion: 'v1',
       kind: 'ConfigMap',
       metadata: configMap,
-      data: { [name]: JSON.stringify(this.#own) },
+      data: Object.fromEntries(Object.entries(entries).map(([key, entry]) => [key, JSON.stringify(entry)])),
     } as const;
     const { namespace } = configMap;
     const resource = client.resource(configMaps);

@@ -129,6 +129,27 @@ export function parseAccessEntry(json: string): AccessEntry | undefined {
   return { port, tlsSan: names.slice(0, namesMax), ...(address !== undefined && { virtualIp: address }) };
 }
 
+/**
+ * Returns an entry with the settings under `name` that are in none of `own`, or no entry if there are none. Those come
+ * from an earlier server of that name, and must outlive the entry that its replacement overwrites. No server has an
+ * underscore in its name, so the key is free.
+ */
+export function inheritedEntries(
+  entries: ApiAccess['entries'],
+  name: string,
+  own: readonly AccessEntry[],
+): ApiAccess['entries'] {
+  const key = `${name}_replaced`;
+  const [found, earlier] = [entries[name], entries[key]];
+  if (found === undefined) return {};
+  const names = found.tlsSan.filter((each) => !own.some(({ tlsSan }) => tlsSan.includes(each)));
+  const address = own.some((each) => each.virtualIp === found.virtualIp) ? undefined : found.virtualIp;
+  if (names.length === 0 && address === undefined) return {};
+  const tlsSan = [...new Set([...names, ...(earlier?.tlsSan ?? [])])].slice(0, namesMax);
+  const virtualIp = address ?? earlier?.virtualIp;
+  return { [key]: { port: found.port, tlsSan, ...(virtualIp !== undefined && { virtualIp }) } };
+}
+
 /** Returns the entries in the same order on every server: those of current servers first, and then by name. */
 function orderedEntries({ entries, members }: ApiAccess): readonly AccessEntry[] {
   const rank = (name: string): number => (members.some((member) => member.name === name) ? 0 : 1);
