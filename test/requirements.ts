@@ -67,7 +67,10 @@ export const requirements = {
   },
   'test-hosts': {
     after: ['namespaces', 'network-tools', 'busybox'],
-    probe: () => succeeds('unshare', '--net', 'nft', 'list', 'ruleset') && existsSync('/dev/loop-control') && areOnPath('mkfs.ext4', 'perl'),
+    probe: () =>
+      succeeds('unshare', '--net', 'nft', 'list', 'ruleset') &&
+      existsSync('/dev/loop-control') &&
+      areOnPath('mkfs.ext4', 'perl'),
     description: 'nftables in network namespaces, loop devices, mkfs.ext4 and perl',
     remedy: 'use a kernel with nf_tables and loop, and install e2fsprogs and perl',
   },

@@ -1,4 +1,3 @@
-import { chmodSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { podCidrProblem } from '../kubelet/network/address-block.ts';
@@ -27,9 +26,8 @@ export function installCni({ podCidr, binDir, confDir }: CniOptions): readonly s
   const loopback = join(resolve(binDir), 'loopback');
   const configuration = join(resolve(confDir), '10-drydock.conflist');
   const script = join(packageDirectory, 'dist/cni/plugin.js');
-  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`);
-  writeFileAtomically(loopback, loopbackPlugin);
-  for (const path of [plugin, loopback]) chmodSync(path, 0o755);
+  writeFileAtomically(plugin, `#!/bin/sh\nexec ${quoteAll([process.execPath, script])}\n`, 0o755);
+  writeFileAtomically(loopback, loopbackPlugin, 0o755);
   const network = {
     cniVersion: '1.0.0',
     name: 'drydock',

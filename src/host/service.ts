@@ -9,7 +9,14 @@ import { UserError } from '../base/user-error.ts';
 import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { tryBind } from './ports.ts';
-import { unitName, unitPath, writeUnit, type ServiceRole, type UnitRequest } from './systemd.ts';
+import {
+  syncEnabledUnits,
+  unitName,
+  unitPath,
+  writeUnit,
+  type ServiceRole,
+  type UnitRequest,
+} from './systemd.ts';
 
 const exec = promisify(execFile);
 
@@ -74,6 +81,7 @@ async function startService(role: ServiceRole, isComplete: () => Promise<boolean
   const deadline = AbortSignal.timeout(startMillisMax);
   await systemctl('daemon-reload');
   await systemctl('enable', unit);
+  syncEnabledUnits();
   try {
     await exec('systemctl', ['restart', unit], { signal: deadline });
     while (!(await isComplete())) await sleep(pollMillis, undefined, { signal: deadline });

@@ -1,9 +1,9 @@
 /** The systemd units of a server and an agent. */
 
-import { chmodSync, existsSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 
 import { UserError } from '../base/user-error.ts';
-import { writeFileAtomically } from './files/atomic-file.ts';
+import { syncPath, writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
 
 export type ServiceRole = 'server' | 'agent';
@@ -55,9 +55,14 @@ export function writeUnit(role: ServiceRole, directory: string, flags: readonly 
   const unit = renderUnit(role, directory, flags);
   const environment = renderEnvironment(process.env);
   if (environment !== '') writeFileAtomically(environmentPath(role), environment);
-  writeFileAtomically(unitPath(role), unit);
   // systemd shows the contents to all users anyway, and warns about a unit that they cannot read.
-  chmodSync(unitPath(role), 0o644);
+  writeFileAtomically(unitPath(role), unit, 0o644);
+}
+
+/** Makes the links durable that `systemctl enable` has created, because systemd does not. */
+export function syncEnabledUnits(): void {
+  for (const path of [`${unitDirectory}/multi-user.target.wants`, unitDirectory])
+    if (existsSync(path)) syncPath(path);
 }
 
 /** Renders the proxy variables for `EnvironmentFile=` (systemd.exec(5)). */

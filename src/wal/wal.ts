@@ -25,7 +25,7 @@ import { assert, must } from '../base/assert.ts';
 import type { Disk, DiskFile } from '../platform/disk.ts';
 import { DiskError } from '../platform/errors.ts';
 import { noFaultPoints, type FaultPoints } from '../platform/fault-points.ts';
-import { makeDurableDirectory } from './durable-directory.ts';
+import { makeDurableDirectory } from '../platform/durable-directory.ts';
 import { WalError } from './errors.ts';
 import { FrameEncoder, recordBytes, recordTypeMax } from './frame.ts';
 import type { WalAppend, WalRecord } from './frame.ts';

@@ -11,6 +11,8 @@ import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
 const timeout = 300_000;
+const polling = { timeout: 120_000, interval: 500 };
+const hideNode = `mount --bind /dev/null ${realpathSync(process.execPath)}`;
 const program = '/usr/local/lib/drydock';
 
 describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeout }, () => {
@@ -31,6 +33,11 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
     expect(code, `${script}\n${stdout}\n${stderr}`).toBe(0);
     return stdout.trim();
   }
+  async function cutPower(host) {
+    await host.crash();
+    await host.boot();
+    await succeed(host, hideNode);
+  }
   const isUntouched = `[ -z "$(ls -d /usr/local/*/drydock* /etc/systemd/system/drydock* /var/lib/drydock/*)" ]`;
 
   beforeAll(async () => {
@@ -40,7 +47,7 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
     [h1, h2] = hosts.all;
     for (const host of hosts.all) {
       copyRelease(host, release);
-      await succeed(host, `mount --bind /dev/null ${realpathSync(process.execPath)}`);
+      await succeed(host, `sync -f .; ${hideNode}`);
     }
   }, timeout);
 
@@ -104,13 +111,16 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
 
     it('starts a server and an agent, and keeps secrets from other users', async () => {
       const proxy = "HTTPS_PROXY='http://user:pa\"s$s@proxy.test:3128'";
-      const output = await succeed(h1, `${proxy} sh install.sh server --agent`);
+      const output = await succeed(h1, `${proxy} sh install.sh server --agent --failover fast`);
       const [join] = /sh install.sh agent --server .*/.exec(output);
       const token = await succeed(h1, 'cat /var/lib/drydock/server/agent-token');
       await succeed(
         h2,
         `tar -xf drydock-*.gz; cd drydock-*/; ${join.replace(/--token .*/, `--token ${token}`)}`,
       );
+      // Everything that the script has reported as installed is durable.
+      await cutPower(h2);
+      await vi.waitFor(() => succeed(h2, 'systemctl is-active drydock-agent'), polling);
       await succeed(h1, 'kubectl wait --for=condition=Ready node/h1 node/h2 --timeout 120s');
 
       for (const [host, role] of [
@@ -153,6 +163,8 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
         // An upgrade does not start a service that the operator has stopped.
         await succeed(host, 'sh install.sh');
         expect(await succeed(host, mainPid(role))).toBe('0');
+        // The pods of a failed node would be evicted by now.
+        if (role === 'agent') await succeed(host, 'sleep 8');
         await succeed(host, `systemctl start drydock-${role}`);
         await vi.waitFor(() => succeed(h1, `kubectl exec ${host.name} -- true`), 60_000);
         expect(await succeed(host, sleepers)).toBe(pod);
@@ -172,21 +184,70 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
       await succeed(h2, 'sh install.sh agent');
     });
 
-    it('starts at boot', async () => {
-      await h2.crash();
-      await h2.boot();
-      await vi.waitFor(() => succeed(h2, sleepers), 120_000);
+    it('survives a power cut right after an upgrade, and starts its pods at boot', async () => {
+      // A slow boot must not evict the pod.
+      const patch = JSON.stringify(
+        [0, 1].map((i) => ({ op: 'replace', path: `/spec/tolerations/${i}/tolerationSeconds`, value: 3600 })),
+      );
+      await succeed(h1, `kubectl patch pod h1 --type json --patch '${patch}'; sh install.sh`);
+      await cutPower(h1);
+      await succeed(h1, `cd ${program}; sha256sum --quiet -c SHA256SUMS`);
+      await vi.waitFor(() => succeed(h1, sleepers), polling);
+    });
+
+    it('has a complete program after a power cut in the middle of an upgrade', async () => {
+      // After each step, this commits the journal, as any other program's fsync would, and stops once the old program is gone.
+      const steps = ['mv', 'perl', 'ln', 'rm'].map(
+        (name) =>
+          `${name}() { command ${name} "$@" || return; sync /usr/local/lib; [ -e ${program}/outdated ] || kill -9 $$; }`,
+      );
+      await succeed(
+        h2,
+        `touch ${program}/outdated; { echo '${steps.join('\n')}'; cat install.sh; } >interrupted.sh`,
+      );
+      expect((await run(h2, 'sh interrupted.sh || echo $?')).stdout).toBe('137\n');
+      await cutPower(h2);
+      await succeed(h2, `cd ${program}; [ ! -e outdated ]; sha256sum --quiet -c SHA256SUMS`);
     });
 
     it('installs a CNI plugin and runs worker threads with its own Node.js', async () => {
       const install = 'drydock cni --pod-cidr 10.244.9.0/24 --bin-dir cni --conf-dir cni >/dev/null';
-      expect(await succeed(h1, `${install}; echo {} | CNI_COMMAND=VERSION cni/drydock`)).toContain(
-        'supportedVersions',
-      );
+      await succeed(h2, install);
+      await cutPower(h2);
+      expect(await succeed(h2, `echo {} | CNI_COMMAND=VERSION cni/drydock`)).toContain('supportedVersions');
       await succeed(h1, 'drydock sim leader-crash --seed 7');
       expect(await succeed(h1, 'ln -s /usr/local/bin/drydock etcd; ./etcd --help')).toContain(
         '--initial-cluster',
       );
+    });
+
+    it.each([
+      ['drydock uninstall --yes', '/var/lib/drydock/server/snapshots'],
+      ['drydock uninstall --yes', `${program}/extra`],
+      ['sh install.sh', `${program}/extra`],
+    ])('rejects `%s` with a mount on %s, before it changes anything', async (command, path) => {
+      const before = await succeed(
+        h1,
+        `mkdir -p ${path}; mount -t tmpfs none ${path}; touch ${path}/kept; ${mainPid('server')}`,
+      );
+      const { code, stderr } = await run(h1, command);
+      expect(await succeed(h1, `rm ${path}/kept; umount ${path}; ${mainPid('server')}`)).toBe(before);
+      expect([code, ...stderr.trim().split('\n')]).toEqual([
+        1,
+        expect.stringContaining(`mounted on ${path}: unmount it`),
+      ]);
+    });
+
+    it('rejects a restore over a store that is a mount point, and keeps the server usable', async () => {
+      const store = '/var/lib/drydock/server/etcd';
+      await succeed(
+        h1,
+        `drydock snapshot save saved.db; systemctl stop drydock-server; mount --bind ${store} ${store}`,
+      );
+      expect((await run(h1, 'drydock snapshot restore saved.db')).stderr).toContain(
+        `cannot replace ${store}, because a file system is mounted`,
+      );
+      await succeed(h1, `systemctl start drydock-server; umount --lazy ${store}`);
     });
 
     it('is undone by drydock uninstall', async () => {

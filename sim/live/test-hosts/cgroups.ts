@@ -17,7 +17,10 @@ export function processesIn(directory: string): readonly number[] {
   try {
     const own = readFileSync(join(directory, 'cgroup.procs'), 'utf8').split('\n').map(Number);
     const below = readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-    return [...own.filter((pid) => pid > 0), ...below.flatMap(({ name }) => processesIn(join(directory, name)))];
+    return [
+      ...own.filter((pid) => pid > 0),
+      ...below.flatMap(({ name }) => processesIn(join(directory, name))),
+    ];
   } catch (error) {
     // The cgroup was removed in the meantime.
     if (['ENOENT', 'ENODEV'].includes((error as NodeJS.ErrnoException).code ?? '')) return [];

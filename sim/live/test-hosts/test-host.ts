@@ -105,7 +105,20 @@ export class TestHost {
     const { group, disk, init, plugIn, rack } = this.#options;
     const power = spawn(
       'nsenter',
-      ['-t', String(rack), '-m', 'bash', '-c', hostScript, 'host', 'boot', group, this.name, disk.mountPoint, init],
+      [
+        '-t',
+        String(rack),
+        '-m',
+        'bash',
+        '-c',
+        hostScript,
+        'host',
+        'boot',
+        group,
+        this.name,
+        disk.mountPoint,
+        init,
+      ],
       { stdio: 'pipe' },
     );
     this.#power = power;

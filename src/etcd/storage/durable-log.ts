@@ -9,7 +9,7 @@ import { DiskError, replaceMemberRemedy } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { bootstrapSnapshot, emptySnapshot, MemoryStorage } from '../../raft/storage.ts';
 import type { Entry, HardState, Index, SnapshotMetadata, Term } from '../../raft/types.ts';
-import { makeDurableDirectory } from '../../wal/durable-directory.ts';
+import { makeDurableDirectory } from '../../platform/durable-directory.ts';
 import { Wal, type WalAppend, type WalRecord } from '../../wal/wal.ts';
 import { readApplied, writeApplied } from './applied-state.ts';
 import { decode, encode } from './codec.ts';

@@ -1,9 +1,11 @@
-import { existsSync, readdirSync, realpathSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
 import { cleanUpNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory, holds, standardDataDirectory, type HostRole } from '../data-directory.ts';
+import { removeDurably } from '../files/atomic-file.ts';
+import { findMountPoints } from '../files/mount-points.ts';
 import { configuredText } from '../files/configuration-file.ts';
 import { readAgentConfig } from '../agent/open-agent.ts';
 import { installDirectory, isInstalledFromArchive, scriptPath } from '../program.ts';
@@ -25,7 +27,9 @@ export interface UninstallOptions {
 function programPaths(): readonly string[] {
   if (!isInstalledFromArchive()) return [];
   const isOwnLink = existsSync(installLink) && realpathSync(installLink) === scriptPath('drydock');
-  return isOwnLink ? [installLink, installDirectory] : [installDirectory];
+  // An interrupted upgrade leaves the other two directories behind.
+  const directories = ['.new', '.old', ''].map((suffix) => installDirectory + suffix);
+  return isOwnLink ? [installLink, ...directories] : directories;
 }
 
 /** What a server and an agent create in their data directories. */
@@ -72,6 +76,16 @@ export function installedPaths({ keepProgram }: UninstallOptions): readonly stri
   ].filter((path) => existsSync(path));
 }
 
+/** The agent mounts file systems below these directories, and removing its pods unmounts them. */
+const podDirectories = ['pods', 'volumes', 'memory', 'isolation', 'container-logs'];
+
+function rejectMountPoints(mounted: readonly string[]): void {
+  if (mounted.length === 0) return;
+  throw new UserError(
+    `cannot uninstall while a file system is mounted on ${mounted.join(', ')}: unmount it, and run this again`,
+  );
+}
+
 /** Stops the agent and the server, tears down the node's pods and network, and deletes the installed paths. */
 export async function uninstall(options: UninstallOptions): Promise<void> {
   const paths = installedPaths(options);
@@ -79,15 +93,19 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
     throw new UserError(
       `removing ${installDirectory} requires root: run this with sudo, or pass --keep-program`,
     );
+  const agentDirectory = defaultDataDirectory('agent');
+  const isPodMount = (path: string): boolean =>
+    podDirectories.some((name) => path.startsWith(join(agentDirectory, name, '/')));
+  rejectMountPoints((await findMountPoints(paths)).filter((path) => !isPodMount(path)));
   // Stop both before anything is removed, because the server's unit may run the agent.
   const units = isSystemdRunning() ? roles.filter((role) => existsSync(unitPath(role))).map(unitName) : [];
   for (const unit of units) await systemctl('disable', '--now', unit);
   for (const role of roles) await requireStopped(defaultDataDirectory(role), role);
-  const agentDirectory = defaultDataDirectory('agent');
   const agent = readAgentConfig(agentDirectory);
   const endpoint = options.containerRuntimeEndpoint ?? configuredText('container-runtime-endpoint');
   if (agent !== undefined) await cleanUpNode(agentDirectory, agent, endpoint);
+  rejectMountPoints(await findMountPoints(paths));
   // List them again, because stopping and cleaning up create lock files.
-  for (const path of installedPaths(options)) rmSync(path, { recursive: true, force: true });
+  for (const path of installedPaths(options)) removeDurably(path);
   if (units.length > 0) await systemctl('daemon-reload');
 }

@@ -14,6 +14,7 @@ import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { withDirectoryLocked } from '../component.ts';
 import { makeDirectory, syncPath } from '../files/atomic-file.ts';
+import { findMountPoints } from '../files/mount-points.ts';
 import { requireStopped, serverConfigFile } from '../server/server-files.ts';
 
 export const storeDirectory = 'etcd';
@@ -44,6 +45,7 @@ export async function replaceServerData<T>(
       result = await write(staging);
       // A server that was already starting when `staging` was created has locked its store by now.
       await requireStopped(directory, 'server');
+      await rejectMountPoints(readdirSync(staging).map((name) => join(directory, name)));
       syncPath(staging);
       renameSync(staging, join(directory, `restored-${time}`));
     } catch (error) {
@@ -77,6 +79,15 @@ export function rejectInterruptedRestore(directory: string): void {
   if (!existsSync(staging)) return;
   throw new UserError(
     `a restore into ${directory} was interrupted: run \`drydock snapshot restore\` again, or remove ${staging} to start without the snapshot`,
+  );
+}
+
+/** A mount point cannot be set aside, so a committed replacement could never be completed. */
+async function rejectMountPoints(paths: readonly string[]): Promise<void> {
+  const mounted = (await findMountPoints(paths)).find((path) => paths.includes(path));
+  if (mounted === undefined) return;
+  throw new UserError(
+    `cannot replace ${mounted}, because a file system is mounted on it: move its files to the disk of the data directory, unmount it, and run this again`,
   );
 }
 

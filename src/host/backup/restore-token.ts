@@ -3,14 +3,13 @@
  * it valid again, so that the other servers join with the token that the operator has at hand.
  */
 
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
 import { formatJoinToken, parseJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../cluster/join/token-secret.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { deleteJoinToken, listJoinTokens, tokenHoursDefault } from '../server/join-tokens.ts';
 
@@ -34,5 +33,5 @@ export async function renewRestoreToken(client: ApiClient, directory: string): P
     await deleteJoinToken(client, token.id);
     await client.resource(secrets).create(joinTokenSecret(token, 'server', expiryMillis));
   }
-  rmSync(path);
+  removeDurably(path);
 }

@@ -1,25 +1,52 @@
-import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  closeSync,
+  existsSync,
+  rmSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname } from 'node:path';
 
 import { diskError } from '../../platform/os/system-errors.ts';
 import { UserError } from '../../base/user-error.ts';
 
 /**
- * Replaces a file atomically, with mode 0600. The write is durable on return, because keys and the host's
+ * Replaces a file atomically. The write is durable on return, because keys and the host's
  * identity must survive a power failure.
  *
  * @throws UserError or DiskError naming the path
  */
-export function writeFileAtomically(path: string, text: string): void {
+export function writeFileAtomically(path: string, text: string, mode = 0o600): void {
   makeDirectory(dirname(path));
   const temporary = `${path}.tmp`;
   try {
     writeFileSync(temporary, text, { mode: 0o600 });
+    chmodSync(temporary, mode);
     syncPath(temporary);
-    renameSync(temporary, path);
-    syncPath(dirname(path));
+    renameDurably(temporary, path);
   } catch (error) {
     throw diskError(error, 'write', path);
+  }
+}
+
+/** Renames a file whose contents are already durable, within its directory. */
+export function renameDurably(from: string, to: string): void {
+  renameSync(from, to);
+  syncPath(dirname(to));
+}
+
+/** Removes a file or a directory tree, if it exists, so that a power failure does not bring it back. @throws DiskError */
+export function removeDurably(path: string): void {
+  try {
+    rmSync(path, { recursive: true, force: true });
+    if (existsSync(dirname(path))) syncPath(dirname(path));
+  } catch (error) {
+    throw diskError(error, 'remove', path);
   }
 }
 
@@ -33,7 +60,7 @@ export function syncPath(path: string): void {
   }
 }
 
-/** Creates a directory and its parents with mode 0700. @throws UserError naming the directory that failed */
+/** Creates a directory and its parents durably, with mode 0700. @throws UserError naming the directory that failed */
 export function makeDirectory(path: string): void {
   const found = statSync(path, { throwIfNoEntry: false });
   if (found?.isDirectory() === true) return;
@@ -44,6 +71,7 @@ export function makeDirectory(path: string): void {
   makeDirectory(dirname(path));
   try {
     mkdirSync(path, { mode: 0o700 });
+    syncPath(dirname(path));
   } catch (error) {
     const { message } = diskError(error, 'create directory', path);
     throw new UserError(`${message}; choose another --data-dir`, { cause: error });

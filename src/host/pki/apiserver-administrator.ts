@@ -5,6 +5,8 @@ import type { Address } from '../../platform/network.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
 import { httpsUrl } from '../../cluster/address.ts';
+import { nextSuffix } from '../../platform/os/net/tls.ts';
+import { finishRenewals } from './certificates.ts';
 
 /** File name of the administrator's kubeconfig in --cert-dir. */
 export const administratorFile = 'admin.kubeconfig';
@@ -26,6 +28,7 @@ export async function ensureAdministrator(
     // Import lazily: loading the certificate library takes longer than starting a server.
     const { createAuthority, issueCertificate, loadAuthority } =
       await import('../../platform/os/crypto/pki.ts');
+    if (existsSync(caPath + nextSuffix)) finishRenewals(directory);
     const ca = existsSync(caPath)
       ? await loadAuthority(directory)
       : await createAuthority(directory, 'drydock-apiserver-ca');

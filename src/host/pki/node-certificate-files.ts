@@ -1,14 +1,14 @@
 /** Stores a node's certificates in its PKI directory. */
 
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 
 import type { NodeCertificate, NodeCertificateStore } from '../../cluster/certificates/node-certificates.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import { nextSuffix, tlsFiles } from '../../platform/os/net/tls.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { renameDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { loadRenewedCertificates } from './certificates.ts';
 
 const locations = {
@@ -57,7 +57,7 @@ export function saveNodeCertificate(
   const certPath = join(pkiDirectory, subdirectory, cert);
   writeFileAtomically(certPath + nextSuffix, issued.cert);
   writeFileAtomically(join(pkiDirectory, subdirectory, key), issued.key);
-  renameSync(certPath + nextSuffix, certPath);
+  renameDurably(certPath + nextSuffix, certPath);
 }
 
 /** Returns the stored certificate, if there is one. */

@@ -5,12 +5,12 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { scriptPath } from '../program.ts';
 
 /** Exists in the data directory of a server that is a node too. */
@@ -30,7 +30,7 @@ export function runsAgent(directory: string, setting: boolean | undefined): bool
 export function recordRunsAgent(directory: string, isOn: boolean): void {
   if (isOn === runsAgent(directory, undefined)) return;
   if (isOn) writeFileAtomically(join(directory, markerFile), '');
-  else rmSync(join(directory, markerFile));
+  else removeDurably(join(directory, markerFile));
 }
 
 /**

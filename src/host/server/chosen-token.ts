@@ -3,7 +3,6 @@
  * after a crash, that happens at a later start, which may not have `--token`.
  */
 
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { isApiError } from '../../api/meta/status.ts';
@@ -11,7 +10,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { secrets } from '../../client/resources.ts';
 import { bearerOf, parseJoinToken, type JoinToken } from '../../cluster/join/join-token.ts';
 import { joinTokenSecret } from '../../cluster/join/token-secret.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { pinOf } from '../pki/ca-pin.ts';
 import { resolveToken } from '../pki/shared-secret.ts';
@@ -21,7 +20,7 @@ const chosenTokenFile = 'chosen-token';
 /** Saves the bootstrap token of a shared secret. Without a secret, removes any that an earlier attempt has saved. */
 export function saveChosenToken(directory: string, secret: string | undefined): void {
   const path = join(directory, chosenTokenFile);
-  if (secret === undefined) rmSync(path, { force: true });
+  if (secret === undefined) removeDurably(path);
   else writeFileAtomically(path, `${bearerOf(resolveToken(secret))}\n`);
 }
 

@@ -16,7 +16,7 @@ import { serverComponents, serverUser } from '../../cluster/settings.ts';
 import { UserError } from '../../base/user-error.ts';
 import { DirectoryInUseError, withDirectoryLocked } from '../component.ts';
 import { writeConfig } from '../files/config-file.ts';
-import { loadCertificate } from '../pki/certificates.ts';
+import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { derivedCas, ensureCaCertificate, readClusterCa } from '../pki/derived-cas.ts';
 import { issueFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { kubeconfig } from '../files/kubeconfig.ts';
@@ -49,6 +49,7 @@ export async function bootstrapCluster(directory: string, config: ServerConfig):
   const pki = config.pkiDirectory;
   const { createAuthority, loadAuthority } = await loadPki();
   // Reuse the CA of an interrupted attempt. Nothing depends on it yet, so it is as good as a new one.
+  finishRenewals(pki);
   const ca = existsSync(join(pki, authorityKeyFile)) ? await loadAuthority(pki) : await createAuthority(pki);
   await ensureTokenKey(join(pki, tokenKeyFile));
   await issueServerCertificates(ca, directory, config);

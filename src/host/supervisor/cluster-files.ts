@@ -12,7 +12,7 @@ import {
 import { DiskError } from '../../platform/errors.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
 import { authorityKeyFile, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
-import { loadCertificate } from '../pki/certificates.ts';
+import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { planCluster, type ClusterPlan, type SavedPlan, tokenKeyFile } from './cluster-plan.ts';
 import { proxyComponent, serverComponents, serverUser } from '../../cluster/settings.ts';
@@ -207,6 +207,7 @@ async function prepareCa(directory: string, encryptedServer: string | undefined)
     encryptedServer !== undefined
       ? `copy ca.crt and ca.key from ${join(encryptedServer, 'pki')} or from a backup, because that key protects the cluster's Secrets`
       : `restore ${directory} from a backup, or remove every pki directory under ${join(directory, '..')} to generate new certificates`;
+  finishRenewals(directory);
   const [hasCertificate, hasKey] = [tlsFiles.ca, authorityKeyFile].map((name) =>
     existsSync(join(directory, name)),
   );

@@ -87,6 +87,35 @@ stage() {
     fail "the Node.js in $source does not run on this host, which needs glibc 2.28 or later and libstdc++: $version"
 }
 
+# Exchanges two directories atomically, with RENAME_EXCHANGE of renameat2(2). mv has that since coreutils 9.5.
+exchange() {
+  ! mv --exchange -T "$1" "$2" || return 0
+  case $(host_architecture) in
+  x64) renameat2=316 ;;
+  arm64) renameat2=276 ;;
+  *) return 1 ;;
+  esac
+  perl -e 'exit(syscall($ARGV[0] + 0, -100, $ARGV[1], -100, $ARGV[2], 2) != 0)' $renameat2 "$1" "$2"
+}
+
+sync_disk() { sync -f "$@" || fail "failed to write $1 to its disk: check the disk, and run this script again"; }
+
+# Replaces $target with $staged, which must be durable. The previous program is deleted only once that is durable too.
+replace_program() {
+  if [ ! -e "$target" ]; then
+    mv "$staged" "$target"
+  elif ! exchange "$staged" "$target" 2>/dev/null; then
+    rm -rf "$target.old"
+    mv "$target" "$target.old"
+    mv "$staged" "$target"
+  fi
+  ln -sfn "$target/bin/drydock" "$link"
+  # SELinux lets systemd run a program only if it has the label of its location.
+  ! command -v restorecon >/dev/null || restorecon -R "$target" || :
+  sync_disk "$target" "${link%/*}"
+  rm -rf "$staged" "$target.old"
+}
+
 main() {
   source=
   role=
@@ -112,7 +141,7 @@ main() {
   [ "$(id -u)" = 0 ] || fail "installing to $target requires root: run this script with sudo"
   [ -z "$role" ] || has_systemd ||
     fail "systemd is not running on this host: run this script without \"$role\" to install only the program, and start \"drydock $role\" from the host's service manager"
-  for tool in tar gzip sha256sum awk flock; do
+  for tool in tar gzip sha256sum awk flock sync; do
     command -v $tool >/dev/null || fail "$tool is not installed: install it, and run this script again"
   done
 
@@ -125,12 +154,15 @@ main() {
   mkdir -p "${target%/*}" "${link%/*}"
   exec 9<"${target%/*}"
   flock -n 9 || fail 'another installation is in progress'
+  mounted=$(below=$(readlink -f "${target%/*}")/${target##*/}/ awk 'index($2 "/", ENVIRON["below"]) == 1 { print $2; exit }' /proc/self/mounts)
+  [ -z "$mounted" ] || fail "cannot replace $target, because a file system is mounted on $mounted: unmount it"
   staged=$target.new
   trap 'rm -rf "$staged"' EXIT
   trap 'exit 130' INT TERM HUP
   stage
   # Nothing has changed so far, and a mistake in the flags or the configuration file leaves it that way.
   [ -z "$role" ] || "$staged/bin/drydock" "$role" "$@" --systemd --check-config >/dev/null
+  sync_disk "$staged"
 
   # A running process loads code on demand, so it must stop before its files are replaced. Its pods keep running.
   running=
@@ -143,13 +175,7 @@ main() {
   # From here on, a lost terminal must not leave the services stopped.
   trap '' HUP
   [ -z "$running" ] || systemctl stop $running
-  rm -rf "$target.old"
-  [ ! -e "$target" ] || mv "$target" "$target.old"
-  mv "$staged" "$target"
-  ln -sfn "$target/bin/drydock" "$link"
-  rm -rf "$target.old"
-  # SELinux lets systemd run a program only if it has the label of its location.
-  ! command -v restorecon >/dev/null || restorecon -R "$target" || :
+  replace_program
 
   if [ -n "$role" ]; then
     "$link" "$role" "$@" --systemd --now || {

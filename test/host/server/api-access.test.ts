@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -7,6 +7,7 @@ import { parse } from 'yaml';
 
 import { AccessSync } from '../../../src/host/server/api-access/access-sync.ts';
 import {
+  inheritedEntries,
   parseAccessEntry,
   parseCertificateName,
   virtualIpOf,
@@ -54,7 +55,39 @@ describe('the cached names of the API', () => {
   });
 });
 
+describe('the entry with the name of a server', () => {
+  const h1 = { port: 6443, tlsSan: ['a.test', 'b.test'], virtualIp: '192.0.2.100' };
+  const bare = { port: 6443, tlsSan: [] };
+
+  it('is kept by a replacement, apart from the settings that it has itself', () => {
+    expect(inheritedEntries({ h1 }, 'h1', [bare])).toEqual({ h1_replaced: h1 });
+    expect(inheritedEntries({ h1 }, 'h1', [{ ...h1, tlsSan: ['a.test'] }])).toEqual({
+      h1_replaced: { ...bare, tlsSan: ['b.test'] },
+    });
+  });
+
+  it('is kept through a second replacement', () => {
+    const entries = { h1: { ...bare, tlsSan: ['c.test'] }, h1_replaced: h1 };
+    expect(inheritedEntries(entries, 'h1', [bare])).toEqual({
+      h1_replaced: { ...h1, tlsSan: ['c.test', ...h1.tlsSan] },
+    });
+  });
+
+  it('is withdrawn by the server that had those settings at its previous start', () => {
+    expect(inheritedEntries({ h1 }, 'h1', [bare, h1])).toEqual({});
+  });
+});
+
 describe('the certificate of a server', () => {
+  it('is issued after a power cut between the two files of a new CA', async () => {
+    const { directory, certificate } = await createServer();
+    const ca = new X509Certificate(readFileSync(join(directory, 'pki/ca.crt')));
+    for (const name of ['server.json', 'pki/host.crt']) rmSync(join(directory, name));
+    renameSync(join(directory, 'pki/ca.crt'), join(directory, 'pki/ca.crt.next'));
+    await openServer(directory, { name: 'h1', advertiseAddress: '192.0.2.1' });
+    expect(certificate().verify(ca.publicKey)).toBe(true);
+  });
+
   it('gains and loses names at a start, and keeps them at a renewal', async () => {
     const { start, renew, certificate } = await createServer();
     await start('api.example.com', '2001:db8::1', '*.k8s.example.com');

@@ -3,8 +3,9 @@ import './reflect-metadata.ts';
 
 import { createPrivateKey, createPublicKey, randomBytes, webcrypto } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
-import { mkdir, open, readFile, rename } from 'node:fs/promises';
+import { open, readFile, rename } from 'node:fs/promises';
 import { isIP } from 'node:net';
+import { dirname } from 'node:path';
 
 import {
   AuthorityKeyIdentifierExtension,
@@ -21,6 +22,8 @@ import {
   X509CertificateGenerator,
 } from '@peculiar/x509';
 
+import { makeDurableDirectory } from '../../durable-directory.ts';
+import { OsDisk } from '../disk/os-disk.ts';
 import { DiskError } from '../../errors.ts';
 import { diskError } from '../system-errors.ts';
 import { authorityKeyFile, nextSuffix, tlsFiles } from '../net/tls.ts';
@@ -31,6 +34,7 @@ const { subtle } = webcrypto;
 /** ECDSA with P-256 and SHA-256, as current Kubernetes tools use. It is compact and fast to verify. */
 export const signingAlgorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 
+const disk = new OsDisk();
 const dayMillis = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
 const certificateDays = 365;
@@ -60,7 +64,7 @@ export interface CertificateRequest {
  * exists, the code is EEXIST, because replacing it would invalidate its certificates.
  */
 export async function createAuthority(directory: string, commonName = 'drydock-ca'): Promise<Authority> {
-  await attempt('create directory', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
+  await makeDurableDirectory(disk, directory);
   const keyPath = `${directory}/${authorityKeyFile}`;
   if ((await readIfPresent(keyPath)) !== undefined) {
     const message = `a CA already exists in ${directory}: load it, or choose another directory`;
@@ -68,8 +72,10 @@ export async function createAuthority(directory: string, commonName = 'drydock-c
   }
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
   const authority = await selfSignedAuthority(commonName, keys, validity(authorityDays));
-  await writeAtomically(keyPath, await keyToPem(keys.privateKey), 0o600);
-  await writeAtomically(`${directory}/${tlsFiles.ca}`, authority.certificatePem, 0o644);
+  await writeKeyPair(`${directory}/${tlsFiles.ca}`, keyPath, {
+    cert: authority.certificatePem,
+    key: await keyToPem(keys.privateKey),
+  });
   return authority;
 }
 
@@ -215,14 +221,23 @@ export async function createSelfSigned(
   return { cert: certificatePemOf(certificate), key: await keyToPem(keys.privateKey) };
 }
 
-/** Writes `ca.crt`, `host.crt` and an owner-only `host.key`. Each file is written atomically. */
+/** Writes `ca.crt`, `host.crt` and an owner-only `host.key`. Each file is written atomically and durably. */
 export async function saveTlsMaterial(directory: string, material: TlsMaterial): Promise<void> {
-  await attempt('create directory', directory, () => mkdir(directory, { recursive: true, mode: 0o700 }));
-  const cert = `${directory}/${tlsFiles.cert}`;
-  await writeAtomically(cert + nextSuffix, material.cert, 0o644);
-  await writeAtomically(`${directory}/${tlsFiles.key}`, material.key, 0o600);
-  await attempt('write', cert, () => rename(cert + nextSuffix, cert));
+  await makeDurableDirectory(disk, directory);
+  await writeKeyPair(`${directory}/${tlsFiles.cert}`, `${directory}/${tlsFiles.key}`, material);
   await writeAtomically(`${directory}/${tlsFiles.ca}`, material.ca, 0o644);
+}
+
+/** Writes a certificate and its key in an order that lets `finishRenewals` complete the pair after a crash. */
+async function writeKeyPair(
+  certPath: string,
+  keyPath: string,
+  { cert, key }: Pick<TlsMaterial, 'cert' | 'key'>,
+): Promise<void> {
+  await writeAtomically(certPath + nextSuffix, cert, 0o644);
+  await writeAtomically(keyPath, key, 0o600);
+  await disk.rename(certPath + nextSuffix, certPath);
+  await disk.syncDirectory(dirname(certPath));
 }
 
 function generalName(host: string): { type: 'ip' | 'dns'; value: string } {
@@ -269,6 +284,7 @@ async function writeAtomically(path: string, text: string, mode: number): Promis
     }
     await rename(temporary, path);
   });
+  await disk.syncDirectory(dirname(path));
 }
 
 async function readIfPresent(path: string): Promise<string | undefined> {

@@ -1,5 +1,5 @@
-import { DiskError } from '../platform/errors.ts';
-import type { Disk } from '../platform/disk.ts';
+import { DiskError } from './errors.ts';
+import type { Disk } from './disk.ts';
 
 /**
  * Creates a directory and any missing parents so that their entries survive a power loss. A fully synced log

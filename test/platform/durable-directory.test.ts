@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { World } from '../../sim/core/world.ts';
-import { makeDurableDirectory } from '../../src/wal/durable-directory.ts';
+import { makeDurableDirectory } from '../../src/platform/durable-directory.ts';
 import { engine } from '../sim/engine.ts';
 
 it('makes every directory on the path survive a power loss', async () => {
