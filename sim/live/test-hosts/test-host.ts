@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { readlinkSync, rmSync } from 'node:fs';
+import { existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
@@ -97,6 +97,14 @@ export class TestHost {
   /** Returns the host's cgroup directories as seen from this machine. */
   cgroupDirectories(): readonly string[] {
     return cgroupTrees().map((tree) => join(tree, this.#options.group));
+  }
+
+  /** Limits the memory of the whole host until its next power cut. */
+  limitMemory(bytes: number): void {
+    const file = this.cgroupDirectories()
+      .flatMap((directory) => [join(directory, 'memory.limit_in_bytes'), join(directory, 'memory.max')])
+      .find((path) => existsSync(path));
+    writeFileSync(must(file, `the cgroup of ${this.name} has no memory controller`), String(bytes));
   }
 
   /** Boots the host, and resolves when its network works. */
