@@ -47,7 +47,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/cli': allButCli,
   'src/tools': inSrc('host'),
   sim: [...components, ...inSrc('cluster page')],
-  'sim/node': ['sim', ...inSrc('host platform')],
+  'sim/node': ['sim', ...inSrc('api host platform')],
   'sim/live': [...hostAndBelow, 'sim', 'sim/node'],
   'bench/scheduling': ['sim', ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
@@ -69,12 +69,13 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'src/etcd': ['@noble/hashes', 'bcryptjs', 'msgpackr'],
   'src/api': ['@noble/hashes', 're2js', 'yaml'],
   'src/streaming': ['@noble/hashes', 'pako'],
-  'src/apiserver': ['@noble/hashes', 'yaml'],
+  'src/apiserver': ['@noble/hashes'],
   'src/controllers': ['@noble/hashes'],
   'src/kubelet': ['@noble/hashes'],
-  'src/cluster': ['yaml'],
-  sim: ['seedrandom', 'ajv', 'yaml'],
+  sim: ['seedrandom', 'ajv'],
 };
+
+const yamlImport = /(?:\bfrom\s+|(?:\bimport|\brequire|\))\()'(?:js-)?yaml['/]/;
 
 /** The only files of src/etcd that the API server may import. */
 const etcdClientFiles = new Set(['src/etcd/client/client.ts', 'src/etcd/errors.ts']);
@@ -136,6 +137,8 @@ function findViolations(file: string, text: string): string[] {
       violations.push(`${file} imports ${target}, but may use the store only through EtcdClient`);
     }
   }
+  if (!file.startsWith('src/api/yaml/') && yamlImport.test(withoutComments(text)))
+    return [...violations, `${file} imports a YAML package: use src/api/yaml, so that all readers agree`];
   if (nondeterministicLayers.has(layer)) return violations;
   for (const module of modules) {
     if (module.startsWith('node:')) {
@@ -185,7 +188,9 @@ describe('the checks', () => {
   it.each([
     ['src/raft/a.ts', "import { Store } from '../mvcc/store.ts';"],
     ['src/raft/a.ts', "import { readFile } from 'node:fs';"],
-    ['src/raft/a.ts', "import { parse } from 'yaml';"],
+    ['src/raft/a.ts', "import { Ajv } from 'ajv';"],
+    ['src/api/a.ts', "import { parse } from 'yaml';"],
+    ['src/cli/a.ts', "createRequire(import.meta.url)('yaml');"],
     ['src/raft/a.ts', 'const now = Date.now();'],
     ['src/apiserver/a.ts', "import { Member } from '../etcd/member/member.ts';"],
     ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],

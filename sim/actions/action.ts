@@ -1,4 +1,4 @@
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { Result } from '../../src/base/result.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';

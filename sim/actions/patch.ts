@@ -1,3 +1,5 @@
+import { resolveAmbiguities } from '../../src/api/yaml/ambiguous-scalars.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { equalJson, isMap, mapOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { validateObject } from '../../src/api/manifests/manifest-check.ts';
 import { isApiError } from '../../src/api/meta/status.ts';
@@ -59,6 +61,7 @@ export const patch: PortableAction = {
     }
     const subresource = fields['subresource'] as string | undefined;
     const prepared: Patch = { ref: ref.value, type, body: fields[type], subresource };
+    resolveAmbiguities(prepared.body, ref.value.resource.schema, (path) => fieldPathOf(prepared, path));
     const problem = recordResult(prepared, scope, locate([]));
     return problem === undefined ? ok(prepared) : err(problem);
   },
@@ -88,6 +91,13 @@ export const patch: PortableAction = {
     return [];
   },
 };
+
+/** Maps a path in the body of a patch to the path of the field that it sets. */
+function fieldPathOf({ type, body }: Patch, path: YamlPath): YamlPath {
+  if (type !== 'json') return path;
+  const pointer = (body as readonly { readonly path: string }[])[Number(path[0])]!.path;
+  return [...pointer.split('/').slice(1), ...path.slice(2)];
+}
 
 function patched({ ref, type, body }: Patch, object: JsonMap): Result<JsonMap, string> {
   if (type === 'merge') return ok(mapOf(applyMergePatch(object, body)));

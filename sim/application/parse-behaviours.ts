@@ -1,8 +1,8 @@
 import { Ajv } from 'ajv';
-import { LineCounter, parseDocument } from 'yaml';
 
+import { readDocument } from '../../src/api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { mapOf } from '../../src/api/formats/json.ts';
-import { lineOf, toPlain, yamlErrorMessage, type YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { objectSchema } from '../actions/action.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
@@ -21,18 +21,14 @@ export function parseBehaviours(
   file: string,
   catalog: ObjectCatalog,
 ): Result<readonly Behaviour[], readonly string[]> {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, logLevel: 'error' });
-  const [syntax] = document.errors;
-  if (syntax !== undefined)
-    return err([`${file}:${lines.linePos(syntax.pos[0]).line}: ${yamlErrorMessage(syntax)}`]);
-  const plain = toPlain(document);
-  if (!plain.ok) return err([`${file}:${lines.linePos(plain.error.offset).line}: ${plain.error.message}`]);
-  const hasKey = 'behaviours' in mapOf(plain.value);
-  const value = hasKey ? plain.value : { behaviours: plain.value };
+  const document = readDocument(text, 'core');
+  if (!document.ok) return err([`${file}:${document.error.line}: ${document.error.message}`]);
+  const { root, value: written } = document.value;
+  const hasKey = 'behaviours' in mapOf(written);
+  const value = hasKey ? written : { behaviours: written };
   const errors: string[] = [];
   const errorAt = (path: YamlPath, message: string, key?: string): void =>
-    void errors.push(`${file}:${lineOf(document, lines, hasKey ? path : path.slice(1), key)}: ${message}`);
+    void errors.push(`${file}:${lineOf(root, hasKey ? path : path.slice(1), key)}: ${message}`);
   const ajv = new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true });
   const validate = ajv.compile<{ readonly behaviours: readonly Behaviour[] }>(
     objectSchema({ behaviours: behavioursSchema }),

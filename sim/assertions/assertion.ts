@@ -1,6 +1,6 @@
 /** The conditions and assertions of a scenario file: their types, schemas and validation. */
 
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../actions/action.ts';
 import { PodsRunning, type PodsRunningOptions } from '../checkers/pods-running.ts';
 import { validateLabels, type ScenarioScope } from '../scenario/scenario-scope.ts';

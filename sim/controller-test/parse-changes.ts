@@ -1,14 +1,8 @@
 import { Ajv } from 'ajv';
-import { LineCounter, parseAllDocuments } from 'yaml';
 
+import { readDocuments } from '../../src/api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { isMap, mapOf } from '../../src/api/formats/json.ts';
-import {
-  lineOf,
-  manifestSyntax,
-  toPlain,
-  yamlErrorMessage,
-  type YamlPath,
-} from '../../src/api/manifests/yaml-positions.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { objectSchema } from '../actions/action.ts';
 import { operationSchema } from '../actions/test-controller.ts';
@@ -30,27 +24,18 @@ export function parseChanges(
   resolve: (path: string) => string,
   namespace: string | undefined,
 ): Result<readonly Change[], string> {
-  const lines = new LineCounter();
+  const documents = readDocuments(text, 'scenario');
+  if (!documents.ok) return err(`${file}:${documents.error.line}: ${documents.error.message}`);
   const validate = new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true }).compile(
     objectSchema({ change: operationSchema }),
   );
   const changes: Change[] = [];
-  for (const document of parseAllDocuments(text, {
-    ...manifestSyntax,
-    lineCounter: lines,
-    logLevel: 'error',
-  })) {
-    const [syntax] = document.errors;
-    if (syntax !== undefined)
-      return err(`${file}:${lines.linePos(syntax.pos[0]).line}: ${yamlErrorMessage(syntax)}`);
-    const plain = toPlain(document);
-    if (!plain.ok) return err(`${file}:${lines.linePos(plain.error.offset).line}: ${plain.error.message}`);
-    if (plain.value === null || plain.value === undefined) continue;
-    for (const [item, itemPath] of itemsOf(plain.value, [])) {
+  for (const { root, value } of documents.value) {
+    for (const [item, itemPath] of itemsOf(value, [])) {
       const change: Operation[] = [];
       for (const [written, path] of itemsOf(item, itemPath)) {
         const isManifest = isMap(written) && 'kind' in written;
-        const locate = (field: YamlPath): string => `${file}:${lineOf(document, lines, [...path, ...field])}`;
+        const locate = (field: YamlPath): string => `${file}:${lineOf(root, [...path, ...field])}`;
         const operation = isManifest ? { apply: written } : mapOf(written);
         if (!validate({ change: isMap(written) ? operation : written }))
           return err(`${locate([])}: ${schemaErrors(validate.errors ?? [])[0]!.message}`);
@@ -93,7 +78,9 @@ function withDefaults(
   const scope = namespace === undefined ? {} : { namespace };
   if (verb === 'apply' && typeof value['file'] === 'string')
     return { apply: { ...scope, ...value, file: resolve(value['file']) } };
-  if (verb === 'apply') return { apply: { ...value, metadata: { ...scope, ...mapOf(value['metadata']) } } };
+  // A copy would lose the parser's record of ambiguous scalars.
+  if (verb === 'apply')
+    return { apply: Object.assign(value, { metadata: { ...scope, ...mapOf(value['metadata']) } }) };
   for (const [word, name] of Object.entries(value)) {
     const resource = word === 'namespace' ? undefined : catalog.kinds.named(word);
     if (resource?.namespaced !== true) continue;

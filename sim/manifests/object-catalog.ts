@@ -1,6 +1,7 @@
+import { resolveAmbiguities } from '../../src/api/yaml/ambiguous-scalars.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { validateObject } from '../../src/api/manifests/manifest-check.ts';
 import { manifestsIn, type LocatedObject, type ManifestError } from '../../src/api/manifests/manifest.ts';
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
 import { ingresses } from '../../src/api/kinds/ingresses.ts';
 import { namespaces } from '../../src/api/kinds/namespaces.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
@@ -190,6 +191,10 @@ export class ObjectCatalog {
       }
       const resource = this.#kinds.resourceOf(raw);
       if (!resource.ok) return reject(resource.error);
+      for (const path of resolveAmbiguities(raw, resource.value.schema))
+        notice(
+          `has unquoted text in ${path.join('.')} that kubectl would not read as a string; put it in quotes`,
+        );
       const normalized = normalize(raw, resource.value, namespace);
       if (resource.value === ingresses && !('spec' in normalized)) {
         notice('is skipped, because it has no spec. A real cluster would reject it');

@@ -7,8 +7,7 @@ import { join, resolve } from 'node:path';
 import { clearTimeout, setTimeout } from 'node:timers';
 import { stripVTControlCharacters } from 'node:util';
 
-import { stringify } from 'yaml';
-
+import { formatYaml } from '../../src/api/yaml/format.ts';
 import { quoteWord } from '../../src/host/policies/policy-text.ts';
 import { invocation } from '../../src/host/program.ts';
 import type { Extension } from '../extensions/extension.ts';
@@ -74,7 +73,7 @@ export class LibraryScenario {
       this.#raw = () => loadRawScenario(source, 1);
     } else {
       const raw = this.#withoutObjects(scenario);
-      const text = stringify(raw, { aliasDuplicateObjects: false });
+      const text = formatYaml(raw);
       const directory = this.#baseDirectory;
       this.#job = { source: { type: 'text', text, file: 'scenario', directory }, ...settings };
       this.#parsed = readScenario(text, 'scenario', directory, (path) => {
@@ -152,7 +151,7 @@ export class LibraryScenario {
     const { source } = this.#job;
     if (source.type === 'file') return source.file;
     if (this.#objects.size > 0) return undefined;
-    const text = stringify(rebaseManifests(this.#raw(), this.#directory, resolve(failureDirectory)));
+    const text = formatYaml(rebaseManifests(this.#raw(), this.#directory, resolve(failureDirectory)));
     const hash = createHash('sha256').update(text).digest('hex').slice(0, 8);
     const path = join(failureDirectory, `${this.#parsed.name}-${hash}.yaml`);
     try {

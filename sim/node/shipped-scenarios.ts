@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { parse as parseYaml } from 'yaml';
-
+import { parseYaml } from '../../src/api/yaml/document.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 
@@ -19,7 +18,7 @@ interface ShippedScenario {
 export function shippedScenarios(): ShippedScenario[] {
   return shippedNames().map((name) => {
     const path = join(directory, `${name}.yaml`);
-    const { about = '', modes = ['sim'] } = parseYaml(readFileSync(path, 'utf8')) as RawScenario;
+    const { about = '', modes = ['sim'] } = parseYaml(readFileSync(path, 'utf8'), 'scenario') as RawScenario;
     return { name, about, modes, path };
   });
 }

@@ -1,12 +1,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
-import { parse as parseYaml } from 'yaml';
-
 import { applicationScenario } from '../application/application-scenario.ts';
 import type { Application } from '../application/application.ts';
 import type { LoadExtension } from '../extensions/extensions.ts';
-import { formatErrors, parseScenario } from '../scenario/parse-scenario.ts';
+import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { scenarioText } from '../swarm/generate-scenario.ts';
@@ -84,7 +82,7 @@ export function sourceText(source: ScenarioSource): string {
 }
 
 /** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
-export function loadScenario(source: ScenarioSource, seed: number): Scenario {
+export function loadScenario(source: ScenarioSource, seed: number): ParsedScenario {
   const scenario = loadWithOwnPolicy(source, seed);
   if (source.policy === undefined) return scenario;
   if (scenario.cluster.agents === undefined) {
@@ -101,7 +99,7 @@ export function loadScenario(source: ScenarioSource, seed: number): Scenario {
   };
 }
 
-function loadWithOwnPolicy(source: ScenarioSource, seed: number): Scenario {
+function loadWithOwnPolicy(source: ScenarioSource, seed: number): ParsedScenario {
   if (source.type !== 'file')
     return readScenario(scenarioText(generate(source, seed)), `${source.type}-${seed}.yaml`, process.cwd());
   const { path, isShipped } = locateScenario(source.file);
@@ -116,11 +114,7 @@ function generate(source: Exclude<ScenarioSource, { type: 'file' }>, seed: numbe
 
 /** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
 export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
-  if (source.type === 'file') loadScenario(source, seed);
-  const raw =
-    source.type === 'file'
-      ? (parseYaml(readText(locateScenario(source.file).path)) as RawScenario)
-      : generate(source, seed);
+  const raw = source.type === 'file' ? loadScenario(source, seed).raw : generate(source, seed);
   if (source.policy === undefined) return raw;
   return {
     ...raw,
@@ -155,7 +149,7 @@ export function readScenario(
   file: string,
   directory: string,
   loadExtension: LoadExtension = (path) => readExtension(path, directory),
-): Scenario {
+): ParsedScenario {
   const parsed = parseScenario(
     text,
     file,

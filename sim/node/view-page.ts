@@ -2,8 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 
-import { stringify } from 'yaml';
-
+import { formatYaml } from '../../src/api/yaml/format.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import type { PageData, Recording } from '../recording/recording.ts';
@@ -47,9 +46,7 @@ export function renderViewPage(source: ScenarioSource, recording: Recording): st
   const extensions = Object.fromEntries(
     (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
   );
-  const steps = (raw.timeline ?? []).map((step) =>
-    stringify(step, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim(),
-  );
+  const steps = (raw.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
   return htmlOf({
     recording,
     files,

@@ -1,4 +1,4 @@
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import { validateLabels, type ScenarioScope } from './scenario-scope.ts';
 

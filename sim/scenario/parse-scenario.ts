@@ -2,15 +2,8 @@
  * sim/scenario parses and validates scenario files, and runs them in simulation (simulation.ts).
  */
 
-import { LineCounter, parseDocument } from 'yaml';
-
-import {
-  lineOf,
-  manifestSyntax,
-  toPlain,
-  yamlErrorMessage,
-  type YamlPath,
-} from '../../src/api/manifests/yaml-positions.ts';
+import { readDocument } from '../../src/api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { must } from '../../src/base/assert.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
 import { UserError } from '../../src/base/user-error.ts';
@@ -38,6 +31,11 @@ import { readTimeline, type Report } from './read-timeline.ts';
 import { timingOf, type Timing } from '../../src/cluster/timing.ts';
 import { differences } from '../cluster/differences.ts';
 
+export interface ParsedScenario extends Scenario {
+  /** The content of the file, for printing and shrinking. */
+  readonly raw: RawScenario;
+}
+
 /** A validation error. `line` is its sort key, and `text` includes the file and line. */
 interface ValidationError {
   readonly line: number;
@@ -58,40 +56,30 @@ export function parseScenario(
   loadPolicy?: LoadScenarioPolicy,
   prepareGuest?: PrepareGuest,
   loadExtension?: LoadExtension,
-): Result<Scenario, readonly string[]> {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
+): Result<ParsedScenario, readonly string[]> {
+  const document = readDocument(text, 'scenario');
+  if (!document.ok) return err([`${file}:${document.error.line}: ${document.error.message}`]);
+  const { root, value } = document.value;
   const errors: ValidationError[] = [];
   const errorAt = (line: number, message: string): void => {
     errors.push({ line, text: `${file}:${line}: ${message}` });
   };
   const failure = (): Result<never, readonly string[]> =>
     err([...new Set(errors.toSorted((a, b) => a.line - b.line).map((one) => one.text))]);
-  // Report only the first syntax error, because it usually causes the later ones.
-  const [syntax] = document.errors;
-  if (syntax !== undefined) {
-    errorAt(lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
-    return failure();
-  }
-  const plain = toPlain(document);
-  if (!plain.ok) {
-    errorAt(lines.linePos(plain.error.offset).line, plain.error.message);
-    return failure();
-  }
   // Extensions add to the schema, so they are loaded first.
-  const extensions = readExtensions(plain.value, loadExtension, (i, message) =>
-    errorAt(lineOf(document, lines, ['extensions', i]), `extensions[${i}]: ${message}`),
+  const extensions = readExtensions(value, loadExtension, (i, message) =>
+    errorAt(lineOf(root, ['extensions', i]), `extensions[${i}]: ${message}`),
   );
   if (errors.length > 0) return failure();
   const validate = validatorOf(extensions);
-  if (!validate(plain.value)) {
+  if (!validate(value)) {
     for (const { path, key, message } of schemaErrors(validate.errors ?? [])) {
-      errorAt(lineOf(document, lines, path, key), message);
+      errorAt(lineOf(root, path, key), message);
     }
     return failure();
   }
-  const raw = plain.value as RawScenario;
-  const lineAt = (path: YamlPath, key?: string): number => lineOf(document, lines, path, key);
+  const raw = value as RawScenario;
+  const lineAt = (path: YamlPath, key?: string): number => lineOf(root, path, key);
   const report = (path: YamlPath, message: string): void => {
     const last = path.at(-1);
     const line = typeof last === 'string' ? lineAt(path.slice(0, -1), last) : lineAt(path);
@@ -154,6 +142,7 @@ export function parseScenario(
     name: raw.name,
     about: raw.about,
     file,
+    raw,
     modes: raw.modes ?? ['sim'],
     cluster,
     manifests: manifests.value,

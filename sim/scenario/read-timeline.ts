@@ -1,4 +1,4 @@
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { ok } from '../../src/base/result.ts';
 import { durationMillis, type Action } from '../actions/action.ts';
 import { readCondition, type RawCondition } from '../assertions/assertion.ts';

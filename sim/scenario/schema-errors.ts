@@ -1,6 +1,6 @@
 import type { ErrorObject } from 'ajv';
 
-import type { YamlPath } from '../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { nearest, suggestion } from '../../src/base/nearest.ts';
 import type { Schema } from '../actions/action.ts';
 

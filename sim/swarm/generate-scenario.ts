@@ -1,5 +1,4 @@
-import { Document, visit } from 'yaml';
-
+import { formatYaml } from '../../src/api/yaml/format.ts';
 import { storeCheckers } from '../checkers/registry.ts';
 import type { Workloads } from '../workloads/registry.ts';
 import { RandomStreams, type RandomStream } from '../core/random-streams.ts';
@@ -85,20 +84,7 @@ function generateMembershipSettings(
 
 /** Formats a scenario as YAML, with one line per timeline step and per short collection. */
 export function scenarioText(scenario: RawScenario): string {
-  const document = new Document(scenario, { aliasDuplicateObjects: false });
-  visit(document.contents, {
-    Collection(_key, node, path) {
-      // Use block style for the top level and for long collections directly below it, and flow style
-      // elsewhere.
-      const depth = path.filter((one) => 'items' in one).length;
-      if (depth >= 2 || (depth === 1 && 'items' in node && !isLong(node.items.length))) node.flow = true;
-    },
-  });
-  return document.toString({ flowCollectionPadding: false, lineWidth: 0 });
-}
-
-function isLong(items: number): boolean {
-  return items > 8;
+  return formatYaml(scenario, { isInline: (depth, size) => depth >= 2 || (depth === 1 && size <= 8) });
 }
 
 /** Generates the workloads: always `kv`, those of the focus, and a random subset of the others. */

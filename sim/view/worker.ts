@@ -1,5 +1,5 @@
-import { parseDocument } from 'yaml';
-
+import { parseYaml } from '../../src/api/yaml/document.ts';
+import { formatYaml } from '../../src/api/yaml/format.ts';
 import { linkExtension } from '../extensions/extensions.ts';
 import type { ReadFile } from '../manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
@@ -37,9 +37,8 @@ const scope = globalThis as unknown as {
 /** Removes steps from a scenario by their index in the timeline. */
 function withoutSteps(text: string, without: readonly number[]): string {
   if (without.length === 0) return text;
-  const document = parseDocument(text);
-  for (const step of [...without].toSorted((a, b) => b - a)) document.deleteIn(['timeline', step]);
-  return document.toString({ lineWidth: 0 });
+  const raw = parseYaml(text, 'scenario') as { readonly timeline?: readonly unknown[] };
+  return formatYaml({ ...raw, timeline: raw.timeline?.filter((_, step) => !without.includes(step)) });
 }
 
 async function run({

@@ -354,7 +354,7 @@ const manifests: Row[] = [
   [
     '{file: hello.yaml}',
     '{file: syntax.yaml}',
-    'syntax.yaml:3: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
+    'syntax.yaml:2: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
   ],
   [
     '{file: hello.yaml}',
@@ -592,7 +592,7 @@ const syntax: Row[] = [
   [
     'name: test',
     'name: "test',
-    's.yaml:14: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
+    's.yaml:1: not valid YAML (unclosed "); fix the syntax there: close the quote or bracket that is open',
   ],
 ];
 

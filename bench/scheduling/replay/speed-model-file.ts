@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-import { LineCounter, parseDocument, isNode } from 'yaml';
-
+import { readDocument } from '../../../src/api/yaml/document.ts';
+import { lineOf } from '../../../src/api/yaml/node.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
@@ -44,17 +44,14 @@ export function readSpeedModel(path: string): SpeedModel {
   } catch (error) {
     throw invalid(path, (error as Error).message);
   }
-  const lineCounter = new LineCounter();
-  const document = parseDocument(source, { lineCounter, prettyErrors: false });
-  const at = (offset: number): string => `${path}:${lineCounter.linePos(offset).line}`;
-  const [syntaxError] = document.errors;
-  if (syntaxError !== undefined) throw invalid(at(syntaxError.pos[0]), syntaxError.message);
+  const document = readDocument(source, 'core');
+  if (!document.ok) throw invalid(`${path}:${document.error.line}`, document.error.message);
+  const { root, value } = document.value;
   try {
-    return speedModel(document.toJS(), '');
+    return speedModel(value, '');
   } catch (error) {
     if (!(error instanceof ConfigurationError)) throw invalid(path, (error as Error).message);
-    const node = document.getIn(error.field.match(/[^.[\]]+/g) ?? [], true);
-    const where = isNode(node) && node.range ? at(node.range[0]) : path;
+    const where = `${path}:${lineOf(root, error.field.match(/[^.[\]]+/g) ?? [])}`;
     throw invalid(where, `${error.field || 'the file'}: ${error.message}`);
   }
 }

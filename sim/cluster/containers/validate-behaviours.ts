@@ -1,5 +1,5 @@
 import { mapOf } from '../../../src/api/formats/json.ts';
-import type { YamlPath } from '../../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Container } from '../../../src/api/types/pod.ts';

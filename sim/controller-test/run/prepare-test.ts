@@ -1,7 +1,7 @@
 /** Validates the objects and changes of a test, and performs them as the cluster's administrator. */
 
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
-import type { YamlPath } from '../../../src/api/manifests/yaml-positions.ts';
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 import type { OperatorContext, PortableAction } from '../../actions/action.ts';

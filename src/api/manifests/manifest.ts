@@ -1,18 +1,11 @@
-import { LineCounter, parseAllDocuments, type Document } from 'yaml';
-
+import { resolveAmbiguities } from '../yaml/ambiguous-scalars.ts';
+import { readDocuments } from '../yaml/document.ts';
+import { lineOf, type YamlPath } from '../yaml/node.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { roundingProblem } from '../formats/rounded-integers.ts';
+import { isKnownType, structNamed } from '../schema/library.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
-import { indentContinuations } from './yaml-continuations.ts';
-import {
-  lineOf,
-  manifestSyntax,
-  roundedIn,
-  toPlain,
-  yamlErrorMessage,
-  type YamlPath,
-} from './yaml-positions.ts';
 
 /** The maximum number of documents in a manifest file. Guards against YAML that expands. */
 const documentsMax = 10_000;
@@ -55,26 +48,21 @@ export function parseLocatedManifests(
   file: string,
   onDuplicateKey?: (location: string) => void,
 ): Result<LocatedObject[], string> {
-  const { documents, lines } = parseDocuments(text);
+  const read = readDocuments(text, 'kubernetes', {
+    onDuplicate: onDuplicateKey && ((_, line) => onDuplicateKey(`${file}:${line}`)),
+  });
+  if (!read.ok) return err(`${file}:${read.error.line}: ${read.error.message}`);
+  const documents = read.value;
   if (documents.length > documentsMax) {
     return err(`${file}: holds more than ${documentsMax} documents; split it into several files`);
   }
   const objects: LocatedObject[] = [];
-  for (const document of documents) {
-    for (const problem of document.errors) {
-      const location = `${file}:${lines.linePos(problem.pos[0]).line}`;
-      if (problem.code === 'DUPLICATE_KEY' && onDuplicateKey !== undefined) onDuplicateKey(location);
-      else return err(`${location}: ${yamlErrorMessage(problem)}`);
-    }
-    const locate = (path: YamlPath): string => `${file}:${lineOf(document, lines, path)}`;
-    const value = toPlain(document);
-    if (!value.ok) return err(`${file}:${lines.linePos(value.error.offset).line}: ${value.error.message}`);
-    if (value.value === null || value.value === undefined) continue;
-    const found = manifestsIn(value.value, locate([]));
+  for (const { root, value, rounded } of documents) {
+    const locate = (path: YamlPath): string => `${file}:${lineOf(root, path)}`;
+    const found = manifestsIn(value, locate([]));
     if (!found.ok) return found;
     // In a List it is not known which item has the integers, so one CustomResourceDefinition exempts all
     // items.
-    const rounded = roundedIn(document);
     const losses = found.value.map(({ object }) => roundingProblem(rounded, object.kind));
     if (losses.length > 0 && !losses.includes(undefined)) return err(`${locate([])}: ${losses[0]}`);
     for (const { object, path } of found.value) {
@@ -82,22 +70,6 @@ export function parseLocatedManifests(
     }
   }
   return ok(objects);
-}
-
-function parseDocuments(text: string): {
-  readonly documents: readonly Document.Parsed[];
-  readonly lines: LineCounter;
-} {
-  const parse = (source: string): ReturnType<typeof parseDocuments> => {
-    const lines = new LineCounter();
-    const documents = parseAllDocuments(source, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
-    return { documents, lines };
-  };
-  const strict = parse(text);
-  const isValid = strict.documents.every(({ errors }) =>
-    errors.every(({ code }) => code === 'DUPLICATE_KEY'),
-  );
-  return isValid ? strict : parse(indentContinuations(text));
 }
 
 /** An object and its path within its document. */
@@ -133,6 +105,8 @@ export function manifestsIn(
     }
     return ok(manifests);
   }
+  const type = `${String(value['apiVersion'])}.${kind}`;
+  resolveAmbiguities(value, isKnownType(type) ? structNamed(type) : undefined);
   const metadata = value['metadata'];
   const name = isMap(metadata) ? metadata['name'] : undefined;
   if (typeof name === 'number' || typeof name === 'boolean') {

@@ -19,7 +19,7 @@ import {
 import { typeNameOf } from './schema.ts';
 import type { TypeReference } from './schema.ts';
 import { duplicateFieldError, strictErrorsInOrder, unknownFieldError } from './strict-errors.ts';
-import { readYaml } from './yaml-reader.ts';
+import { readYaml } from '../yaml/request-body.ts';
 
 /**
  * The `fieldValidation` parameter, which controls how unknown and duplicate fields are reported. They are

@@ -3,10 +3,9 @@
  * key anywhere in the file, so messages quote only text that cannot be a key.
  */
 
-import { LineCounter, parseAllDocuments } from 'yaml';
-
+import { readDocuments } from '../../api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../api/yaml/node.ts';
 import { isMap } from '../../api/formats/json.ts';
-import { lineOf, manifestSyntax, toPlain, type YamlPath } from '../../api/manifests/yaml-positions.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { nearest } from '../../base/nearest.ts';
 import { err, ok, type Result } from '../../base/result.ts';
@@ -48,23 +47,24 @@ class InvalidField extends Error {
 export function parseEncryptionConfiguration(
   text: string,
 ): Result<EncryptionConfiguration, ConfigurationError> {
-  const lines = new LineCounter();
-  const at = (offset: number, message: string) => err({ line: lines.linePos(offset).line || 1, message });
-  const documents = parseAllDocuments(text, { ...manifestSyntax, lineCounter: lines, logLevel: 'error' });
-  const [syntax] = documents.flatMap(({ errors }) => errors);
-  // The parser's own message may quote the line.
-  if (syntax !== undefined)
-    return at(syntax.pos[0], `invalid YAML (${syntax.code.toLowerCase().replaceAll('_', ' ')})`);
-  const [document, another] = documents.filter(({ contents }) => (contents?.toJSON() ?? null) !== null);
-  if (document === undefined) return at(0, 'the file is empty: expected an EncryptionConfiguration');
-  if (another !== undefined) return at(another.range[0], 'expected one YAML document, found more');
-  const plain = toPlain(document);
-  if (!plain.ok) return at(plain.error.offset, 'invalid YAML (unresolved alias or merge key)');
+  const documents = readDocuments(text, 'core');
+  if (!documents.ok) {
+    // The parser's own message may quote the line.
+    const { line, code } = documents.error;
+    const isReference = code === 'BAD_ALIAS' || code === 'BAD_MERGE';
+    const problem = isReference ? 'unresolved alias or merge key' : code.toLowerCase().replaceAll('_', ' ');
+    return err({ line, message: `invalid YAML (${problem})` });
+  }
+  const [document, another] = documents.value;
+  if (document === undefined)
+    return err({ line: 1, message: 'the file is empty: expected an EncryptionConfiguration' });
+  if (another !== undefined)
+    return err({ line: another.line, message: 'expected one YAML document, found more' });
   try {
-    return ok(readConfiguration(plain.value));
+    return ok(readConfiguration(document.value));
   } catch (error) {
     if (!(error instanceof InvalidField)) throw error;
-    return err({ line: lineOf(document, lines, error.path, error.key), message: error.message });
+    return err({ line: lineOf(document.root, error.path, error.key), message: error.message });
   }
 }
 

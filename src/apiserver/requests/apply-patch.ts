@@ -11,7 +11,7 @@ import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
 import type { Decoded } from '../../api/schema/decode.ts';
-import { readYaml } from '../../api/schema/yaml-reader.ts';
+import { readYaml } from '../../api/yaml/request-body.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';

@@ -1,5 +1,5 @@
-import { parse, YAMLParseError } from 'yaml';
-
+import { YamlError } from '../../api/yaml/node.ts';
+import { parseYaml } from '../../api/yaml/document.ts';
 import { isMap, type JsonMap } from '../../api/formats/json.ts';
 import type { ExplicitFlags } from './flag-set.ts';
 import type { FlagName } from './proxy-flag-table.ts';
@@ -32,10 +32,10 @@ export function readProxyConfiguration(path: string): {
 } {
   let value: unknown;
   try {
-    value = parse(readTextFile('config', path));
+    value = parseYaml(readTextFile('config', path));
   } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error;
-    throw usageError(`invalid --config: ${path} is not valid YAML: ${error.message.split('\n')[0]}`);
+    if (!(error instanceof YamlError)) throw error;
+    throw usageError(`invalid --config: ${path} is not valid YAML: ${error.message}`);
   }
   if (!isMap(value) || value['kind'] !== kind || value['apiVersion'] !== apiVersion)
     throw usageError(`invalid --config: ${path} is not a ${kind} of ${apiVersion}`);

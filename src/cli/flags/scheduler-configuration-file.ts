@@ -1,7 +1,7 @@
 import { dirname, resolve } from 'node:path';
 
-import { parse, YAMLParseError } from 'yaml';
-
+import { YamlError } from '../../api/yaml/node.ts';
+import { parseYaml } from '../../api/yaml/document.ts';
 import {
   parseSchedulerConfiguration,
   type ExtenderConfiguration,
@@ -47,10 +47,10 @@ export async function readConfigurationOrPolicy(
     );
   let value: unknown;
   try {
-    value = parse(readTextFile('config', config));
+    value = parseYaml(readTextFile('config', config));
   } catch (error) {
-    if (!(error instanceof YAMLParseError)) throw error;
-    throw usageError(`invalid --config: ${config} is not valid YAML: ${error.message.split('\n')[0]}`);
+    if (!(error instanceof YamlError)) throw error;
+    throw usageError(`invalid --config: ${config} is not valid YAML: ${error.message}`);
   }
   const configuration = parseConfiguration(config, value);
   const extenders = configuration.extenders.map((each) => withTlsFiles(each, dirname(resolve(config))));

@@ -1,5 +1,4 @@
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../api/yaml/document.ts';
 import { listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
@@ -149,7 +148,7 @@ async function fetchClusterInfo(
 }
 
 function extractCa(info: JsonMap, server: Address): string {
-  const config: unknown = parse(textOf(info['kubeconfig']));
+  const config = parseYaml(textOf(info['kubeconfig']));
   const [cluster] = listOf(mapOf(config)['clusters']);
   const encoded = textOf(mapOf(mapOf(cluster)['cluster'])['certificate-authority-data']);
   const ca = decodeUtf8(decodeBase64(encoded) ?? emptyBytes);

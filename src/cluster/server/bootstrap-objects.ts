@@ -1,5 +1,4 @@
-import { stringify } from 'yaml';
-
+import { formatYaml } from '../../api/yaml/format.ts';
 import { localPathProvisioner } from '../../api/storage/binding.ts';
 import type { BootstrapObject } from '../../apiserver/bootstrap/bootstrap-objects.ts';
 import { joinPath } from '../join/join-service.ts';
@@ -143,7 +142,7 @@ function clusterInfo(
     server: httpsUrl(apiListen),
     'certificate-authority-data': encodeBase64(encodeUtf8(ca)),
   };
-  const kubeconfig = stringify({ apiVersion: 'v1', kind: 'Config', clusters: [{ name: '', cluster }] });
+  const kubeconfig = formatYaml({ apiVersion: 'v1', kind: 'Config', clusters: [{ name: '', cluster }] });
   return [
     {
       place: { group: '', version: 'v1', resource: 'configmaps' },

@@ -3,8 +3,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isSeq, parseDocument, visit, type Document, type YAMLSeq } from 'yaml';
-
+import { replaceAnchoredLists } from '../../api/yaml/edit.ts';
 import { UserError } from '../../base/user-error.ts';
 import { formatAddress, httpsUrl } from '../../cluster/address.ts';
 import type { Address } from '../../platform/network.ts';
@@ -70,27 +69,16 @@ export async function exportMonitoring(serverDirectory: string, target: string):
 
 /** Returns the configuration at `path`, or else the shipped one, with the addresses of `servers`. */
 function renderConfiguration(path: string, servers: readonly Address[]): string {
-  const document = parseDocument(readTextIfExists(path) ?? readShipped('prometheus.yml'));
-  const [problem] = document.errors;
-  if (problem !== undefined) throw new UserError(`failed to update ${path}: ${problem.message}`);
-  const [targets, discovery] = [findAnchored(document, 'servers'), findAnchored(document, 'nodes')];
-  if (targets === undefined || discovery === undefined) {
+  const tls = { ca_file: 'ca.crt', cert_file: 'client.crt', key_file: 'client.key' };
+  const edited = replaceAnchoredLists(readTextIfExists(path) ?? readShipped('prometheus.yml'), {
+    servers: [{ targets: servers.map(formatAddress) }],
+    nodes: servers.map((server) => ({ role: 'node', api_server: httpsUrl(server), tls_config: tls })),
+  });
+  if (!edited.ok) throw new UserError(`failed to update ${path}: ${edited.error}`);
+  if (edited.value === undefined) {
     throw new UserError(
       `${path} was not written by this command, because it lacks the anchors &servers and &nodes: choose another directory`,
     );
   }
-  targets.items = [document.createNode({ targets: servers.map(formatAddress) })];
-  const tls = { ca_file: 'ca.crt', cert_file: 'client.crt', key_file: 'client.key' };
-  discovery.items = servers.map((server) =>
-    document.createNode({ role: 'node', api_server: httpsUrl(server), tls_config: tls }),
-  );
-  return document.toString({ flowCollectionPadding: false });
-}
-
-function findAnchored(document: Document, anchor: string): YAMLSeq | undefined {
-  let found: YAMLSeq | undefined;
-  visit(document, (_, node) => {
-    if (isSeq(node) && node.anchor === anchor) found = node;
-  });
-  return found;
+  return edited.value;
 }

@@ -6,18 +6,8 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import {
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseAllDocuments,
-  visit,
-  type Document,
-  type ErrorCode,
-} from 'yaml';
-
+import { isNullNode, YamlError, type YamlNode, type YamlTree } from '../../api/yaml/node.ts';
+import { parseStandardSyntax } from '../../api/yaml/standard-parser.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
 
@@ -114,7 +104,8 @@ const checkLayout =
 const quoteValue = 'put a value with special characters in single quotes';
 
 /** Replaces the messages of the YAML library, some of which quote the text. */
-const syntaxErrors: Partial<Record<ErrorCode, string>> = {
+const syntaxErrors: Readonly<Record<string, string>> = {
+  BAD_ALIAS: `unknown alias: ${quoteValue}`,
   TAB_AS_INDENT: 'indent with spaces, not tabs',
   BAD_INDENT: 'check the indentation, and that each [ and { is closed',
   BAD_DQ_ESCAPE: 'invalid escape sequence: put a value with backslashes in single quotes',
@@ -131,68 +122,46 @@ const pastedText = [
   [/^```/, 'found a Markdown code fence: remove the line'],
 ] as const;
 
-/** Mappings and lists nest no deeper in any setting. The limit also stops aliases that refer to themselves. */
+/** Mappings and lists nest no deeper in any setting. */
 const depthMax = 3;
 
 /** Parses the text of the file at `path`. @throws UserError (exit code 2) with the file and the line */
 export function parseConfigurationFile(path: string, text: string): ConfigurationFile {
-  const lineCounter = new LineCounter();
-  const at = (offset = 0): string => `${path}:${Math.max(1, lineCounter.linePos(offset).line)}`;
   for (const [pattern, remedy] of pastedText) {
     const line = text.split('\n').findIndex((each) => pattern.test(each));
     if (line >= 0) throw usageError(`${path}:${line + 1}: ${remedy}`);
   }
-  const documents = parseAllDocuments(text, { lineCounter, prettyErrors: false, uniqueKeys: false });
-  for (const document of documents) {
-    const { errors, warnings } = document;
-    const problem = errors[0] ?? warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED');
-    if (problem === undefined) continue;
-    const offset = Math.min(
-      unclosedQuoteOf(document, problem.pos[0]) ?? problem.pos[0],
-      text.trimEnd().length,
-    );
-    throw usageError(`${at(offset)}: invalid YAML: ${syntaxErrors[problem.code] ?? checkLayout}`);
+  const locate = ({ line }: { readonly line: number }): string => `${path}:${line}`;
+  let documents: readonly YamlTree[];
+  try {
+    documents = parseStandardSyntax(text, true);
+  } catch (error) {
+    if (!(error instanceof YamlError)) throw error;
+    if (error.code === 'TOO_DEEP') throw usageError(`${locate(error)}: the value is nested too deeply`);
+    throw usageError(`${locate(error)}: invalid YAML: ${syntaxErrors[error.code] ?? checkLayout}`);
   }
-  const [document, second] = documents.filter(({ contents }) => !isEmpty(contents));
+  const [document, second] = documents.filter(({ root }) => !isNullNode(root));
   if (document === undefined) return { path, entries: [] };
   if (second !== undefined)
-    throw usageError(`${at(second.range[0])}: expected one YAML document: remove the "---" line`);
+    throw usageError(`${locate(second)}: expected one YAML document: remove the "---" line`);
 
-  const locate = (node: unknown): string => at((node as { range?: number[] } | null)?.range?.[0]);
-  const valueOf = (given: unknown, location: string, depth: number): LocatedValue => {
-    const node = isAlias(given) ? given.resolve(document) : given;
-    if (node === undefined) throw usageError(`${location}: invalid YAML: unknown alias: ${quoteValue}`);
-    if (isEmpty(node)) return { shape: 'empty', location };
-    if (isScalar(node)) return { shape: 'scalar', text: String(node.source).trim(), location };
-    if (depth < depthMax && isSeq(node))
+  const valueOf = (node: YamlNode, location: string, depth: number): LocatedValue => {
+    if (isNullNode(node)) return { shape: 'empty', location };
+    if (node.shape === 'scalar') return { shape: 'scalar', text: node.text.trim(), location };
+    if (depth === depthMax) throw usageError(`${location}: the value is nested too deeply`);
+    if (node.shape === 'list')
       return {
         shape: 'list',
         items: node.items.map((item) => valueOf(item, locate(item), depth + 1)),
         location,
       };
-    if (depth === depthMax || !isMap(node)) throw usageError(`${location}: the value is nested too deeply`);
-    const entries = node.items.map(({ key, value }) => {
-      if (!isScalar(key)) throw usageError(`${locate(key)}: invalid YAML: ${quoteValue}`);
-      return { key: String(key.source), value: valueOf(value, locate(key), depth + 1) };
+    const entries = node.entries.map(({ key, value }) => {
+      if (key.shape !== 'scalar') throw usageError(`${locate(key)}: invalid YAML: ${quoteValue}`);
+      return { key: key.text, value: valueOf(value, locate(key), depth + 1) };
     });
     return { shape: 'mapping', entries, location };
   };
-  const root = valueOf(document.contents, locate(document.contents), 0);
+  const root = valueOf(document.root, locate(document.root), 0);
   if (root.shape === 'mapping') return { path, entries: root.entries };
   throw usageError(`${root.location}: expected settings: ${checkLayout}`);
-}
-
-/** Returns the start of the quoted scalar that ends at `offset`, where the library reports a missing quote. */
-function unclosedQuoteOf(document: Document, offset: number): number | undefined {
-  let start: number | undefined;
-  visit(document, {
-    Scalar(_, { type, range }) {
-      if (type?.startsWith('QUOTE') === true && range?.[1] === offset) start = range[0];
-    },
-  });
-  return start;
-}
-
-function isEmpty(node: unknown): boolean {
-  return node === null || (isScalar(node) && node.value === null);
 }

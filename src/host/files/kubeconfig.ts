@@ -1,5 +1,4 @@
-import { stringify } from 'yaml';
-
+import { formatYaml } from '../../api/yaml/format.ts';
 import type { Address } from '../../platform/network.ts';
 import type { TlsMaterial } from '../../platform/os/net/tls.ts';
 import { httpsUrl } from '../../cluster/address.ts';
@@ -33,7 +32,7 @@ export function kubeconfig(
     name: defaultName,
     cluster: { ...clusterAt(front), extensions: [{ name: 'drydock.dev/servers', extension }] },
   };
-  return stringify({
+  return formatYaml({
     apiVersion: 'v1',
     kind: 'Config',
     'current-context': defaultName,

@@ -5,8 +5,7 @@ import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { isatty } from 'node:tty';
 
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../api/yaml/document.ts';
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import { UserError } from '../../base/user-error.ts';
 import { messageOf, systemCode } from '../../platform/os/system-errors.ts';
@@ -127,7 +126,7 @@ function parseOutput(
     throw fail(typeof exit === 'number' ? `exited with code ${exit}` : `was stopped by ${exit}`);
   let parsed: unknown;
   try {
-    parsed = parse(output);
+    parsed = parseYaml(output);
   } catch {
     // The parser's message would quote the output, which may contain a token.
     throw fail('printed invalid JSON');

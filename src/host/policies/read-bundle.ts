@@ -6,8 +6,8 @@ import { dirname, isAbsolute, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import type * as sucrase from 'sucrase';
-import { parse as parseYaml } from 'yaml';
 
+import { parseYaml } from '../../api/yaml/document.ts';
 import type {
   BundlePart,
   CompiledModule,
@@ -57,7 +57,7 @@ function readPart(part: TextPart, directory: string): BundlePart {
       type: 'configuration',
       ...common,
       path,
-      value: parseYaml(text, { logLevel: 'error' }) as unknown,
+      value: parseYaml(text),
     };
   } catch (error) {
     throw new Error(`invalid YAML: ${(error as Error).message.split(/:?\n/)[0]}`, { cause: error });

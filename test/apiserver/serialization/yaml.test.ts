@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { readYaml } from '../../../src/api/schema/yaml-reader.ts';
+import { readYaml } from '../../../src/api/yaml/request-body.ts';
 import { yaml } from '../../../src/apiserver/serialization/yaml.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 
@@ -14,13 +14,24 @@ it('writes a shared value twice, without an alias', () => {
 
 it.each([
   ['very many lines', '\n'.repeat(400_001), 'more than 400000 tokens'],
-  ['very many aliases', `[${'&a 1, *a, '.repeat(1001)}]`, 'excessive aliasing'],
+  ['very many aliases', `[&a [${'1, '.repeat(1000)}]${', *a'.repeat(1000)}]`, 'excessive aliasing'],
   ['a long text many times', `[&a ${'a'.repeat(100_000)}${', *a'.repeat(90)}]`, 'excessive aliasing'],
   [
     'a long map merged many times',
-    `[&a {a: 1 ${' '.repeat(100_000)}}${', {<<: *a}'.repeat(90)}]`,
-    'alias count',
+    `[&a {a: ${'a'.repeat(100_000)}}${', {<<: *a}'.repeat(90)}]`,
+    'excessive aliasing',
   ],
+  ['very many values', `[${'1,'.repeat(200_000)}]`, 'tokens; send JSON'],
+  ['very many escapes', `"${'\\n'.repeat(400_001)}"`, 'more than 400000 tokens'],
+  ['deep brackets', '['.repeat(100_000), 'exceeded max depth'],
+  ['deep lists', '- '.repeat(100_000), 'exceeded max depth'],
+  [
+    'depth through aliases',
+    `- &a ${'['.repeat(200)}${']'.repeat(200)}\n${'- '.repeat(200)}*a`,
+    'exceeded max depth',
+  ],
+  ['an alias within its anchor', '&a [*a]', "anchor 'a'"],
+  ['a second document', 'a: 1\n---\nb: 2', 'more than one document'],
   ['a key that is a map', '{{a: 1}: 1}', 'invalid map key'],
 ])('rejects %s', (_, text, expected) => {
   const read = readYaml(text);

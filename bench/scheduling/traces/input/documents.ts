@@ -1,5 +1,4 @@
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../../../src/api/yaml/document.ts';
 import { UserError } from '../../../../src/base/user-error.ts';
 import { readLines, readText, recordLengthMax, sampleLines } from './text.ts';
 
@@ -98,7 +97,7 @@ function* yamlObjects(path: string): Generator<Located> {
   let indent: number | undefined;
   const parsed = (text: string, at: number): unknown => {
     try {
-      return parse(text, { logLevel: 'error', merge: true });
+      return parseYaml(text, 'scenario');
     } catch (error) {
       throw malformed(path, at, `the object that begins here is not valid YAML: ${firstLine(error)}`);
     }

@@ -1,8 +1,9 @@
 /** Reads and validates the experiment file of `drydock bench sweep`. */
 
 import { Command } from 'commander';
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type Document } from 'yaml';
 
+import { readDocument } from '../../../api/yaml/document.ts';
+import { textOfNode, type YamlNode } from '../../../api/yaml/node.ts';
 import type {
   Experiment,
   ExperimentPoint,
@@ -17,7 +18,6 @@ import {
 } from '../../../../bench/scheduling/experiments/sweep/grid.ts';
 import { traceFiles } from '../../../../bench/scheduling/traces/registry.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
-import { yamlErrorMessage } from '../../../api/manifests/yaml-positions.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { usageError } from '../../../host/options.ts';
@@ -169,17 +169,13 @@ class ExperimentSource {
   readonly lists = new Map<string, Values>();
   readonly parameters = new Map<string, Values>();
   readonly #file: string;
-  readonly #lines = new LineCounter();
-  readonly #document: Document;
 
   constructor(text: string, file: string) {
     this.#file = file;
-    // The failsafe schema keeps every value as it is written, so that 0.90 and 1e3 reach a policy unchanged.
-    this.#document = parseDocument(text, { lineCounter: this.#lines, logLevel: 'error', schema: 'failsafe' });
-    const [syntax] = this.#document.errors;
-    if (syntax !== undefined) this.fail(this.#lines.linePos(syntax.pos[0]).line, yamlErrorMessage(syntax));
+    const document = readDocument(text, 'core');
+    if (!document.ok) this.fail(document.error.line, document.error.message);
     for (const [key, line, value] of this.#entries(
-      this.#document.contents,
+      document.value.root,
       'a map with the keys traces and policies',
     )) {
       if (!keys.includes(key))
@@ -213,35 +209,26 @@ class ExperimentSource {
   }
 
   #entries(
-    node: unknown,
+    node: YamlNode,
     expected: string,
-  ): readonly (readonly [key: string, line: number, value: unknown])[] {
-    if (!isMap(node)) return this.fail(this.#lineOf(node), `expected ${expected}`);
-    return node.items.map(({ key, value }) => [String(key), this.#lineOf(key), value]);
+  ): readonly (readonly [key: string, line: number, value: YamlNode])[] {
+    if (node.shape !== 'mapping') return this.fail(node.line, `expected ${expected}`);
+    return node.entries.map(({ key, value }) => [textOfNode(key), key.line, value]);
   }
 
-  #values(key: string, line: number, node: unknown): Values {
-    const list = this.#resolved(node);
+  #values(key: string, line: number, node: YamlNode): Values {
     const values = new Map<string, number>();
-    for (const item of isSeq(list) ? list.items : [list]) {
-      const scalar = this.#resolved(item);
-      const at = isSeq(list) ? this.#lineOf(item) : line;
-      const text = isScalar(scalar) ? String(scalar.value ?? '').trim() : '';
+    for (const item of node.shape === 'list' ? node.items : [node]) {
+      const at = node.shape === 'list' ? item.line : line;
+      // Values stay as they are written, so that 0.90 and 1e3 reach a policy unchanged.
+      const text = textOfNode(item).trim();
       if (text === '')
         this.fail(at, `invalid ${key}: expected a value or a list of values; put text with ": " in quotes`);
-      if (isSeq(list) && list.flow === true && /^[\w-]+=|^[^()]*\([^()]*$/.test(text))
+      if (node.shape === 'list' && node.isFlow && /^[\w-]+=|^[^()]*\([^()]*$/.test(text))
         this.fail(at, `a comma has split a value of ${key} at ${text}; put values with commas in quotes`);
       if (values.has(text)) this.fail(at, `${text} is listed twice in ${key}; remove one`);
       values.set(text, at);
     }
     return values.size > 0 ? values : this.fail(line, `${key} is empty; add a value or remove the key`);
-  }
-
-  #resolved(node: unknown): unknown {
-    return isAlias(node) ? node.resolve(this.#document) : node;
-  }
-
-  #lineOf(node: unknown): number {
-    return this.#lines.linePos((node as { range?: [number] } | null)?.range?.[0] ?? 0).line || 1;
   }
 }

@@ -2,8 +2,8 @@
 
 import { Ajv } from 'ajv';
 import type { Command } from 'commander';
-import { parse as parseYaml } from 'yaml';
 
+import { parseYaml } from '../../../api/yaml/document.ts';
 import { objectSchema } from '../../../../sim/actions/action.ts';
 import { strategies, type Strategy } from '../../../../sim/controller-test/generate-plans.ts';
 import {
@@ -132,7 +132,7 @@ export function parsePlan({ plan = [], onlyChanges }: ControllerFlags, seed: num
     const reject = (why: string) => usageError(`invalid --plan ${JSON.stringify(text)}: ${why}`);
     let fault: unknown;
     try {
-      fault = parseYaml(text, { logLevel: 'error' });
+      fault = parseYaml(text);
     } catch {
       throw reject(`expected a map such as ${String(faultSchema['description'])}`);
     }

@@ -1,7 +1,6 @@
 import { dirname, resolve } from 'node:path';
 
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../../api/yaml/document.ts';
 import { isMap, listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { defaultPolicyOf } from '../../../api/pod-security/policy.ts';
@@ -102,7 +101,7 @@ function parsePodSecurity(configuration: JsonMap): PodSecurityOptions {
 function readYaml(path: string): JsonMap {
   const text = readTextFile(fileFlag, path);
   try {
-    const value: unknown = parse(text);
+    const value = parseYaml(text);
     if (isMap(value)) return value;
   } catch (error) {
     throw usageError(`invalid --${fileFlag}: ${path} is not valid YAML: ${(error as Error).message}`);

@@ -1,5 +1,4 @@
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../../api/yaml/document.ts';
 import { AuditPolicy } from '../../../apiserver/audit/audit-policy.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
@@ -52,7 +51,7 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
 
 function readPolicy(path: string): AuditPolicy {
   try {
-    return new AuditPolicy(parse(readTextFile('audit-policy-file', path)));
+    return new AuditPolicy(parseYaml(readTextFile('audit-policy-file', path)));
   } catch (error) {
     if (error instanceof UserError) throw error;
     throw new UserError(`invalid --audit-policy-file ${path}: ${(error as Error).message}`, { cause: error });

@@ -1,5 +1,4 @@
-import { parse } from 'yaml';
-
+import { parseYaml } from '../../../api/yaml/document.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
@@ -70,7 +69,7 @@ function readConfiguration(
     throw usageError('--authentication-config and the --oidc-* flags are mutually exclusive');
   const text = readTextFile('authentication-config', path);
   try {
-    return readAuthenticationConfiguration(parse(text), serviceAccountIssuers);
+    return readAuthenticationConfiguration(parseYaml(text), serviceAccountIssuers);
   } catch (error) {
     throw new UserError(`invalid --authentication-config ${path}: ${(error as Error).message}`, {
       cause: error,

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 
 import { Option, type Command } from 'commander';
 
+import { readYaml } from '../../../api/yaml/request-body.ts';
 import type { AutoCompaction } from '../../../etcd/member/auto-compaction.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import type { Address } from '../../../platform/network.ts';
@@ -109,12 +109,12 @@ function readConfigFile(path: string): ExplicitFlags<FlagName> {
       cause: error,
     });
   }
-  // Load the parser lazily: few members use a configuration file, and a static import would slow every start.
-  const { parseDocument } = createRequire(import.meta.url)('yaml') as typeof import('yaml');
-  const document = parseDocument(text);
-  const [problem] = document.errors;
-  if (problem !== undefined) throw usageError(`${path}: ${problem.message.split('\n')[0]}`);
-  const content: unknown = document.toJS() ?? {};
+  // This reader does not load the `yaml` package, which would slow every start.
+  const read = readYaml(text, 'core');
+  if (!read.ok) throw usageError(`${path}: ${read.error}`);
+  const [duplicate] = read.value.duplicates;
+  if (duplicate !== undefined) throw usageError(`${path}: ${duplicate}`);
+  const content = read.value.value ?? {};
   if (typeof content !== 'object' || content === null || Array.isArray(content))
     throw usageError(`invalid --config-file ${path}: expected a mapping of flag names to values`);
   const explicit: ExplicitFlags<FlagName> = new Map();
