@@ -32,10 +32,10 @@ export class DeferredLookups<Query, Value> {
   };
 
   /** Runs `evaluate` until all of its lookups are resolved, and returns its result. */
-  async settled<T>(evaluate: () => T): Promise<T> {
+  async settled<T>(evaluate: () => T | Promise<T>): Promise<T> {
     for (;;) {
       try {
-        return evaluate();
+        return await evaluate();
       } catch (error) {
         if (!(error instanceof MissingResult)) throw error;
         await error.fetch();

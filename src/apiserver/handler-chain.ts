@@ -21,6 +21,12 @@ import { errorResponse, textResponse, valueResponse } from './requests/responses
 import type { Router } from './router.ts';
 import { negotiateOrJson } from './serialization/negotiation.ts';
 import { fromEtcdError } from './storage/etcd-failure.ts';
+import type { User } from './authentication/user.ts';
+import type { Seat } from './flow-control/fair-queues.ts';
+import { StepPacer } from './flow-control/step-pacer.ts';
+import { checkBody, isCheapToDecode } from './limits/body-limits.ts';
+import { LargeRequests, largeWriteBytes, tenantOf } from './limits/large-requests.ts';
+import type { RequestInfo } from './requests/request-info.ts';
 
 export interface HandlerChainOptions {
   /** The timeout of requests other than watches and streams. Defaults to one minute. */
@@ -51,8 +57,16 @@ const tooManyRequestsResponse = textResponse(429, 'Too many requests, please try
 });
 
 /**
+ * Returns the flow in which a request's steps are paced. It follows the objects and not the user, so that a
+ * controller's work on one tenant's large objects does not delay its other work or its Lease.
+ */
+function flowOf(info: RequestInfo, user: User): string {
+  return info.isResource ? `${info.resource}/${info.namespace ?? `/${tenantOf(user)}`}` : '';
+}
+
+/**
  * The filters that every request passes, in order: metrics, timeout, authentication, audit, impersonation,
- * flow control and authorization. It corresponds to kube-apiserver's DefaultBuildHandlerChain.
+ * flow control, authorization and body limits. It corresponds to kube-apiserver's DefaultBuildHandlerChain.
  */
 export class HandlerChain {
   readonly #platform: Platform;
@@ -60,6 +74,8 @@ export class HandlerChain {
   readonly #options: HandlerChainOptions;
   readonly #requestTimeoutMillis: number;
   readonly #impersonation: Impersonation;
+  readonly #pacer: StepPacer;
+  readonly #largeRequests: LargeRequests;
 
   constructor(platform: Platform, parts: HandlerChainParts, options: HandlerChainOptions) {
     this.#platform = platform;
@@ -67,6 +83,8 @@ export class HandlerChain {
     this.#options = options;
     this.#requestTimeoutMillis = options.requestTimeoutMillis ?? requestTimeoutMillisDefault;
     this.#impersonation = new Impersonation(parts.authorization);
+    this.#pacer = new StepPacer(platform.clock);
+    this.#largeRequests = new LargeRequests(platform.clock, this.#requestTimeoutMillis / 4);
   }
 
   /** Responds to one request. An unexpected exception is contained, and the response is then a 500. */
@@ -113,34 +131,59 @@ export class HandlerChain {
     let trail: AuditTrail | undefined;
     let admitted: Admitted | undefined;
     let isAuthenticated = false;
+    let releaseBody: (() => void) | undefined;
+    let largeSeat: Seat | undefined;
     const finish = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
       Object.assign(headers, admitted?.headers);
       return trail?.responded(response) ?? response;
+    };
+    const throttle = (): HttpResponse | Promise<HttpResponse> => {
+      meter.isTerminated = true;
+      return finish(tooManyRequestsResponse);
     };
     try {
       const request = withProtocolToken(given);
       const caller = await this.#parts.authentication.authenticate(request);
       isAuthenticated = true;
       const callerAttributes = attributesOf(caller, info);
-      trail = this.#parts.audit?.begin(request, callerAttributes, id);
+      // The audit trail decodes the body, so it receives only one that is within the limits.
+      const audited = { ...request, body: emptyBytes as Uint8Array };
+      trail = this.#parts.audit?.begin(audited, callerAttributes, id);
       if (trail?.received !== undefined && !(await trail.received))
         throw internal('failed to store audit event');
       const user = await this.#impersonation.userOf(request, callerAttributes);
       if (user !== caller) trail?.impersonated(user);
       const attributes = user === caller ? callerAttributes : attributesOf(user, info);
+      releaseBody = this.#largeRequests.holdBody(caller, request.body.length);
+      if (releaseBody === undefined) return throttle();
       if (!isLongRunning(info)) admitted = await this.#parts.flowControl.admit(attributes);
       meter.excludedMillis = admitted?.waitMillis ?? 0;
-      if (admitted !== undefined && admitted.seat === undefined) {
-        meter.isTerminated = true;
-        return finish(tooManyRequestsResponse);
-      }
+      if (admitted !== undefined && admitted.seat === undefined) return throttle();
       const verdict = await this.#parts.authorization.authorize(attributes);
       trail?.authorized(verdict);
       if (verdict.decision !== 'allow') throw forbiddenError(attributes, verdict.reason);
       // As in kube-apiserver, a client that may not make the request learns that first.
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
         throw requestEntityTooLarge(requestBodyBytesMax);
+      const runStep = this.#pacer.runnerOf(flowOf(info, user));
+      const limits = this.#parts.router.bodyLimitsOf(info);
+      if (
+        limits !== undefined &&
+        Math.max(request.body.length, limits.stored?.storedBytes ?? 0) >= largeWriteBytes
+      ) {
+        largeSeat = await this.#largeRequests.acquire(caller);
+        if (largeSeat === undefined) return throttle();
+      }
+      if (request.body.length > 0) {
+        await runStep(() => {
+          if (limits !== undefined) checkBody(request, limits);
+          if (trail === undefined || (limits === undefined && !isCheapToDecode(request))) return;
+          audited.body = request.body;
+          trail.authorized(verdict);
+        });
+      }
       const pending = this.#parts.router.route(request, info, user, {
+        runStep,
         annotate: (key, value) => trail?.annotated(key, value),
         onWebhookCall: (fromMillis, untilMillis) => meter.exclude(fromMillis, untilMillis),
       });
@@ -155,6 +198,8 @@ export class HandlerChain {
       this.#platform.logger.warn('etcd request failed', { method, path, error: error.message });
       return finish(errorResponse(fromEtcdError(error, method !== 'GET' && method !== 'HEAD'), serializer));
     } finally {
+      largeSeat?.release();
+      releaseBody?.();
       const turn = admitted?.seat?.awaitTurn();
       if (turn !== undefined) await turn;
       admitted?.seat?.release();

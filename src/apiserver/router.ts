@@ -28,6 +28,9 @@ import { componentStatuses } from './virtual/component-statuses.ts';
 import { identityReviews } from './virtual/identity-reviews.ts';
 import { usageResources } from './virtual/resource-metrics.ts';
 import { VirtualHandler } from './virtual/virtual-handler.ts';
+import { bodyLimitsOf, customLimits, messageLimits } from './limits/body-limits.ts';
+import type { BodyLimits } from './limits/body-limits.ts';
+import { isLongRunning } from './requests/long-running.ts';
 
 export interface RouterOptions
   extends
@@ -125,6 +128,20 @@ export class Router {
     );
   }
 
+  /** Returns the limits of a request's body, or undefined if no handler of this server decodes it. */
+  bodyLimitsOf(info: RequestInfo): BodyLimits | undefined {
+    if (!info.isResource || info.method === 'GET' || info.method === 'HEAD' || isLongRunning(info))
+      return undefined;
+    const { registries, aggregator } = this.#parts;
+    if (aggregator.has(`${info.group}/${info.version}`)) return undefined;
+    if (this.#virtual.find(info) !== undefined) return messageLimits;
+    const resource = registries.find(info.group, info.version, info.resource);
+    if (resource === undefined) return info.group.includes('.') ? customLimits : messageLimits;
+    const stored =
+      info.name === undefined ? undefined : registries.of(resource).cached(info.namespace, info.name);
+    return bodyLimitsOf(info, resource, stored);
+  }
+
   /** Returns the handler's response. Throws, or rejects with, ApiError or EtcdError. */
   route(
     request: HttpServerRequest,
@@ -147,7 +164,7 @@ export class Router {
     observer: RequestObserver,
   ): HttpResponse | Promise<HttpResponse> {
     const virtual = this.#virtual.find(info);
-    if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user);
+    if (virtual !== undefined) return this.#virtual.handle(virtual, request, info, user, observer.runStep);
     const binding = asPodBinding(request, info);
     if (binding !== undefined) return this.#resources.handle(request, binding, user, observer);
     const { registries, definitions } = this.#parts;

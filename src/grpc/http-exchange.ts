@@ -1,4 +1,4 @@
-import { concatBytes, emptyBytes } from '../base/bytes.ts';
+import { emptyBytes } from '../base/bytes.ts';
 import type { Containment } from '../platform/containment.ts';
 import { DiskError, NetworkError } from '../platform/errors.ts';
 import {
@@ -12,6 +12,8 @@ import { errorCode } from './frame.ts';
 import type { HeaderBlock } from './header-block.ts';
 import { encodeHeaders } from './hpack-encoder.ts';
 import type { Http2Stream, StreamOwner } from './http2-stream.ts';
+import { bodyDroppedResponse } from '../platform/unfinished-bodies.ts';
+import type { UnfinishedBodies, UnfinishedBody } from '../platform/unfinished-bodies.ts';
 
 /** A server's handler and options for plain HTTP requests. */
 export interface HttpService {
@@ -19,6 +21,7 @@ export interface HttpService {
   readonly containment: Containment;
   /** See HttpServeOptions. */
   readonly reportsLargeBodies: boolean;
+  readonly unfinished: UnfinishedBodies;
 }
 
 /** Serves one plain HTTP request on an HTTP/2 stream with an HttpHandler. */
@@ -26,7 +29,7 @@ export class HttpExchange implements StreamOwner {
   readonly #stream: Http2Stream;
   readonly #service: HttpService;
   readonly #block: HeaderBlock;
-  readonly #chunks: Uint8Array[] = [];
+  #body: UnfinishedBody | undefined;
   #bytes = 0;
   #isDone = false;
   #isBodyTooLarge = false;
@@ -52,20 +55,18 @@ export class HttpExchange implements StreamOwner {
     if (this.#isDone || this.#isBodyTooLarge) return;
     if (this.#bytes + bytes.length > requestBodyBytesMax) {
       this.#isBodyTooLarge = true;
-      this.#releaseBody();
+      this.#body?.take();
       void this.#respond();
       return;
     }
-    if (!this.#stream.connection.reserve(bytes.length)) {
-      // The connection holds too many unfinished requests. This one was not processed, so the client may
-      // retry it.
-      this.#abandon();
-      this.#stream.reset(errorCode.refusedStream);
-      return;
-    }
     this.#bytes += bytes.length;
-    this.#chunks.push(bytes);
-    if (endStream) void this.#respond();
+    this.#body ??= this.#service.unfinished.open(this.#stream.connection.transport.remoteHost, () => {
+      this.#sendWhole(bodyDroppedResponse, bodyDroppedResponse.body);
+      this.#isDone = true;
+      this.#stream.stopReceiving();
+    });
+    this.#body.append(bytes);
+    if (endStream && !this.#isDone) void this.#respond();
   }
 
   aborted(): void {
@@ -91,13 +92,7 @@ export class HttpExchange implements StreamOwner {
 
   #abandon(): void {
     this.#isDone = true;
-    this.#releaseBody();
-  }
-
-  #releaseBody(): void {
-    this.#stream.connection.reserve(-this.#bytes);
-    this.#bytes = 0;
-    this.#chunks.length = 0;
+    this.#body?.take();
   }
 
   async #respond(): Promise<void> {
@@ -121,8 +116,7 @@ export class HttpExchange implements StreamOwner {
 
   #request(): HttpServerRequest {
     const { headers, repeated } = headersOf(this.#block);
-    const body = this.#chunks.length === 0 ? emptyBytes : concatBytes(this.#chunks);
-    this.#releaseBody();
+    const body = this.#body?.take() ?? emptyBytes;
     const { identity, remoteHost } = this.#stream.connection.transport;
     return {
       method: this.#block.get(':method') ?? 'GET',

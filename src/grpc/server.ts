@@ -14,6 +14,7 @@ import { StreamCall, type CallContext } from './server-call.ts';
 import type { GrpcMethod, GrpcMethods } from './service.ts';
 import { encodeStatusMessage, grpcCode, type GrpcStatus } from './status.ts';
 import type { UnreadResponses } from './unread-responses.ts';
+import { UnfinishedBodies } from '../platform/unfinished-bodies.ts';
 
 /** etcd's limit: 1.5 MiB for the request plus 512 KiB of overhead. */
 const messageBytesMaxDefault = 2_097_152;
@@ -51,7 +52,12 @@ export class GrpcServer {
     this.#services = new Set([...options.methods.keys()].map((path) => splitPath(path)?.service ?? ''));
     const { containment } = platform;
     const { http, reportsLargeBodies = false } = options;
-    this.#http = http && { handle: http, containment, reportsLargeBodies };
+    this.#http = http && {
+      handle: http,
+      containment,
+      reportsLargeBodies,
+      unfinished: new UnfinishedBodies(),
+    };
     this.#context = {
       containment,
       clock: platform.clock,

@@ -48,7 +48,7 @@ export class Admission implements AdmissionChain {
     let current = request;
     for (const plugin of this.#plugins) {
       if (plugin.mutate === undefined || !plugin.handles(current)) continue;
-      const result = plugin.mutate(current);
+      const result = request.runStep(plugin.mutate.bind(plugin, current));
       const object = result instanceof Promise ? await result : result;
       if (object !== current.object) current = { ...current, object };
     }
@@ -59,7 +59,7 @@ export class Admission implements AdmissionChain {
   async validate(request: AdmissionRequest): Promise<void> {
     for (const plugin of this.#plugins) {
       if (plugin.validate === undefined || !plugin.handles(request)) continue;
-      const result = plugin.validate(request);
+      const result = request.runStep(plugin.validate.bind(plugin, request));
       if (result instanceof Promise) await result;
     }
   }

@@ -47,7 +47,7 @@ export class Conversions {
    * Returns the result of `evaluate` once all of its conversions are done. Also rejects with a webhook's
    * ApiError.
    */
-  settled<T>(evaluate: () => T): Promise<T> {
+  settled<T>(evaluate: () => T | Promise<T>): Promise<T> {
     return this.#lookups.settled(evaluate);
   }
 

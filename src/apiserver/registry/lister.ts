@@ -9,9 +9,15 @@ import { isCompacted, isFutureRevision } from '../storage/etcd-failure.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import type { Page, PageRequest, Storage } from '../storage/storage.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
+import type { StepRunner } from '../flow-control/step-pacer.ts';
 
 /** The minimum number of objects to read at once when a selector filters the page. */
 const selectivePageMin = 200;
+
+/** One step matches a selector against about this many stored bytes, which it may have to decode. */
+const stepBytesMax = 256 * 1024;
+
+type ListRequest = ListOptions & { readonly runStep: StepRunner };
 
 export interface ListResult {
   readonly revision: number;
@@ -43,7 +49,7 @@ export class Lister {
    * Lists objects in key order, with Kubernetes' semantics for resourceVersion, resourceVersionMatch, limit
    * and continue.
    */
-  async list(options: ListOptions): Promise<ListResult> {
+  async list(options: ListRequest): Promise<ListResult> {
     const { limit, continueToken, resourceVersion, resourceVersionMatch: match } = options;
     const cachedLimit = resourceVersion === 0 && this.#ignoresLimitAtZero ? 0 : limit;
     if (continueToken !== undefined)
@@ -61,25 +67,20 @@ export class Lister {
   }
 
   /** Returns the first page from the cache, or all objects if `limit` is 0. */
-  #listCached(options: ListOptions, limit: number): ListResult {
+  async #listCached(options: ListRequest, limit: number): Promise<ListResult> {
     const { matches, namespace } = options;
     const prefix = this.#storage.prefixOf(namespace);
     const beyond = limit > 0 && matches === undefined ? this.#cache.count(prefix) - limit : 0;
     const { revision, objects } = this.#cache.snapshot(prefix, beyond > 0 ? limit : Infinity);
     if (beyond > 0) return cutPage(options, prefix, revision, objects, beyond);
-    if (limit === 0 || objects.length <= limit) {
-      return { revision, objects: matches ? objects.filter(({ object }) => matches(object)) : objects };
-    }
+    if (matches === undefined) return { revision, objects };
     const page: EncodedObject[] = [];
-    for (const [index, object] of objects.entries()) {
-      if (matches?.(object.object) ?? true) page.push(object);
-      const remaining = objects.length - 1 - index;
-      if (page.length === limit && remaining > 0) return cutPage(options, prefix, revision, page, remaining);
-    }
+    const remaining = await fillPage(page, objects, { ...options, limit });
+    if (remaining > 0) return cutPage(options, prefix, revision, page, remaining);
     return { revision, objects: page };
   }
 
-  async #listContinued(options: ListOptions, text: string): Promise<ListResult> {
+  async #listContinued(options: ListRequest, text: string): Promise<ListResult> {
     const token = decodeContinueToken(text);
     if (!token.ok) throw badRequest(`invalid continue token: ${token.error}`);
     if (options.resourceVersion !== undefined && options.resourceVersion !== 0) {
@@ -90,7 +91,7 @@ export class Lister {
 
   /** Returns one page at a revision. With a selector, it keeps reading until the page is full. */
   async #listPage(
-    options: ListOptions,
+    options: ListRequest,
     from: { readonly revision: number; readonly start: string | undefined },
   ): Promise<ListResult> {
     const { limit, matches } = options;
@@ -106,13 +107,9 @@ export class Lister {
         ...(start !== undefined && { start }),
       });
       revision = page.revision;
-      for (const [index, object] of page.objects.entries()) {
-        if (matches?.(object.object) ?? true) objects.push(object);
-        const isLast = index === page.objects.length - 1 && !page.more;
-        if (limit === 0 || objects.length < limit || isLast) continue;
-        const remaining = page.remaining + page.objects.length - 1 - index;
-        return cutPage(options, prefix, revision, objects, remaining);
-      }
+      const remaining = await fillPage(objects, page.objects, options);
+      if (limit > 0 && objects.length === limit && (remaining > 0 || page.more))
+        return cutPage(options, prefix, revision, objects, page.remaining + remaining);
       if (!page.more) return { revision, objects };
       start = `${page.lastKey}\0`;
     }
@@ -140,6 +137,25 @@ export class Lister {
       );
     }
   }
+}
+
+/** Appends the matching candidates to `page` until it is full. Returns how many were not examined. */
+async function fillPage(
+  page: EncodedObject[],
+  candidates: readonly EncodedObject[],
+  { matches, limit, runStep }: ListRequest,
+): Promise<number> {
+  let next = 0;
+  const isDone = (): boolean => next === candidates.length || (limit > 0 && page.length === limit);
+  const step = (): void => {
+    for (let bytes = 0; bytes < stepBytesMax && !isDone();) {
+      const candidate = candidates[next++]!;
+      bytes += candidate.storedBytes;
+      if (matches?.(candidate.object) ?? true) page.push(candidate);
+    }
+  };
+  while (!isDone()) await runStep(step);
+  return candidates.length - next;
 }
 
 /**

@@ -13,7 +13,7 @@ import type { AdmissionChain, AdmissionRequest } from '../admission/attributes.t
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
 import type { CompanionWrites } from './companion-writes.ts';
-import { checkListItems } from './list-items.ts';
+import { checkObjectSize, hasTooManyManagedFields } from '../limits/object-limits.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';
 import { withoutRepeatedOwners } from './owner-references.ts';
@@ -86,24 +86,20 @@ export class Preparation {
     namespace: string | undefined,
     options: UpdateOptions,
   ): Promise<ApiObject> {
-    const { strategy, isCustom } = this.#resource;
-    if (isCustom !== true) checkListItems(body);
-    const given = await this.#withManagedFields(
-      undefined,
-      strategy.applyDefaults(this.#asNew(body, name, namespace)),
-      options,
-    );
+    const { strategy } = this.#resource;
+    const { runStep } = options;
+    const defaulted = await runStep(() => this.#withDefaults(this.#asNew(body, name, namespace)));
+    const given = await this.#withManagedFields(undefined, defaulted, options);
     const { name: givenName = '', generateName = '' } = body.metadata;
     const displayName = givenName === '' ? generateName : givenName;
     const place = { operation: 'CREATE', subresource: '', namespace, name } as const;
     const mutated = await this.#admission.mutate(
       this.#requestOf({ ...place, name: displayName || name }, options, given),
     );
-    const object = strategy.prepareForCreate(
-      this.#admitted(mutated, given, options),
-      this.#contextOf(options),
+    const object = await runStep(() =>
+      strategy.prepareForCreate(this.#admitted(mutated, given, options), this.#contextOf(options)),
     );
-    this.#throwIfInvalid(object, strategy.validate(object));
+    await runStep(() => this.#throwIfInvalid(object, strategy.validate(object)));
     await this.#admission.validate(this.#requestOf(place, options, object));
     return object;
   }
@@ -111,23 +107,21 @@ export class Preparation {
   /** Prepares the update of `current` to `next`. */
   async update(next: ApiObject, current: ApiObject, options: UpdateOptions): Promise<ApiObject> {
     this.#checkResourceVersion(next, current);
-    const { subresource = '', view = identityView } = options;
-    const { strategy, isCustom } = this.#resource;
-    if (isCustom !== true) checkListItems(next, current);
+    const { subresource = '', view = identityView, runStep } = options;
     const { namespace, name } = current.metadata;
     const place = { operation: 'UPDATE', subresource, namespace, name } as const;
     const old = view.of(current);
-    const defaulted = strategy.applyDefaults(
-      { ...next, metadata: preserveSystemMetadata(next.metadata, current.metadata) },
-      current,
-    );
+    const metadata = preserveSystemMetadata(next.metadata, current.metadata);
+    const defaulted = await runStep(() => this.#withDefaults({ ...next, metadata }, current));
     const given = await this.#withManagedFields(current, defaulted, options);
-    if (options.isAdmitted === true) return this.#prepareUpdate(given, current, options);
+    if (options.isAdmitted === true) return runStep(() => this.#prepareUpdate(given, current, options));
     const mutated = view.into(
       given,
       await this.#admission.mutate(this.#requestOf(place, options, view.of(given), old)),
     );
-    const object = this.#prepareUpdate(this.#admitted(mutated, given, options), current, options);
+    const object = await runStep(() =>
+      this.#prepareUpdate(this.#admitted(mutated, given, options), current, options),
+    );
     await this.#admission.validate(this.#requestOf(place, options, view.of(object), old));
     return object;
   }
@@ -140,6 +134,16 @@ export class Preparation {
     const mutated = await this.#admission.mutate(this.#requestOf(sent, options, sent.object));
     await this.#admission.validate(this.#requestOf(sent, options, mutated));
     return mutated;
+  }
+
+  /** Applies defaults to an object that is within the size limits of its kind. */
+  #withDefaults(object: ApiObject, current?: ApiObject): ApiObject {
+    const resource = this.#resource;
+    if (resource.isCustom !== true) checkObjectSize(resource, object, current);
+    const defaulted = resource.strategy.applyDefaults(object, current);
+    // The defaults of a custom resource can multiply its size.
+    if (resource.isCustom === true) checkObjectSize(resource, defaulted, current);
+    return defaulted;
   }
 
   /** Restores the canonical form of an object after mutating admission. */
@@ -167,7 +171,18 @@ export class Preparation {
       namespace,
       name,
     }: Pick<AdmissionRequest, 'operation' | 'subresource' | 'namespace' | 'name'>,
-    { dryRun, user, fieldManager, query, pathName, warn, annotate, onWebhookCall, companions }: UpdateOptions,
+    {
+      dryRun,
+      user,
+      fieldManager,
+      query,
+      pathName,
+      warn,
+      annotate,
+      onWebhookCall,
+      runStep,
+      companions,
+    }: UpdateOptions,
     object: T,
     old?: ApiObject,
   ): AdmissionRequest & { readonly object: T } {
@@ -188,6 +203,7 @@ export class Preparation {
       warn,
       annotate,
       onWebhookCall,
+      runStep,
       companions,
     };
   }
@@ -208,8 +224,12 @@ export class Preparation {
       inVersion: conversions.inVersion,
     };
     const live = current as unknown as JsonMap | undefined;
-    const owned = await conversions.settled(() => trackUpdate(live, object, resource.schema, writer));
-    return owned as unknown as ApiObject;
+    const owned = await conversions.settled(() =>
+      options.runStep(() => trackUpdate(live, object, resource.schema, writer)),
+    );
+    // As when the object is too large for the store, the write succeeds without managedFields.
+    const isTooLarge = await options.runStep(() => hasTooManyManagedFields(owned, live));
+    return (isTooLarge ? withEntries(owned, []) : owned) as unknown as ApiObject;
   }
 
   #prepareUpdate(object: ApiObject, current: ApiObject, options: UpdateOptions): ApiObject {

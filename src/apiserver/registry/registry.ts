@@ -38,6 +38,7 @@ import type { Change, Claims } from '../storage/claims.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import type { RegistryHooks } from '../storage/claims.ts';
+import { runAtOnce } from '../flow-control/step-pacer.ts';
 
 /** The number of generated names to try before returning a conflict. */
 const generateNameAttemptsMax = 8;
@@ -97,7 +98,12 @@ export class Registry {
 
   /** Reads from the cache synchronously. Also returns undefined until the cache is filled. */
   peek(namespace: string | undefined, name: string): ApiObject | undefined {
-    return this.cache.get(this.#storage.keyOf(namespace, name))?.object;
+    return this.cached(namespace, name)?.object;
+  }
+
+  /** Like `peek`, but returns the encoded object. */
+  cached(namespace: string | undefined, name: string): EncodedObject | undefined {
+    return this.cache.get(this.#storage.keyOf(namespace, name));
   }
 
   /** Like `get`, but returns the encoded object. */
@@ -125,8 +131,8 @@ export class Registry {
    * Lists objects in key order, with Kubernetes' semantics for resourceVersion, resourceVersionMatch, limit
    * and continue.
    */
-  list(options: ListOptions): Promise<ListResult> {
-    return this.#lister.list(options);
+  list(options: ListOptions, runStep = runAtOnce): Promise<ListResult> {
+    return this.#lister.list({ ...options, runStep });
   }
 
   async create(
@@ -177,7 +183,9 @@ export class Registry {
         return { type: 'write', ...(await this.#allocate(object, undefined, companions)) };
       }
       const prepared = await this.#preparation.update(await next(current), current, attemptOptions);
-      const object = this.#isUnchanged(prepared, current, owners) ? current : prepared;
+      const object = (await options.runStep(() => this.#isUnchanged(prepared, current, owners)))
+        ? current
+        : prepared;
       if (isReadyForRemoval(object)) {
         return { type: 'delete', object, claims: this.#hooks.release?.(current) ?? {} };
       }
@@ -267,7 +275,7 @@ export class Registry {
     let { continueToken } = selection;
     const limit = selection.limit > 0 ? selection.limit : deleteCollectionPage;
     do {
-      page = await this.list({ ...selection, limit, continueToken });
+      page = await this.list({ ...selection, limit, continueToken }, options.runStep);
       for (const object of page.objects) {
         const { namespace, name } = object.object.metadata;
         listed.push(object);
@@ -324,13 +332,13 @@ export class Registry {
     namespace: string | undefined,
     name: string,
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
-    { dryRun, fence }: WriteOptions,
+    { dryRun, fence, runStep }: WriteOptions,
     justWritten?: EncodedObject,
   ): Promise<Settled> {
     const key = this.#storage.keyOf(namespace, name);
     for (let attempt = 0; attempt < claimAttemptsMax; attempt++) {
       const known = justWritten ?? this.cache.get(key);
-      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known });
+      const outcome = await this.#storage.modify(key, decide, { dryRun, fence, known, runStep });
       if (outcome.type === 'contended') throw conflict(this.resource, name);
       if (outcome.type !== 'claimed') return outcome;
     }
@@ -355,7 +363,9 @@ export class Registry {
         }
         const key = this.#storage.keyOf(prepared.metadata.namespace, prepared.metadata.name);
         const { object, claims } = await this.#allocate(prepared, undefined, companions);
-        const result = await this.#storage.create(key, object, { claims, dryRun, fence });
+        const result = await options.runStep(() =>
+          this.#storage.create(key, object, { claims, dryRun, fence }),
+        );
         if (result.type !== 'claimed') return result;
       } finally {
         companions.finish();

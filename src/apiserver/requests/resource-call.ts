@@ -38,6 +38,7 @@ import { managerOf, writeParametersOf } from './write-options.ts';
 import type { RequestObserver, WriteOptions, WriteParameters } from './write-options.ts';
 import { Conversions } from '../registry/conversions.ts';
 import { writerOf } from '../registry/writer.ts';
+import type { StepRunner } from '../flow-control/step-pacer.ts';
 
 /** Computes the new object from the current one, which is undefined if the write creates it. */
 export type Transform = (current: ApiObject | undefined) => ApiObject;
@@ -97,6 +98,10 @@ export class ResourceCall {
     return (this.#cachedConversions ??= new Conversions(this.parts.registries, this.registry.resource));
   }
 
+  get runStep(): StepRunner {
+    return this.#observer.runStep;
+  }
+
   /** For responses whose kind is not the resource's. */
   get serializer(): Serializer {
     return this.presentation.serializer;
@@ -140,6 +145,7 @@ export class ResourceCall {
       warn: (message) => void this.warnings.add(message),
       annotate: this.#observer.annotate,
       onWebhookCall: this.#observer.onWebhookCall,
+      runStep: this.runStep,
       fence: token === undefined ? undefined : fenceOf(token),
     };
   }
@@ -206,18 +212,16 @@ export class ResourceCall {
       ) as unknown as ApiObject;
   }
 
-  /** Performs a PUT or PATCH with `next` and responds with the result. */
-  async write(
-    next: Transform,
-    options: Pick<UpdateOptions, 'scope' | 'subresource'> = {},
-  ): Promise<HttpResponse> {
-    const { info, registry } = this;
+  /** Performs a PUT or PATCH and responds with the result. */
+  async write(options: Pick<UpdateOptions, 'scope' | 'subresource'> = {}): Promise<HttpResponse> {
+    const { info, registry, runStep } = this;
+    const next = await runStep(() => this.changeOf(registry.resource));
     const isWhole = (options.scope ?? 'object') === 'object';
     let old: ApiObject | undefined;
     const change = async (current: ApiObject | undefined): Promise<ApiObject> => {
       if (current === undefined) await this.#requireCreation();
       old = current;
-      return this.#conversions.settled(() => next(current));
+      return this.#conversions.settled(() => runStep(() => next(current)));
     };
     const { object, created } = await registry.update(info.namespace, this.name, change, {
       ...this.writeOptions,
@@ -227,7 +231,7 @@ export class ResourceCall {
         (this.isApply || (info.verb === 'update' && registry.resource.strategy.allowCreateOnUpdate)),
       owners: this.isApply ? 'given' : 'tracked',
     });
-    if (isWhole) this.addWarningsFor(object.object, old);
+    if (isWhole) await runStep(() => this.addWarningsFor(object.object, old));
     return this.respond(object, created ? 201 : 200);
   }
 
@@ -269,9 +273,9 @@ export class ResourceCall {
     }
   }
 
-  respond(object: EncodedObject, status = 200): HttpResponse {
+  async respond(object: EncodedObject, status = 200): Promise<HttpResponse> {
     const headers = { 'content-type': this.serializer.contentType };
-    return { status, headers, body: this.presentation.object(object) };
+    return { status, headers, body: await this.runStep(() => this.presentation.object(object)) };
   }
 
   /** Responds with an object that is not a stored one. */

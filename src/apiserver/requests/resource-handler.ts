@@ -111,10 +111,11 @@ export class ResourceHandler {
         const version = resourceVersionOf(info.query.get('resourceVersion'));
         return call.respond(await registry.read(info.namespace, call.name, version));
       }
-      case 'list':
-        return call.respondWithList(
-          await registry.list(parseListOptions(info.query, resource, info, 'list')),
-        );
+      case 'list': {
+        const options = await call.runStep(() => parseListOptions(info.query, resource, info, 'list'));
+        const result = await registry.list(options, call.runStep);
+        return call.runStep(() => call.respondWithList(result));
+      }
       case 'watch': {
         const options = parseListOptions(info.query, resource, info, 'watch');
         const { platform, watchSecondsMin } = this.#parts;
@@ -122,15 +123,16 @@ export class ResourceHandler {
         return watchResponse(call.request, call.serializer, body);
       }
       case 'create': {
-        const object = await registry.create(call.objectIn(resource), info.namespace, call.writeOptions);
-        call.addWarningsFor(object.object);
+        const body = await call.runStep(() => call.objectIn(resource));
+        const object = await registry.create(body, info.namespace, call.writeOptions);
+        await call.runStep(() => call.addWarningsFor(object.object));
         return call.respond(object, 201);
       }
       case 'update':
       case 'patch':
-        return call.write(call.changeOf(resource));
+        return call.write();
       case 'delete': {
-        const deletion = call.deleteOptions();
+        const deletion = await call.runStep(() => call.deleteOptions());
         const { object, removed } = await registry.delete(
           info.namespace,
           call.name,
@@ -144,7 +146,7 @@ export class ResourceHandler {
       }
       case 'deletecollection': {
         const selection = parseListOptions(info.query, resource, info, 'list');
-        const deletion = call.deleteOptions();
+        const deletion = await call.runStep(() => call.deleteOptions());
         return call.respondWithList(
           await registry.deleteCollection(selection, deletion, call.writeOptionsForDelete(deletion)),
         );

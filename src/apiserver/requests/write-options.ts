@@ -6,6 +6,8 @@ import { superuser } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
 import type { Fence } from '../storage/fence.ts';
 import { isTrue } from './request-info.ts';
+import { runAtOnce } from '../flow-control/step-pacer.ts';
+import type { StepRunner } from '../flow-control/step-pacer.ts';
 
 /** The user and the options of a write. */
 export interface WriteOptions extends RequestObserver {
@@ -29,8 +31,10 @@ export interface WriteOptions extends RequestObserver {
   readonly fence?: Fence | undefined;
 }
 
-/** Receives what the audit log and the metrics record about the handling of a request. */
+/** Connects the handling of a request to flow control, the audit log and the metrics. */
 export interface RequestObserver {
+  /** Runs each step whose time grows with the size of an object. */
+  readonly runStep: StepRunner;
   /** Adds an annotation to the request's audit events. */
   readonly annotate: (key: string, value: string) => void;
   /** Reports the monotonic times at which an admission webhook was called and responded. */
@@ -44,6 +48,7 @@ export const ownWrites: WriteOptions = {
   fieldManager: 'kube-apiserver',
   warn: () => {},
   annotate: () => {},
+  runStep: runAtOnce,
 };
 
 /** The query parameters of a write: meta/v1 CreateOptions, UpdateOptions and PatchOptions. */

@@ -83,6 +83,10 @@ export class EncodedObject {
     this.#metadataJson = undefined;
   }
 
+  get storedBytes(): number {
+    return this.#value.length;
+  }
+
   /** Reports whether the stored value equals `value`. */
   isStoredAs(value: Uint8Array): boolean {
     return equalBytes(value, this.#value);

@@ -11,6 +11,8 @@ import type { Fence } from './fence.ts';
 import { EncodedObject } from '../serialization/encoded-object.ts';
 import type { ValueCodec } from './stored-value.ts';
 import type { Claims, Change } from './claims.ts';
+import { runAtOnce } from '../flow-control/step-pacer.ts';
+import type { StepRunner } from '../flow-control/step-pacer.ts';
 
 /** The number of attempts at a read-modify-write before the client gets a conflict. */
 export const updateAttemptsMax = 64;
@@ -211,13 +213,16 @@ export class Storage {
   async modify(
     key: Key,
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
-    options: StoreWriteOptions & { readonly known?: EncodedObject | undefined } = {},
+    options: StoreWriteOptions & {
+      readonly known?: EncodedObject | undefined;
+      readonly runStep?: StepRunner;
+    } = {},
   ): Promise<Outcome> {
-    const { dryRun = false, known } = options;
+    const { dryRun = false, known, runStep = runAtOnce } = options;
     let mayBeStale = known !== undefined && !dryRun;
     let current = mayBeStale ? known : (await this.get(key)).object;
     for (let attempt = 0; attempt < updateAttemptsMax; attempt++) {
-      const encoded = await this.#decide(decide, current);
+      const encoded = await this.#decide(decide, current, runStep);
       if (mayBeStale && (encoded instanceof ApiError || encoded.type === 'unchanged')) {
         mayBeStale = false;
         const present = (await this.get(key)).object;
@@ -263,10 +268,11 @@ export class Storage {
   async #decide(
     decide: (current: ApiObject | undefined) => Decision | Promise<Decision>,
     current: EncodedObject | undefined,
+    runStep: StepRunner,
   ): Promise<EncodedDecision | ApiError> {
     let decision: Decision;
     try {
-      decision = await decide(current?.object);
+      decision = await decide(await runStep(() => current?.object));
     } catch (error) {
       if (error instanceof ApiError) return error;
       throw error;
@@ -276,7 +282,8 @@ export class Storage {
       return { type: 'unchanged', object: current };
     }
     assert(current !== undefined || decision.type === 'write', 'cannot delete an object that does not exist');
-    const written = this.#codec.write(decision.object);
+    const { object } = decision;
+    const written = await runStep(() => this.#codec.write(object));
     if (decision.type === 'write' && current?.isStoredAs(written.value) === true && !current.isStale) {
       return { type: 'unchanged', object: current };
     }

@@ -15,7 +15,7 @@ const bindingResource = { group: '', resource: 'pods/binding' } as const;
  */
 export const binding: SubresourceHandler = async (call, { group, version, kind }) => {
   const { info, name } = call;
-  const body = call.objectIn({ group, version, kind });
+  const body = await call.runStep(() => call.objectIn({ group, version, kind }));
   if (body.metadata.name !== name) {
     throw badRequest('name in URL does not match name in Binding object');
   }

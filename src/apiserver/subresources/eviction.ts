@@ -29,7 +29,7 @@ const retrySeconds = 10;
  * Handles POST pods/NAME/eviction, which deletes the pod unless that would violate its PodDisruptionBudget.
  */
 export const eviction: SubresourceHandler = async (call, { group, version, kind }) => {
-  const body = call.objectIn({ group, version, kind });
+  const body = await call.runStep(() => call.objectIn({ group, version, kind }));
   if (body.metadata.name !== call.name) {
     throw badRequest('name in URL does not match name in Eviction object');
   }

@@ -4,5 +4,5 @@ import type { SubresourceHandler } from './handler.ts';
 export const part: SubresourceHandler = async (call, { name }) => {
   const { info, registry } = call;
   if (info.verb === 'get') return call.respond(await registry.read(info.namespace, call.name));
-  return call.write(call.changeOf(registry.resource), { scope: 'part', subresource: name });
+  return call.write({ scope: 'part', subresource: name });
 };

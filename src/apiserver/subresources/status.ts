@@ -4,5 +4,5 @@ import type { SubresourceHandler } from './handler.ts';
 export const status: SubresourceHandler = async (call) => {
   const { info, registry } = call;
   if (info.verb === 'get') return call.respond(await registry.read(info.namespace, call.name));
-  return call.write(call.changeOf(registry.resource), { scope: 'status', subresource: 'status' });
+  return call.write({ scope: 'status', subresource: 'status' });
 };

@@ -23,7 +23,10 @@ export const token: SubresourceHandler = async (call) => {
   const { name, info, parts } = call;
   const { namespace = '' } = info;
   const { tokens, platform } = parts;
-  const given = (await call.admit('CREATE', call.objectIn(kind))) as unknown as JsonMap;
+  const given = (await call.admit(
+    'CREATE',
+    await call.runStep(() => call.objectIn(kind)),
+  )) as unknown as JsonMap;
   const metadata = mapOf(given['metadata']);
   if (textOf(metadata['name']) !== '' && metadata['name'] !== name) {
     const detail = 'must match the service account name if specified';

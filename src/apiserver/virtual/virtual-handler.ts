@@ -14,6 +14,10 @@ import { managerOf, writeParametersOf } from '../requests/write-options.ts';
 import { completeObject, withFieldManager } from './review-objects.ts';
 import { readObjects } from './read-objects.ts';
 import type { ReviewResource, VirtualResource } from './virtual-resource.ts';
+import type { StepRunner } from '../flow-control/step-pacer.ts';
+import { countValues } from '../../api/schema/value-count.ts';
+import { messageLimits } from '../limits/body-limits.ts';
+import { tooManyValues } from '../limits/object-limits.ts';
 
 /** Serves HTTP requests for virtual resources. */
 export class VirtualHandler {
@@ -55,13 +59,14 @@ export class VirtualHandler {
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
+    runStep: StepRunner,
   ): Promise<HttpResponse> {
     if (info.subresource !== undefined) throw unknownResource();
     const { namespaced } = resource.served;
     const isList = 'read' in resource && info.verb === 'list';
     if (namespaced !== (info.namespace !== undefined) && !(namespaced && isList)) throw methodNotAllowed();
     return 'create' in resource
-      ? this.#review(resource, request, info, user)
+      ? runStep(() => this.#review(resource, request, info, user, runStep))
       : readObjects(resource, request, info, () => this.#platform.clock.wallMillis());
   }
 
@@ -70,21 +75,28 @@ export class VirtualHandler {
     request: HttpServerRequest,
     info: ResourceRequest,
     user: User,
+    runStep: StepRunner,
   ): Promise<HttpResponse> {
     const { namespace, query } = info;
     if (info.verb !== 'create' || info.name !== undefined) throw methodNotAllowed();
     const representation = negotiate(request, query, { shape: 'object', isCustom: false, hasTable: false });
     const { fieldValidation, fieldManager } = writeParametersOf(query, 'create');
     const decoded = decodeBody(request, schemaTypeOf(served), fieldValidation);
+    // YAML could not be counted before it was decoded.
+    if (countValues(decoded.object) > messageLimits.valuesMax)
+      throw tooManyValues('a review', messageLimits.valuesMax);
     const submitted = asObjectOf(served, decoded.object, { namespace }) as unknown as JsonMap;
     const nowMillis = this.#platform.clock.wallMillis();
     const manager = fieldManager || managerOf(request.headers['user-agent']);
     const object = withFieldManager(submitted, served, { manager, subresource: '', nowMillis });
-    const result = completeObject(await create({ object, user, nowMillis }), served);
-    const { form, metaVersion, serializer } = representation;
-    const presented =
-      form === 'metadata' ? partialMetadata(result as unknown as ApiObject, metaVersion) : result;
-    return withWarnings(valueResponse(201, presented, serializer), new Set(decoded.warnings));
+    const review = await create({ object, user, nowMillis });
+    return runStep(() => {
+      const result = completeObject(review, served);
+      const { form, metaVersion, serializer } = representation;
+      const presented =
+        form === 'metadata' ? partialMetadata(result as unknown as ApiObject, metaVersion) : result;
+      return withWarnings(valueResponse(201, presented, serializer), new Set(decoded.warnings));
+    });
   }
 }
 

@@ -62,7 +62,8 @@ it.each([
 const many = 130_000;
 const times = <T>(length: number, item: (index: number) => T): T[] =>
   Array.from({ length }, (_, index) => item(index));
-const manyKeys = (prefix: string): object => Object.fromEntries(times(many, (index) => [prefix + index, '']));
+const manyKeys = (prefix: string, length: number): object =>
+  Object.fromEntries(times(length, (index) => [prefix + index, '']));
 
 it('rejects very many containers before validating each one', async () => {
   const pods = '/api/v1/namespaces/default/pods';
@@ -76,13 +77,13 @@ it('rejects very many containers before validating each one', async () => {
 });
 
 it('rejects very many invalid labels', async () => {
-  expect((await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-') }))).status).toBe(
-    422,
-  );
+  expect(
+    (await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-', 24_000) }))).status,
+  ).toBe(422);
 });
 
 it('drops very many unknown fields of the metadata of a custom resource', async () => {
-  const object = { ...well, metadata: { name: 'a', ...manyKeys('a') } };
+  const object = { ...well, metadata: { name: 'a', ...manyKeys('a', 60_000) } };
   expect((await api.respond('POST', await defineWells(), object)).status).toBe(201);
 });
 

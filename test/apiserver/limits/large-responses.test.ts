@@ -78,7 +78,7 @@ describe('a long key above many errors is not repeated for each of them', () => 
 });
 
 it('responds with compact JSON if indentation would multiply the size', async () => {
-  let deep: unknown = Array.from({ length: 100_000 }, () => 1);
+  let deep: unknown = Array.from({ length: 50_000 }, () => []);
   for (let level = 0; level < 200; level++) deep = [deep];
   await h.must('POST', odds, odd('deep', { open: { deep } }));
   for (const path of [`${odds}/deep?`, `${odds}?fieldSelector=metadata.name=deep&`]) {

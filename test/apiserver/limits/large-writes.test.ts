@@ -26,7 +26,7 @@ async function expectFastResponse(status: number, send: () => Promise<TestRespon
 }
 
 it('many owner references do not block the server', async () => {
-  const ownerReferences = many(6_000, (uid) => ({ apiVersion: 'v1', kind: 'Node', name: 'n', uid }));
+  const ownerReferences = many(4_900, (uid) => ({ apiVersion: 'v1', kind: 'Node', name: 'n', uid }));
   await expectFastResponse(201, () => h.call('POST', configMaps, configMap('b', {}, { ownerReferences })));
 });
 

@@ -24,7 +24,7 @@ export class AccessChecks {
   }
 
   /** Returns the result of `evaluate` once all of its checks are resolved. */
-  settled<T>(evaluate: () => T): Promise<T> {
+  settled<T>(evaluate: () => T | Promise<T>): Promise<T> {
     return this.#lookups.settled(evaluate);
   }
 

@@ -61,11 +61,13 @@ export class Expressions {
   readonly #holder: object;
   readonly #inputs: Inputs;
   readonly #values: Readonly<Record<string, Value>>;
+  readonly #runStep: AdmissionRequest['runStep'];
   #budget = budgetMax;
 
   constructor(holder: object, request: AdmissionRequest, inputs: Inputs) {
     this.#holder = holder;
     this.#inputs = inputs;
+    this.#runStep = request.runStep;
     const definitions = new Map(
       listOf(inputs.variables)
         .map(mapOf)
@@ -100,7 +102,7 @@ export class Expressions {
     return this.#inputs.accessChecks.settled(() => {
       // Evaluation restarts after each authorizer check.
       this.#budget = budgetMax;
-      return evaluate();
+      return this.#runStep(evaluate);
     });
   }
 

@@ -45,6 +45,7 @@ import {
   rejectDisallowedClients,
 } from '../net/tls.ts';
 import type { TlsMaterial } from '../net/tls.ts';
+import { UnfinishedBodies } from '../../unfinished-bodies.ts';
 
 /** Maximum connections to one address. Each watch occupies one. */
 const socketsPerAddressMax = 512;
@@ -97,7 +98,12 @@ export class OsHttp implements Http {
 
   async serve(address: Address, handle: HttpHandler, options: HttpServeOptions): Promise<Listener> {
     const containment = this.#containment;
-    const service = { handle, containment, reportsLargeBodies: options.reportsLargeBodies === true };
+    const service = {
+      handle,
+      containment,
+      reportsLargeBodies: options.reportsLargeBodies === true,
+      unfinished: new UnfinishedBodies(),
+    };
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       serveRequest(service, request, response);
     };

@@ -19,12 +19,15 @@ import { flatHeaders, repeatedHeaders } from './headers.ts';
 import { takeOver } from '../net/socket-stream.ts';
 import { systemCode } from '../system-errors.ts';
 import { peerIdentity } from '../net/tls.ts';
+import { bodyDroppedResponse } from '../../unfinished-bodies.ts';
+import type { UnfinishedBodies } from '../../unfinished-bodies.ts';
 
 /** A listener's request handler and options. */
 export interface Service {
   readonly handle: HttpHandler;
   readonly containment: Containment;
   readonly reportsLargeBodies: boolean;
+  readonly unfinished: UnfinishedBodies;
 }
 
 /** A request's body, or the fact that it exceeded the limit. */
@@ -35,33 +38,31 @@ export function serveRequest(service: Service, request: IncomingMessage, respons
   const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers;
   // Most requests have no body, so there is nothing to wait for.
   if (length === '0' && encoding === undefined) void respond(service, request, emptyBytes, response);
-  else readBody(request, (body) => void respond(service, request, body, response));
+  else readBody(service, request, response);
 }
 
-/** Reads the request body. `done` is not called if the client disconnects before the body is complete. */
-function readBody(request: IncomingMessage, done: (body: Body) => void): void {
-  const chunks: Buffer[] = [];
+/**
+ * Reads the request body and then responds, unless the client disconnects first. The rest of a rejected body is
+ * read and discarded, because a client that is disconnected while sending never sees the response.
+ */
+function readBody(service: Service, request: IncomingMessage, response: ServerResponse): void {
+  let state: 'reading' | 'dropped' | 'too-large' = 'reading';
   let length = 0;
+  const body = service.unfinished.open(request.socket.remoteAddress ?? '', () => (state = 'dropped'));
   request.on('error', () => {});
+  request.on('close', () => body.take());
   request.on('data', (chunk: Buffer) => {
     length += chunk.length;
-    if (length <= requestBodyBytesMax) chunks.push(chunk);
-    else if (length - chunk.length <= requestBodyBytesMax) {
-      // Read and discard the rest, because a client that is disconnected while sending never sees the
-      // response.
-      chunks.length = 0;
-      done('too-large');
+    if (length <= requestBodyBytesMax) body.append(chunk);
+    else if (state !== 'too-large') {
+      state = 'too-large';
+      body.take();
+      void respond(service, request, 'too-large', response);
     }
   });
   request.on('end', () => {
-    if (length > requestBodyBytesMax) return;
-    const body = new Uint8Array(length);
-    let at = 0;
-    for (const chunk of chunks) {
-      body.set(chunk, at);
-      at += chunk.length;
-    }
-    done(body);
+    if (state === 'reading') void respond(service, request, body.take(), response);
+    else if (state === 'dropped') void write(service, response, bodyDroppedResponse);
   });
 }
 

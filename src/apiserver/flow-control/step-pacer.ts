@@ -1,0 +1,103 @@
+import { Fifo } from '../../base/fifo.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+
+/** Runs one synchronous step of a request, such as decoding or validation, at once or when its turn comes. */
+export type StepRunner = <T>(step: () => T | Promise<T>) => T | Promise<T>;
+
+/** The runner for work that is not paced, such as the server's own writes. */
+export const runAtOnce: StepRunner = (step) => step();
+
+/** After steps have run for this long, further ones wait for the next event loop iteration. */
+const sliceMillis = 25;
+/** The longest pause after a slow step. It is long enough for a TLS handshake and a write to the store. */
+const pauseMillisMax = 100;
+
+/**
+ * Shares the event loop among the steps of executing requests. A step that takes longer than a slice makes its
+ * flow slow. Slow flows take turns, and all of them pause after each slow step. Other work therefore waits for
+ * one slow step, even if it needs many iterations. A flow is no longer slow once it has no step for its turn.
+ *
+ * A request has one step at a time, so the number of executing requests bounds the queues. Steps take no
+ * simulated time, so in simulation they always run at once.
+ */
+export class StepPacer {
+  readonly #clock: Clock;
+  /** The queued steps of each slow flow, in the order of their turns. */
+  readonly #slowFlows = new Map<string, Fifo<() => void>>();
+  /** The steps of other flows that did not fit into the current slice. */
+  readonly #deferred = new Fifo<{ readonly flow: string; readonly run: () => void }>();
+  #spentMillis = 0;
+  #isScheduled = false;
+  #pause: Timer | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  runnerOf(flow: string): StepRunner {
+    return (step) => {
+      const queue = this.#slowFlows.get(flow);
+      if (queue === undefined && this.#spentMillis < sliceMillis) return this.#measure(flow, step);
+      return new Promise((resolve) => {
+        // The inner promise turns an exception into a rejection.
+        const run = (): void => resolve(new Promise((done) => done(this.#measure(flow, step))));
+        if (queue === undefined) this.#deferred.push({ flow, run });
+        else queue.push(run);
+      });
+    };
+  }
+
+  #measure<T>(flow: string, step: () => T): T {
+    const startMillis = this.#clock.monotonicMillis();
+    try {
+      return step();
+    } finally {
+      const millis = this.#clock.monotonicMillis() - startMillis;
+      this.#spentMillis += millis;
+      if (this.#spentMillis >= sliceMillis) this.#schedule();
+      if (millis >= sliceMillis) this.#pauseAfter(flow, millis);
+    }
+  }
+
+  #pauseAfter(flow: string, stepMillis: number): void {
+    if (!this.#slowFlows.has(flow)) this.#slowFlows.set(flow, new Fifo());
+    this.#pause?.cancel();
+    this.#pause = this.#clock.setTimer(Math.min(stepMillis, pauseMillisMax), () => {
+      this.#pause = undefined;
+      this.#schedule();
+    });
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.#clock.setTimer(0, () => {
+      this.#isScheduled = false;
+      this.#spentMillis = 0;
+      if (this.#pause === undefined) this.#runSlowFlow();
+      // The other flows get a slice of their own, so that neither group can starve the other.
+      this.#spentMillis = 0;
+      this.#runDeferred();
+    });
+  }
+
+  #runSlowFlow(): void {
+    for (const [flow, queue] of this.#slowFlows) {
+      this.#slowFlows.delete(flow);
+      if (queue.size === 0) continue;
+      this.#slowFlows.set(flow, queue);
+      while (queue.size > 0 && this.#spentMillis < sliceMillis) queue.shift()!();
+      this.#schedule();
+      return;
+    }
+  }
+
+  #runDeferred(): void {
+    while (this.#deferred.size > 0 && this.#spentMillis < sliceMillis) {
+      const { flow, run } = this.#deferred.shift()!;
+      const queue = this.#slowFlows.get(flow);
+      if (queue === undefined) run();
+      else queue.push(run);
+    }
+  }
+}
