@@ -7,6 +7,7 @@ import type { MachineUsage } from './node/usage.ts';
 import type { ClusterDns } from './pod/sandbox-config.ts';
 import { defaultRestartBackoff } from './container/restart-backoff.ts';
 import type { BackoffLimits } from './container/restart-backoff.ts';
+import type { CgroupDriver } from './runtime/isolation/cgroups.ts';
 import type { Runtime } from './runtime/runtime.ts';
 import type { StaticPodSource } from './pod/static-pods.ts';
 
@@ -76,6 +77,8 @@ export interface KubeletOptions {
   readonly serviceAddress: (clusterIP: string) => string;
   /** The container runtime. Defaults to the embedded runtime in `dataDirectory`, with process isolation. */
   readonly runtime?: Runtime;
+  /** The runtime's cgroup driver. If unset, pods and QoS classes get no weights and limits. */
+  readonly cgroupDriver?: CgroupDriver | undefined;
 }
 
 export interface KubeletTiming {

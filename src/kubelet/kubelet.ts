@@ -26,6 +26,7 @@ import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Evictor } from './eviction/evictor.ts';
 import { containFailure } from './failures.ts';
+import { NodeCgroups } from './node/cgroups.ts';
 import { ImageCollector } from './node/image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
 import { NodeLease } from './node/lease.ts';
@@ -77,6 +78,7 @@ export class Kubelet {
     const { logger } = this.#platform;
     const { client, nodeName, timing } = this.#options;
     const runtime = measureRuntime(this.#platform, this.#options.runtime ?? (await this.#openRuntime()));
+    const cgroups = await NodeCgroups.open(this.#platform, this.#options);
     const podInformer = createInformer(client, this.#platform, pods, {
       fieldSelector: `spec.nodeName=${nodeName}`,
     });
@@ -137,6 +139,7 @@ export class Kubelet {
     scope.add((taskSignal) => registrar.run(taskSignal));
     const lease = new NodeLease(this.#platform, this.#options);
     scope.add((taskSignal) => lease.run(taskSignal));
+    if (cgroups !== undefined) scope.add((taskSignal) => cgroups.run(taskSignal));
     const context: PodWorkerContext = {
       platform: this.#platform,
       pods: client.resource(pods),
@@ -147,6 +150,7 @@ export class Kubelet {
       events,
       runtime,
       runtimeName,
+      cgroups,
       hostIP: this.#options.advertise.host,
       clusterDns: this.#options.clusterDns,
       serviceAddress: this.#options.serviceAddress,
@@ -164,6 +168,7 @@ export class Kubelet {
         checkMillis: timing.evictionMillis,
         pressureMillis: timing.evictionPressureMillis,
         machineUsage,
+        podsMemory: cgroups && (() => cgroups.podsMemory()),
         directory,
         runtime,
         pods: podLister,

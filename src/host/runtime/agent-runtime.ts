@@ -3,7 +3,6 @@ import { join, resolve } from 'node:path';
 import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { noRegistries, type Registries } from '../../kubelet/runtime/images/registries.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
-import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInput } from '../files/input-file.ts';
@@ -38,7 +37,7 @@ export async function openContainerd(
     readonly hostIP: string;
     readonly logRoot?: string | undefined;
   },
-): Promise<Runtime | undefined> {
+): Promise<CriRuntime | undefined> {
   if (choice.runtime !== 'auto' && choice.runtime !== 'containerd') return undefined;
   const isOptional = choice.runtime === 'auto';
   const socket = await findSocket(platform, choice.containerRuntimeEndpoint);

@@ -1,8 +1,10 @@
 import { delimiter, dirname, join } from 'node:path';
 
+import type { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import type { Registries } from '../../kubelet/runtime/images/registries.ts';
+import type { CgroupDriver } from '../../kubelet/runtime/isolation/cgroups.ts';
 import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
 import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
@@ -16,6 +18,7 @@ import { architecture } from '../machine.ts';
 
 export interface NodeRuntime {
   readonly runtime: Runtime;
+  readonly cgroupDriver: CgroupDriver | undefined;
   /** Labels and annotations that describe the runtime on the Node. */
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
@@ -25,10 +28,11 @@ export interface NodeRuntime {
  * Describes a containerd node. Seccomp is assumed: containerd reports its absence only when creating a
  * container.
  */
-export function containerdNode(runtime: Runtime): NodeRuntime {
+export function containerdNode(runtime: CriRuntime): NodeRuntime {
   const description = 'containers are isolated by containerd';
   return {
     runtime,
+    cgroupDriver: runtime.cgroupDriver,
     labels: { 'drydock.dev/isolation': 'containerd', 'drydock.dev/seccomp': 'true' },
     annotations: { 'drydock.dev/isolation': description },
   };
@@ -87,6 +91,7 @@ export async function openNodeRuntime(
         programPath,
         logRoot,
       }),
+      cgroupDriver: ['process', 'user-namespaces'].includes(isolation.level) ? undefined : 'cgroupfs',
       labels: {
         'drydock.dev/isolation': isolation.level,
         'drydock.dev/seccomp': String(isolation.supportsSeccomp),

@@ -17,6 +17,8 @@ export class ContainerResizer {
   readonly #capacity: ResourceList;
   /** The applied resources, by container ID. */
   readonly #actual = new Map<string, Resources>();
+  /** The pod-level limits that each container has inherited, by container ID. */
+  readonly #inherited = new Map<string, ResourceList>();
 
   constructor(runtime: Runtime, capacity: ResourceList) {
     this.#runtime = runtime;
@@ -41,22 +43,29 @@ export class ContainerResizer {
       if (container === undefined) continue;
       const desired = container.resources ?? {};
       const current = this.#actual.get(id) ?? reportedResourcesOf(id, reportedStatus) ?? desired;
-      const changed = changedBetween(current, desired);
-      if (changed.length > 0)
+      const podLimits = podLimitsOf(pod);
+      const inherited = this.#inherited.get(id);
+      const changed = changedBetween(inherit(current, inherited ?? podLimits), inherit(desired, podLimits));
+      // The status does not record inherited limits, so they are applied again after an agent restart.
+      const isUnknown =
+        inherited === undefined && changedBetween(desired, inherit(desired, podLimits)).length > 0;
+      if (changed.length > 0 || isUnknown)
         condition = (await this.#change(pod, container, id, changed, shortfall)) ?? condition;
-      else this.#actual.set(id, desired);
+      else this.recordApplied(id, pod, container);
       actual.set(name, this.#actual.get(id) ?? current);
     }
     return { actual, condition };
   }
 
-  /** Records what a container was created with, so that a resize during its start is not missed. */
-  created(containerId: string, { resources = {} }: Container): void {
+  /** Records a container's resources. Call it at creation, so that a resize during its start is not missed. */
+  recordApplied(containerId: string, pod: Pod, { resources = {} }: Container): void {
+    this.#inherited.set(containerId, podLimitsOf(pod));
     this.#actual.set(containerId, resources);
   }
 
   forget(containerId: string): void {
     this.#actual.delete(containerId);
+    this.#inherited.delete(containerId);
     this.needsRestart.delete(containerId);
   }
 
@@ -87,13 +96,22 @@ export class ContainerResizer {
     }
     try {
       await this.#runtime.updateContainerResources(id, containerResourcesOf(pod, container, this.#capacity));
-      this.#actual.set(id, resources);
+      this.recordApplied(id, pod, container);
       return undefined;
     } catch (error) {
       if (!(error instanceof RuntimeError)) throw error;
+      if (changed.length === 0 && error.code === 'Unsupported') return undefined;
       return { type: 'PodResizeInProgress', status: 'True', reason: 'Error', message: error.message };
     }
   }
+}
+
+function podLimitsOf({ spec }: Pod): ResourceList {
+  return spec.resources?.limits ?? {};
+}
+
+function inherit(resources: Resources, podLimits: ResourceList): Resources {
+  return { ...resources, limits: { ...podLimits, ...resources.limits } };
 }
 
 /** Returns the names of the resources whose requests or limits differ. */

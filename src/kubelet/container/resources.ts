@@ -1,9 +1,19 @@
+import { mapOf } from '../../api/formats/json.ts';
 import { quantityMilliValue, quantityValue, mustParseQuantity } from '../../api/formats/quantity.ts';
+import { podTotals } from '../../api/pods/totals.ts';
 import type { ResourceList } from '../../api/types/node.ts';
-import type { Container, Pod } from '../../api/types/pod.ts';
+import type { Container, Pod, PodSpec } from '../../api/types/pod.ts';
 import { uidSegmentOf } from '../pod/paths.ts';
 import { qosClassOf } from '../pod/status.ts';
+import type { GroupResources } from '../runtime/isolation/cgroups.ts';
 import type { ContainerResources } from '../runtime/runtime.ts';
+
+/** The cgroup that holds the pods of each QoS class. */
+export const qosCgroups = {
+  Guaranteed: '/kubepods',
+  Burstable: '/kubepods/burstable',
+  BestEffort: '/kubepods/besteffort',
+} as const;
 
 const sharesPerCore = 1024;
 const sharesMin = 2;
@@ -31,11 +41,46 @@ export function containerResourcesOf(
   const limitMillis = milliOf(limits['cpu']) ?? 0;
   const memoryLimitBytes = bytesOf(limits['memory']) ?? 0;
   return {
-    cpuShares: Math.min(sharesMax, Math.max(sharesMin, Math.floor((cpuMillis * sharesPerCore) / 1000))),
-    ...(limitMillis > 0 && { cpuQuotaMicros: Math.max(quotaMicrosMin, limitMillis * quotaMicrosPerMilli) }),
+    cpuShares: cpuSharesOf(cpuMillis),
+    ...(limitMillis > 0 && { cpuQuotaMicros: cpuQuotaOf(limitMillis) }),
     ...(memoryLimitBytes > 0 && { memoryLimitBytes }),
     oomScoreAdjust: oomScoreOf(pod, bytesOf(requests['memory'] ?? own['memory']) ?? 0, capacity),
   };
+}
+
+/**
+ * Returns the settings of a pod's cgroup. A resource is limited only if the pod, or each of its containers, has a
+ * limit for it.
+ */
+export function podResourcesOf(spec: PodSpec): GroupResources {
+  const totals = podTotals(mapOf(spec), 'limits');
+  const [cpu, memory] = ['cpu', 'memory'].map((name) => {
+    const hasLimit = ({ resources }: Container | PodSpec): boolean =>
+      (milliOf(resources?.limits?.[name]) ?? 0) > 0;
+    const isLimited =
+      spec.resources?.limits?.[name] === undefined
+        ? [...(spec.initContainers ?? []), ...spec.containers].every(hasLimit)
+        : hasLimit(spec);
+    return isLimited ? totals.get(name) : undefined;
+  });
+  return {
+    cpuShares: cpuSharesOf(cpuRequestMillisOf(spec)),
+    cpuQuotaMicros: cpu && cpuQuotaOf(quantityMilliValue(cpu)),
+    memoryLimitBytes: memory && quantityValue(memory),
+  };
+}
+
+export function cpuRequestMillisOf(spec: PodSpec): number {
+  const request = podTotals(mapOf(spec), 'requests').get('cpu');
+  return request === undefined ? 0 : quantityMilliValue(request);
+}
+
+export function cpuSharesOf(requestMillis: number): number {
+  return Math.min(sharesMax, Math.max(sharesMin, Math.floor((requestMillis * sharesPerCore) / 1000)));
+}
+
+function cpuQuotaOf(limitMillis: number): number {
+  return Math.max(quotaMicrosMin, limitMillis * quotaMicrosPerMilli);
 }
 
 /**
@@ -55,15 +100,13 @@ function oomScoreOf(pod: Pod, requestBytes: number, capacity: ResourceList): num
  * Returns the pod's cgroup path. Pods are grouped by QoS class so that each class can be limited as a whole.
  */
 export function cgroupParentOf(pod: Pod): string {
-  const qosClass = qosClassOf(pod);
-  const classSegment = qosClass === 'Guaranteed' ? '' : `/${qosClass.toLowerCase()}`;
-  return `/kubepods${classSegment}/pod${uidSegmentOf(pod)}`;
+  return `${qosCgroups[qosClassOf(pod)]}/pod${uidSegmentOf(pod)}`;
 }
 
-function milliOf(amount: string | undefined): number | undefined {
+export function milliOf(amount: string | undefined): number | undefined {
   return amount === undefined ? undefined : quantityMilliValue(mustParseQuantity(amount));
 }
 
-function bytesOf(amount: string | undefined): number | undefined {
+export function bytesOf(amount: string | undefined): number | undefined {
   return amount === undefined ? undefined : quantityValue(mustParseQuantity(amount));
 }

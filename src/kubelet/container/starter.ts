@@ -86,7 +86,7 @@ export class ContainerStarter {
       if (!(error instanceof RuntimeError)) throw error;
       return this.#failAndHold(name, 'CreateContainerError', error.message);
     }
-    this.#dependencies.resizer.created(id, container);
+    this.#dependencies.resizer.recordApplied(id, pod, container);
     starts.release(name);
     const last = latestAttempts(before).get(name);
     if (last?.state === 'Exited') starts.restarted(last);

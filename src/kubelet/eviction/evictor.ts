@@ -16,7 +16,7 @@ import { formatBytes, disruptionCondition, isEvictable } from './eviction.ts';
 import type { EvictionPolicy, EvictionSignal, Pressure } from './eviction.ts';
 import { hasStorageLimit, storageExcessOf } from './local-storage.ts';
 import { shortagesOf } from './signals.ts';
-import type { Shortage } from './signals.ts';
+import type { Measure, Shortage } from './signals.ts';
 import { rankForEviction } from './ranking.ts';
 import type { Consumer } from './ranking.ts';
 
@@ -27,6 +27,8 @@ export interface EvictorOptions {
   readonly pressureMillis: number;
   readonly machineUsage: (() => MachineUsage) | undefined;
   readonly directory: string;
+  /** Measures the memory of all pods against their common limit, if they have one. */
+  readonly podsMemory?: (() => Promise<Measure>) | undefined;
   readonly runtime: Runtime;
   readonly pods: Lister<Pod>;
   readonly workers: PodWorkers;
@@ -157,8 +159,9 @@ export class Evictor {
     const { policy, machineUsage, directory } = this.#options;
     const machine = machineUsage?.();
     const diskSpace = await this.#platform.files.space(directory);
-    const hard = shortagesOf(policy.hard, machine, diskSpace);
-    const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace);
+    const podsMemory = await this.#options.podsMemory?.();
+    const hard = shortagesOf(policy.hard, machine, diskSpace, podsMemory);
+    const soft = shortagesOf(policy.soft ?? {}, machine, diskSpace, podsMemory);
     for (const signal of this.#softSince.keys())
       if (!soft.some((each) => each.signal === signal)) this.#softSince.delete(signal);
     const { softGracePeriodSeconds: waitSeconds = softGracePeriodSeconds, maxPodGracePeriodSeconds } = policy;

@@ -5,7 +5,7 @@ import { formatBytes } from './eviction.ts';
 import type { EvictionSignal, EvictionThresholds, Pressure } from './eviction.ts';
 
 /** The total and available amounts of a resource. */
-interface Measure {
+export interface Measure {
   readonly total: number;
   readonly available: number;
 }
@@ -27,11 +27,15 @@ const resources: Readonly<Record<EvictionSignal, Pick<Shortage, 'pressure' | 're
   'pid.available': { pressure: 'pid', resource: 'pids' },
 };
 
-/** Returns the thresholds that are crossed. Signals without a measurement are ignored. */
+/**
+ * Returns the thresholds that are crossed. Signals without a measurement are ignored. The memory threshold applies to
+ * the machine and to `podsMemory`, the common limit of all pods.
+ */
 export function shortagesOf(
   thresholds: EvictionThresholds,
   machine: MachineUsage | undefined,
   diskSpace: DiskSpace,
+  podsMemory?: Measure,
 ): readonly Shortage[] {
   const measures: Readonly<Record<EvictionSignal, Measure | undefined>> = {
     'memory.available': machine && {
@@ -46,10 +50,13 @@ export function shortagesOf(
     },
   };
   return (Object.keys(resources) as EvictionSignal[]).flatMap((signal) => {
-    const [threshold, measure] = [thresholds[signal], measures[signal]];
-    if (threshold === undefined || measure === undefined) return [];
+    const threshold = thresholds[signal];
+    if (threshold === undefined) return [];
+    const measure = [measures[signal], signal === 'memory.available' ? podsMemory : undefined].find(
+      (each) => each !== undefined && each.available < thresholdAmount(threshold, each.total),
+    );
+    if (measure === undefined) return [];
     const minimum = thresholdAmount(threshold, measure.total);
-    if (measure.available >= minimum) return [];
     const { resource } = resources[signal];
     const text = (amount: number): string =>
       resource === 'inodes' || resource === 'pids' ? String(Math.round(amount)) : formatBytes(amount);

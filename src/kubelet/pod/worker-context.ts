@@ -6,6 +6,7 @@ import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { KubeletTiming } from '../kubelet-options.ts';
+import type { NodeCgroups } from '../node/cgroups.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { PodAdmission } from './admission.ts';
 import type { NodeObjects } from './objects.ts';
@@ -23,6 +24,8 @@ export interface PodWorkerContext {
   readonly events: EventRecorder;
   readonly runtime: Runtime;
   readonly runtimeName: string;
+  /** Undefined if the node manages no cgroups above its containers. */
+  readonly cgroups: NodeCgroups | undefined;
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
   readonly serviceAddress: (clusterIP: string) => string;

@@ -1,9 +1,10 @@
 import { parseTime } from '../../api/formats/time.ts';
-import type { Pod, PodStatus } from '../../api/types/pod.ts';
+import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { must } from '../../base/assert.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { ContainerResizer } from '../container/resizer.ts';
+import { cgroupParentOf } from '../container/resources.ts';
 import type { ResizeStatus } from './status.ts';
 import { ContainerStarter } from '../container/starter.ts';
 import { StartTracker, sandboxHold, volumesHold } from '../container/start-tracker.ts';
@@ -14,7 +15,7 @@ import { readHostResolver } from '../node/host-resolver.ts';
 import { planPod, replacesImage } from './actions.ts';
 import type { PodAction, PodPlan } from './actions.ts';
 import { checkPodSafety } from './admission.ts';
-import { removePodCgroups } from './cgroups.ts';
+import { PodCgroup, removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
 import { lostContainers } from './final-states.ts';
@@ -59,6 +60,7 @@ export class PodWorker {
   readonly #starter: ContainerStarter;
   readonly #stopper: ContainerStopper;
   readonly #resizer: ContainerResizer;
+  readonly #cgroup: PodCgroup | undefined;
   readonly #events: PodEvents;
   readonly #metrics: KubeletMetrics | undefined;
   /** When the worker first saw the pod, until the pod leaves the Pending phase. */
@@ -117,6 +119,7 @@ export class PodWorker {
     });
     this.#stopper = new ContainerStopper(platform, runtime, events);
     if (pod.status?.startTime !== undefined) context.admission.readmit(this);
+    this.#cgroup = context.cgroups && new PodCgroup(context.cgroups, pod, this.#granted, events);
   }
 
   /** Handles a newer version of the pod from the API. */
@@ -181,6 +184,11 @@ export class PodWorker {
    */
   get #isHookRunning(): boolean {
     return this.#starter.inPostStart.size > 0;
+  }
+
+  /** The pod's spec without a resize that is still pending. */
+  get #granted(): PodSpec {
+    return this.#context.admission.allocationOf(this) ?? this.#pod.spec;
   }
 
   get #isDeleted(): boolean {
@@ -266,7 +274,7 @@ export class PodWorker {
       const isRunning = containers.some(({ state }) => state === 'Running');
       if ((finished || isRemoving) && !isRunning) await this.#volumes.tearDown();
       if (plan.gone) {
-        await removePodCgroups(this.#context.platform, this.#pod);
+        await removePodCgroups(this.#context, cgroupParentOf(this.#pod));
         return 'gone';
       }
       for (const name of this.#starts.newBackoffs(this.#pod, containers))
@@ -276,7 +284,9 @@ export class PodWorker {
       // cannot spin.
       const changed = plan.actions.some((action) => action.type !== 'stopContainer');
       const retryAtMillis = nowMillis + this.#context.timing.podSyncRetryMillis;
-      const resizeAtMillis = now.resizing.condition?.reason === 'Deferred' ? retryAtMillis : Infinity;
+      const retriesResize =
+        now.resizing.condition?.reason === 'Deferred' || this.#cgroup?.needsRetry === true;
+      const resizeAtMillis = retriesResize ? retryAtMillis : Infinity;
       if (!changed)
         return Math.min(plan.wakeAtMillis, resizeAtMillis, finished ? Infinity : nowMillis + remainingMillis);
       if (pass === passesMax) return retryAtMillis;
@@ -350,7 +360,10 @@ export class PodWorker {
     );
     this.#probers.sync(this.#pod, podIPs[0] ?? '', running);
     const pod = this.#pod;
-    const resizing = await this.#resizer.resize(pod, running, this.#status, admission.reallocate(this));
+    const shortfall = admission.reallocate(this);
+    const resize = (): Promise<ResizeStatus> => this.#resizer.resize(pod, running, this.#status, shortfall);
+    const granted = sandbox?.state === 'Ready' ? this.#granted : undefined;
+    const resizing = await (this.#cgroup?.sync(granted, resize) ?? resize());
     return { pod, sandbox, containers, podIPs, resizing };
   }
 
@@ -399,7 +412,13 @@ export class PodWorker {
         const resources = resourcesIn(this.#context.admission.allocationOf(this), action.container.name);
         const container = resources === undefined ? action.container : { ...action.container, resources };
         const placement = { sandbox: must(sandbox), podIPs };
-        await this.#starter.start(this.#pod, container, attempt, placement, containers);
+        await this.#cgroup?.prepareStart(this.#granted);
+        const { resources: podLevel } = this.#granted;
+        const pod =
+          podLevel === undefined
+            ? this.#pod
+            : { ...this.#pod, spec: { ...this.#pod.spec, resources: podLevel } };
+        await this.#starter.start(pod, container, attempt, placement, containers);
         return await this.#removeOldAttempts(
           containers.filter(({ name, attempt: old }) => name === container.name && old < attempt - 1),
         );
@@ -413,6 +432,7 @@ export class PodWorker {
     const { runtime, clusterDns, timing, platform } = this.#context;
     try {
       const resolver = await readHostResolver(platform.disk);
+      await this.#cgroup?.create(this.#granted);
       await runtime.runPodSandbox(podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }));
       this.#starts.release(sandboxHold);
     } catch (error) {

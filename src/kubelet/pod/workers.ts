@@ -3,6 +3,7 @@ import type { Pod } from '../../api/types/pod.ts';
 import type { Service } from '../../api/types/service.ts';
 import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
+import { removePodCgroups } from './cgroups.ts';
 import { PodWorker } from './worker.ts';
 import type { PodWorkerContext } from './worker-context.ts';
 import { listIfExists } from '../runtime/files.ts';
@@ -118,8 +119,13 @@ export class PodWorkers {
       }
     };
     await attempt('sandboxes', async () => {
-      for (const { id, config } of await runtime.listPodSandbox())
-        if (!isKnown(config.uid)) await attempt(id, () => runtime.removePodSandbox(id));
+      for (const { id, config } of await runtime.listPodSandbox()) {
+        if (isKnown(config.uid)) continue;
+        await attempt(id, async () => {
+          await runtime.removePodSandbox(id);
+          if (config.cgroupParent !== undefined) await removePodCgroups(this.#context, config.cgroupParent);
+        });
+      }
     });
     for (const directory of Object.values(directories)) {
       await attempt(directory, async () => {

@@ -151,7 +151,8 @@ export async function removeCgroups(parent: string): Promise<void> {
 
 /**
  * Returns the daemon's config. It restricts oom_score_adj, because root in many virtual machines lacks
- * CAP_SYS_RESOURCE and cannot lower it.
+ * CAP_SYS_RESOURCE and cannot lower it. On a host that runs systemd, DRYDOCK_TEST_CGROUP_DRIVER=systemd selects
+ * that driver.
  */
 function configOf(directory: string): string {
   const cri = 'plugins."io.containerd.grpc.v1.cri"';
@@ -176,6 +177,6 @@ state = "${directory}/state"
       runtime_type = "io.containerd.runc.v2"
       [${cri}.containerd.runtimes.runc.options]
         BinaryName = "${join(tools, 'runc')}"
-        SystemdCgroup = false
+        SystemdCgroup = ${process.env['DRYDOCK_TEST_CGROUP_DRIVER'] === 'systemd'}
 `;
 }

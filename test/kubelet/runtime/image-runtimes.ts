@@ -35,8 +35,12 @@ export const runtimeRequirements: Record<RuntimeKind, Requirement[]> = {
 };
 
 /** Defines a suite for each runtime. `%s` in the name is the runtime. */
-export function describeRuntimes(name: string, body: (kind: RuntimeKind) => void): void {
-  for (const kind of runtimeKinds) {
+export function describeRuntimes(
+  name: string,
+  body: (kind: RuntimeKind) => void,
+  kinds: readonly RuntimeKind[] = runtimeKinds,
+): void {
+  for (const kind of kinds) {
     const options = { ...requires(...runtimeRequirements[kind]), timeout: 120_000 };
     describe(name.replace('%s', kind), options, () => body(kind));
   }

@@ -1,4 +1,5 @@
 import type { Sparse } from '../../../grpc/message-type.ts';
+import { quotaPeriodMicros, sliceOf, type CgroupDriver } from '../isolation/cgroups.ts';
 import { kernelPaths } from '../isolation/kernel-paths.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
@@ -35,9 +36,6 @@ export const annotations = {
   image: 'drydock.dev/image',
 } as const;
 
-/** The CFS period that the quota in ContainerResources refers to. */
-const cpuPeriodMicros = 100_000;
-
 /** Lets any user of a pod bind low ports. This is the default of containerd 2, but not of 1.6 and 1.7. */
 const defaultSysctls = { 'net.ipv4.ip_unprivileged_port_start': '0' };
 
@@ -57,7 +55,7 @@ export function sandboxMessage(
   own: {
     readonly node: string;
     readonly logDirectory: string;
-    readonly cgroupDriver: 'cgroupfs' | 'systemd';
+    readonly cgroupDriver: CgroupDriver;
   },
 ): Message<typeof SandboxConfig> {
   const { name, namespace, uid, host, dns, hostPorts = [], cgroupParent = '' } = config;
@@ -100,6 +98,7 @@ export function containerMessage(
     readonly logPath: string;
     readonly imageRef: string;
     readonly imageUser: ImageUser;
+    readonly hasCgroupV2: boolean;
   },
 ): Message<typeof ContainerConfig> {
   const { name, attempt, security } = config;
@@ -131,7 +130,7 @@ export function containerMessage(
     stdinOnce: config.input === 'once',
     tty: config.terminal,
     linux: {
-      resources: resourcesMessage(config.resources ?? {}),
+      resources: resourcesMessage(config.resources ?? {}, own.hasCgroupV2),
       securityContext: {
         namespaceOptions: namespacesOf(sandbox),
         ...userOf(security ?? {}, own.imageUser),
@@ -151,13 +150,15 @@ export function containerMessage(
   };
 }
 
-export function resourcesMessage(resources: ContainerResources) {
+export function resourcesMessage(resources: ContainerResources, hasCgroupV2: boolean) {
   return {
     cpuShares: resources.cpuShares,
     cpuQuota: resources.cpuQuotaMicros,
-    cpuPeriod: resources.cpuQuotaMicros === undefined ? undefined : cpuPeriodMicros,
+    cpuPeriod: resources.cpuQuotaMicros === undefined ? undefined : quotaPeriodMicros,
     memoryLimitInBytes: resources.memoryLimitBytes,
     oomScoreAdj: resources.oomScoreAdjust,
+    // The OOM killer then kills the whole container. Runtimes reject this field on cgroup v1.
+    unified: hasCgroupV2 ? entriesOf({ 'memory.oom.group': '1' }) : undefined,
   };
 }
 
@@ -210,13 +211,4 @@ function namespacesOf({ host }: PodSandboxConfig) {
     pid: host?.pid === true ? NODE : CONTAINER,
     ipc: host?.ipc === true ? NODE : POD,
   };
-}
-
-/**
- * Converts a cgroup path to a systemd slice: `/kubepods/burstable/pod1-2` →
- * `kubepods-burstable-pod1_2.slice`.
- */
-function sliceOf(cgroupParent: string): string {
-  const parts = cgroupParent.split('/').filter((part) => part !== '');
-  return parts.length === 0 ? '' : `${parts.map((part) => part.replaceAll('-', '_')).join('-')}.slice`;
 }

@@ -15,6 +15,7 @@ import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { HostLogs, podLogName } from '../host-logs.ts';
+import { Cgroups, type CgroupDriver } from '../isolation/cgroups.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
 import { readContainerLog } from '../log-reader.ts';
 import { measureLog } from '../log-usage.ts';
@@ -97,7 +98,9 @@ export class CriRuntime implements Runtime {
   readonly #starting = new Map<string, Promise<string>>();
   /** Sandbox IPs by sandbox ID. They never change, so they are cached. */
   readonly #addresses = new Map<string, string>();
-  #cgroupDriver: 'cgroupfs' | 'systemd' = 'cgroupfs';
+  #cgroupDriver: CgroupDriver = 'cgroupfs';
+  /** Whether the host has cgroup v2 with the memory controller. */
+  #hasCgroupV2 = false;
   #watching: AbortController | undefined;
 
   /** Connects to the runtime. Rejects with 'Unavailable' if it does not respond or is not ready. */
@@ -106,6 +109,8 @@ export class CriRuntime implements Runtime {
     try {
       await runtime.#checkConditions();
       runtime.#cgroupDriver = await runtime.#findCgroupDriver();
+      const cgroups = await Cgroups.detect(platform);
+      runtime.#hasCgroupV2 = cgroups?.isUnified === true && !cgroups.missingControllers.includes('memory');
       await runtime.#table.refresh();
       await runtime.#removeOrphanedLogs();
     } catch (error) {
@@ -126,6 +131,10 @@ export class CriRuntime implements Runtime {
     this.#hostLogs = options.logRoot === undefined ? undefined : new HostLogs(platform, options.logRoot);
     this.#watch = new ContainerWatch(platform, this.#client, this.#table, this.#logs);
     this.#imageVolumes = new ImageVolumes(platform, this.#client, `${options.logDirectory}-image-volumes`);
+  }
+
+  get cgroupDriver(): CgroupDriver {
+    return this.#cgroupDriver;
   }
 
   async version(): Promise<RuntimeVersion> {
@@ -263,6 +272,7 @@ export class CriRuntime implements Runtime {
         logPath: `${config.name}/${config.attempt}.log`,
         imageRef,
         imageUser: { uid: image.uid?.value, name: image.username },
+        hasCgroupV2: this.#hasCgroupV2,
       }),
       sandboxConfig: sandboxMessage(sandbox.config, {
         node: nodeName,
@@ -281,7 +291,10 @@ export class CriRuntime implements Runtime {
   async updateContainerResources(containerId: string, resources: ContainerResources): Promise<void> {
     const { state } = await this.containerStatus(containerId);
     if (state === 'Exited') throw new RuntimeError('NotFound', `container ${containerId} has exited`);
-    await this.#client.call('UpdateContainerResources', { containerId, linux: resourcesMessage(resources) });
+    await this.#client.call('UpdateContainerResources', {
+      containerId,
+      linux: resourcesMessage(resources, this.#hasCgroupV2),
+    });
   }
 
   async startContainer(containerId: string): Promise<void> {
@@ -519,7 +532,7 @@ export class CriRuntime implements Runtime {
    * Returns the runtime's cgroup driver. Runtimes without RuntimeConfig (before containerd 2.0) report it
    * only in their verbose status.
    */
-  async #findCgroupDriver(): Promise<'cgroupfs' | 'systemd'> {
+  async #findCgroupDriver(): Promise<CgroupDriver> {
     try {
       const { linux } = await this.#client.call('RuntimeConfig', {});
       return linux?.cgroupDriver === cgroupDriver.values.SYSTEMD ? 'systemd' : 'cgroupfs';

@@ -128,6 +128,7 @@ const Resources = message('LinuxContainerResources', {
   cpu_shares: int64(3),
   memory_limit_in_bytes: int64(4),
   oom_score_adj: int64(5),
+  unified: map(9),
 });
 
 const SecurityContext = message('LinuxContainerSecurityContext', {

@@ -9,12 +9,23 @@ import { readMountTable } from './mount-table.ts';
 export const cgroupRoot = '/sys/fs/cgroup';
 const controllersV1 = ['memory', 'cpu', 'cpuacct', 'pids'];
 const controllersV2 = ['memory', 'cpu', 'pids'];
-const quotaPeriodMicros = 100_000;
+/** The CFS period that all CPU quotas refer to. */
+export const quotaPeriodMicros = 100_000;
 /**
  * The delays between removal attempts. The kernel needs a short time to release a cgroup after its last
  * process has exited.
  */
 const removalWaitsMillis = [10, 50, 200, 1000];
+
+/** How a runtime creates cgroups: as directories, or as systemd units. */
+export type CgroupDriver = 'cgroupfs' | 'systemd';
+
+/** The settings of a cgroup above containers. A limit that is undefined is lifted. */
+export interface GroupResources {
+  readonly cpuShares: number;
+  readonly cpuQuotaMicros?: number | undefined;
+  readonly memoryLimitBytes?: number | undefined;
+}
 
 export interface CgroupWrite {
   readonly file: string;
@@ -102,39 +113,95 @@ export class Cgroups {
     });
   }
 
-  /** Returns the writes for all limits except the CPU quota, in order. Containers get no swap. */
+  /**
+   * Returns the writes for all limits of a container except the CPU quota, in order. It gets no swap, and on cgroup
+   * v2 the OOM killer kills all of its processes together.
+   */
   limits(path: string, { cpuShares, memoryLimitBytes }: ContainerResources): readonly CgroupWrite[] {
     const writes: CgroupWrite[] = [];
-    if (cpuShares !== undefined && this.#controllers.includes('cpu')) {
-      const [name, value] = this.isUnified ? ['cpu.weight', weightOf(cpuShares)] : ['cpu.shares', cpuShares];
-      writes.push({ file: this.#file(path, name), value: String(value) });
-    }
+    if (cpuShares !== undefined && this.#controllers.includes('cpu'))
+      writes.push(this.#cpuWeight(path, cpuShares));
     if (!this.#controllers.includes('memory')) return writes;
     if (this.isUnified)
-      writes.push({ file: this.#file(path, 'memory.swap.max'), value: '0', isOptional: true });
+      writes.push(
+        { file: this.#file(path, 'memory.swap.max'), value: '0', isOptional: true },
+        { file: this.#file(path, 'memory.oom.group'), value: '1', isOptional: true },
+      );
     if (memoryLimitBytes === undefined) return writes;
     const value = String(memoryLimitBytes);
-    if (this.isUnified) return [...writes, { file: this.#file(path, 'memory.max'), value }];
+    if (this.isUnified) return [...writes, { file: this.#memoryLimitFile(path), value }];
     // The kernel rejects a memory limit above the limit for memory plus swap, so that limit is lifted first.
     const withSwap = this.#file(path, 'memory.memsw.limit_in_bytes');
     return [
       ...writes,
       { file: withSwap, value: '-1', isOptional: true },
-      { file: this.#file(path, 'memory.limit_in_bytes'), value },
+      { file: this.#memoryLimitFile(path), value },
       { file: withSwap, value, isOptional: true },
     ];
   }
 
   cpuQuota(path: string, { cpuQuotaMicros }: ContainerResources): CgroupWrite | undefined {
     if (cpuQuotaMicros === undefined || !this.#controllers.includes('cpu')) return undefined;
-    return this.isUnified
-      ? { file: this.#file(path, 'cpu.max'), value: `${cpuQuotaMicros} ${quotaPeriodMicros}` }
-      : { file: this.#file(path, 'cpu.cfs_quota_us'), value: String(cpuQuotaMicros) };
+    return this.#cpuQuota(path, cpuQuotaMicros);
   }
 
   async update(path: string, resources: ContainerResources): Promise<void> {
+    await this.#write([this.cpuQuota(path, resources), ...this.limits(path, resources)]);
+  }
+
+  /** Creates or updates a cgroup above containers. */
+  async ensureGroup(
+    path: string,
+    { cpuShares, cpuQuotaMicros, memoryLimitBytes }: GroupResources,
+  ): Promise<void> {
+    for (const directory of this.directories(path)) {
+      await this.#platform.disk.makeDirectory(directory);
+      // Monitoring agents read cgroups without root.
+      await this.#platform.files.setAccess(directory, { mode: 0o755 });
+    }
+    for (const write of this.delegation(path)) {
+      // A parent may have enabled the controller already and forbid this write. Otherwise the writes below fail.
+      await this.#write([write]).catch((error: unknown) => {
+        if (!(error instanceof DiskError)) throw error;
+      });
+    }
+    const unlimited = this.isUnified ? 'max' : '-1';
+    if (this.#controllers.includes('cpu'))
+      await this.#write([
+        this.#cpuWeight(path, cpuShares),
+        this.#cpuQuota(path, cpuQuotaMicros ?? unlimited),
+      ]);
+    if (this.#controllers.includes('memory'))
+      await this.#write([
+        { file: this.#memoryLimitFile(path), value: String(memoryLimitBytes ?? unlimited) },
+      ]);
+  }
+
+  /** Returns the cgroup's memory limit in bytes, or undefined if it has none. */
+  async memoryLimit(path: string): Promise<number | undefined> {
+    const bytes = Number(await readKernelFile(this.#platform.disk, this.#memoryLimitFile(path)));
+    // Without a limit, version 1 reports nearly 2^63 and version 2 reports "max".
+    return Number.isSafeInteger(bytes) ? bytes : undefined;
+  }
+
+  #memoryLimitFile(path: string): string {
+    return this.#file(path, this.isUnified ? 'memory.max' : 'memory.limit_in_bytes');
+  }
+
+  #cpuWeight(path: string, shares: number): CgroupWrite {
+    const [name, value] = this.isUnified ? ['cpu.weight', weightOf(shares)] : ['cpu.shares', shares];
+    return { file: this.#file(path, name), value: String(value) };
+  }
+
+  #cpuQuota(path: string, micros: number | string): CgroupWrite {
+    return this.isUnified
+      ? { file: this.#file(path, 'cpu.max'), value: `${micros} ${quotaPeriodMicros}` }
+      : { file: this.#file(path, 'cpu.cfs_quota_us'), value: String(micros) };
+  }
+
+  async #write(writes: readonly (CgroupWrite | undefined)[]): Promise<void> {
     const { disk } = this.#platform;
-    for (const write of [this.cpuQuota(path, resources), ...this.limits(path, resources)]) {
+    for (const write of writes) {
       if (write === undefined || (write.isOptional === true && !(await disk.exists(write.file)))) continue;
       const file = await disk.open(write.file, 'update');
       try {
@@ -246,6 +313,15 @@ function valueOf(text: string, name: string): number {
 }
 
 /** Converts cgroup v1 shares (2..262144) to a v2 weight (1..10000) by the linear formula of runc 1.1. */
-function weightOf(shares: number): number {
+export function weightOf(shares: number): number {
   return Math.floor(1 + ((Math.max(2, Math.min(shares, 262_144)) - 2) * 9999) / 262_142);
+}
+
+/**
+ * Converts a cgroup path to a systemd slice: `/kubepods/burstable/pod1-2` →
+ * `kubepods-burstable-pod1_2.slice`.
+ */
+export function sliceOf(cgroupParent: string): string {
+  const parts = cgroupParent.split('/').filter((part) => part !== '');
+  return parts.length === 0 ? '' : `${parts.map((part) => part.replaceAll('-', '_')).join('-')}.slice`;
 }

@@ -1,0 +1,147 @@
+import { Semaphore } from '../../base/semaphore.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { bytesOf, cpuSharesOf, milliOf, qosCgroups } from '../container/resources.ts';
+import { containFailure, problemOf } from '../failures.ts';
+import type { KubeletOptions } from '../kubelet-options.ts';
+import { Cgroups } from '../runtime/isolation/cgroups.ts';
+import type { GroupResources } from '../runtime/isolation/cgroups.ts';
+import { RuntimeError } from '../runtime/runtime.ts';
+import { allocatableOf } from './allocatable.ts';
+import { sliceCgroupOf, SystemdSlices } from './systemd-slices.ts';
+
+/** How often `kubepods` and the QoS classes are written again, as in the upstream kubelet. */
+const reconcileMillis = 60_000;
+const allPods = qosCgroups.Guaranteed;
+
+type NodeCgroupOptions = Pick<KubeletOptions, 'cgroupDriver' | 'capacity' | 'reserved'>;
+
+/**
+ * Manages the cgroups above containers: `kubepods`, its QoS classes and the pods. The kernel compares CPU weights
+ * only among siblings, so a request has an effect only if every level is weighted.
+ */
+export class NodeCgroups {
+  readonly #platform: Platform;
+  readonly #cgroups: Cgroups;
+  readonly #slices: SystemdSlices | undefined;
+  readonly #total: GroupResources;
+  /** The CPU requests of the active Burstable pods in millicores, by cgroup path. */
+  readonly #burstableMillis = new Map<string, number>();
+  /** Serializes the writes to the classes, so that an older sum cannot replace a newer one. */
+  readonly #classWrites = new Semaphore(1);
+
+  /** Returns undefined if the runtime uses no cgroups, or if the agent cannot write them. */
+  static async open(platform: Platform, options: NodeCgroupOptions): Promise<NodeCgroups | undefined> {
+    const cgroups = options.cgroupDriver && (await Cgroups.detect(platform));
+    if (cgroups === undefined) return undefined;
+    const node = new NodeCgroups(platform, cgroups, options);
+    try {
+      // A failure of systemd can be temporary, so it does not disable the slices.
+      if (options.cgroupDriver === 'cgroupfs')
+        await node.set(qosCgroups.BestEffort, { cpuShares: cpuSharesOf(0) });
+      return node;
+    } catch (error) {
+      platform.logger.warn(
+        'failed to create the QoS cgroups, so CPU requests and reservations are not enforced',
+        {
+          problem: problemOf(error),
+        },
+      );
+      return undefined;
+    }
+  }
+
+  private constructor(
+    platform: Platform,
+    cgroups: Cgroups,
+    { cgroupDriver, capacity, reserved }: NodeCgroupOptions,
+  ) {
+    this.#platform = platform;
+    this.#cgroups = cgroups;
+    this.#slices =
+      cgroupDriver === 'systemd' ? new SystemdSlices(platform.processes, cgroups.isUnified) : undefined;
+    // The eviction threshold is not subtracted, so that eviction begins before the kernel kills a container.
+    const { cpu, memory } = allocatableOf({ capacity, reserved });
+    const bytes = bytesOf(memory);
+    if (bytes === 0)
+      platform.logger.warn(
+        'ignoring the memory reservation for the limit of all pods, because it leaves them nothing',
+      );
+    this.#total = {
+      cpuShares: cpuSharesOf(milliOf(cpu) ?? 0),
+      memoryLimitBytes: bytes === 0 ? undefined : bytes,
+    };
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    do await this.reconcile();
+    while (await this.#platform.clock.sleep(reconcileMillis, signal));
+  }
+
+  /** Writes `kubepods` and the QoS classes. A failure is logged, and `run` retries. */
+  async reconcile(): Promise<void> {
+    await this.#classWrites.run(async () => {
+      const burstableMillis = [...this.#burstableMillis.values()].reduce((sum, each) => sum + each, 0);
+      for (const [path, resources] of [
+        [allPods, this.#total],
+        [qosCgroups.Burstable, { cpuShares: cpuSharesOf(burstableMillis) }],
+        [qosCgroups.BestEffort, { cpuShares: cpuSharesOf(0) }],
+      ] as const) {
+        try {
+          await this.set(path, resources);
+        } catch (error) {
+          const problem = containFailure(this.#platform, 'background-task', error, { task: 'QoS cgroups' });
+          this.#platform.logger.warn('failed to update cgroup, retrying', { path, problem });
+        }
+      }
+    });
+  }
+
+  /** Counts the CPU request of the pod with the cgroup `path` towards its class. It is 0 once the pod has stopped. */
+  async setCpuRequest(path: string, millis: number): Promise<void> {
+    if (!path.startsWith(`${qosCgroups.Burstable}/`) || (this.#burstableMillis.get(path) ?? 0) === millis)
+      return;
+    if (millis === 0) this.#burstableMillis.delete(path);
+    else this.#burstableMillis.set(path, millis);
+    await this.reconcile();
+  }
+
+  /**
+   * Creates or updates a cgroup. If it uses more memory than its new limit, this rejects and leaves the limit as it
+   * is, because on cgroup v2 the kernel would kill containers.
+   */
+  async set(path: string, resources: GroupResources): Promise<void> {
+    const driver = this.#slices ?? this.#cgroups;
+    const { memoryLimitBytes } = resources;
+    const usedBytes = memoryLimitBytes === undefined ? 0 : await this.#workingSetOf(path);
+    if (usedBytes <= (memoryLimitBytes ?? 0)) return await driver.ensureGroup(path, resources);
+    const current = await this.#cgroups.memoryLimit(this.#cgroupOf(path));
+    await driver.ensureGroup(path, { ...resources, memoryLimitBytes: current });
+    const message = `cannot lower the memory limit to ${memoryLimitBytes} bytes while more is in use`;
+    throw new RuntimeError('Unavailable', message);
+  }
+
+  /** Stops counting a pod, and removes its slice if it has one. Returns the cgroup whose directories may remain. */
+  async release(path: string): Promise<string> {
+    await this.setCpuRequest(path, 0);
+    try {
+      await this.#slices?.remove(path);
+    } catch (error) {
+      this.#platform.logger.warn('failed to remove pod cgroup', { path, problem: problemOf(error) });
+    }
+    return this.#cgroupOf(path);
+  }
+
+  /** Measures the memory of all pods against their common limit (upstream's `allocatableMemory.available`). */
+  async podsMemory(): Promise<{ readonly total: number; readonly available: number }> {
+    const total = this.#total.memoryLimitBytes ?? Infinity;
+    return { total, available: Math.max(0, total - (await this.#workingSetOf(allPods))) };
+  }
+
+  async #workingSetOf(path: string): Promise<number> {
+    return (await this.#cgroups.usage(this.#cgroupOf(path)))?.workingSetBytes ?? 0;
+  }
+
+  #cgroupOf(path: string): string {
+    return this.#slices === undefined ? path : sliceCgroupOf(path);
+  }
+}
