@@ -39,8 +39,11 @@ const containingCommands = new Set([
   'proxy',
 ]);
 program.hook('preAction', async (_, action) => {
-  if (action.parent !== program || !containingCommands.has(action.name())) return;
-  (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
+  if (action.parent !== program) return;
+  const isContaining = containingCommands.has(action.name());
+  if (isContaining || action.name() === 'etcd')
+    (await import('../platform/os/standard-streams.ts')).tolerateOutputFailures();
+  if (isContaining) (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
 });
 
 /** The commands that use this host's server or agent, and therefore its configuration file. */

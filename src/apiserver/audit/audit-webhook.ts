@@ -4,17 +4,12 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { postToWebhook } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
+import { DeliveryGate, type AuditMode } from './audit-mode.ts';
 import { bytesOf, truncateEvent } from './truncation.ts';
-
-/**
- * In the blocking modes, a request waits until its events are delivered. In `blocking-strict` it also fails
- * if they are not.
- */
-export const auditModes = ['batch', 'blocking', 'blocking-strict'] as const;
 
 /** Configures the webhook audit backend. */
 export interface AuditWebhookOptions extends Webhook {
-  readonly mode: (typeof auditModes)[number];
+  readonly mode: AuditMode;
   /** The delay before the first retry. */
   readonly initialBackoffMillis: number;
   /** The maximum number of buffered events. Further events are dropped. */
@@ -33,6 +28,12 @@ export interface AuditWebhookOptions extends Webhook {
 const [attemptsMax, backoffFactor, backoffJitter] = [5, 1.5, 0.2];
 /** Limits the batches in flight, so that a webhook that hangs cannot make them pile up. */
 const sendingMax = 15;
+/** Limits the events in flight in the blocking modes, which send each event alone. */
+const unbatchedMax = 1000;
+/** Limits the characters of all events that are buffered or in flight, because an event can have megabytes. */
+const heldLengthMax = 32 * 1024 * 1024;
+/** Above this, events do not wait for their batch to fill, so that a webhook that works loses none. */
+const flushLength = heldLengthMax / 4;
 /** How long a stopping server waits for its remaining events to be delivered. */
 const flushTimeoutMillis = 5_000;
 
@@ -51,7 +52,9 @@ export class AuditWebhook {
   readonly #bucket: TokenBucket | undefined;
   readonly #stop = new AbortController();
   readonly #sending = new Set<Promise<unknown>>();
+  readonly #gate: DeliveryGate;
   #buffer: string[] = [];
+  #heldLength = 0;
   #working: Promise<void> | undefined;
   /** Interrupts the wait for a full batch. */
   #wake = new AbortController();
@@ -60,6 +63,7 @@ export class AuditWebhook {
     this.#platform = platform;
     this.#options = options;
     this.#lost = lost;
+    this.#gate = new DeliveryGate(platform.clock, options.mode);
     const { throttle } = options;
     this.#bucket =
       throttle && new TokenBucket(throttle.burst, throttle.perSecond, platform.clock.monotonicMillis());
@@ -70,16 +74,17 @@ export class AuditWebhook {
    * false.
    */
   write(line: string): Promise<boolean> | undefined {
-    const { mode, sizes, bufferSize: waitingMax, batchMax } = this.#options;
+    const { mode, sizes, bufferSize: waitingMax } = this.#options;
     const event = sizes === undefined ? line : truncateEvent(line, sizes.eventBytesMax);
-    const isStrict = mode === 'blocking-strict';
-    if (event === undefined || (mode === 'batch' && this.#buffer.length >= waitingMax)) {
+    const isFull = mode === 'batch' ? this.#buffer.length >= waitingMax : this.#sending.size >= unbatchedMax;
+    if (event === undefined || isFull || this.#heldLength >= heldLengthMax) {
       this.#lost.add();
-      return isStrict ? Promise.resolve(false) : undefined;
+      return this.#gate.waitFor(Promise.resolve(false));
     }
-    if (mode !== 'batch') return this.#send([event]).then((isDelivered) => isDelivered || !isStrict);
+    this.#heldLength += event.length;
+    if (mode !== 'batch') return this.#gate.waitFor(this.#startSending([event]));
     this.#buffer.push(event);
-    if (this.#buffer.length >= batchMax) this.#wake.abort();
+    if (this.#isBatchReady()) this.#wake.abort();
     this.#working ??= this.#work();
     return undefined;
   }
@@ -105,16 +110,28 @@ export class AuditWebhook {
       const pause = this.#bucket?.millisUntilToken(clock.monotonicMillis()) ?? 0;
       if (pause > 0) await clock.sleep(pause, signal);
       this.#bucket?.take(clock.monotonicMillis());
-      const sending = this.#send(this.#nextBatch()).finally(() => this.#sending.delete(sending));
-      this.#sending.add(sending);
+      void this.#startSending(this.#nextBatch());
     }
     this.#working = undefined;
   }
 
+  #startSending(events: readonly string[]): Promise<boolean> {
+    const sending = this.#send(events).finally(() => {
+      this.#sending.delete(sending);
+      for (const { length } of events) this.#heldLength -= length;
+    });
+    this.#sending.add(sending);
+    return sending;
+  }
+
+  #isBatchReady(): boolean {
+    return this.#buffer.length >= this.#options.batchMax || this.#heldLength >= flushLength;
+  }
+
   /** Waits until a batch is full or its first event has waited `waitMillisMax`. */
   async #waitForBatch(): Promise<void> {
-    const { batchMax, waitMillisMax } = this.#options;
-    if (this.#buffer.length >= batchMax || this.#stop.signal.aborted) return;
+    const { waitMillisMax } = this.#options;
+    if (this.#isBatchReady() || this.#stop.signal.aborted) return;
     this.#wake = new AbortController();
     await this.#platform.clock.sleep(waitMillisMax, this.#wake.signal);
   }

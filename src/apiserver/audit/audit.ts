@@ -14,6 +14,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
 import type { Attributes, Verdict } from '../authorization/authorizer.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
+import { DeliveryGate, type AuditMode } from './audit-mode.ts';
 import { AuditWebhook } from './audit-webhook.ts';
 import type { AuditWebhookOptions } from './audit-webhook.ts';
 import { truncateEvent } from './truncation.ts';
@@ -26,8 +27,10 @@ import type { AuditDecision, AuditPolicy, AuditStage } from './audit-policy.ts';
  */
 export interface AuditOptions {
   readonly policy: AuditPolicy;
-  /** The log backend. Receives each line without a trailing newline. Must not throw. */
-  readonly write?: (line: string) => void;
+  /** The log backend. Receives each line without a trailing newline. Resolves with false if it is lost. */
+  readonly write?: (line: string) => Promise<boolean> | void;
+  /** The mode of the log backend. Defaults to `blocking`. */
+  readonly writeMode?: AuditMode;
   /** Longer events are truncated for the log backend. If unset, they are not truncated. */
   readonly writeBytesMax?: number;
   readonly webhook?: AuditWebhookOptions;
@@ -59,17 +62,24 @@ export interface AuditTrail {
 
 /** Longer lists are omitted from events, because decoding and encoding them again blocks the event loop. */
 const listBytesMax = 16 * 1024 * 1024;
+/** How long a stopping server waits for the log backend. */
+const flushMillisMax = 1000;
 
 export class Audit {
   readonly #clock: Clock;
   readonly #options: AuditOptions;
   readonly #counters: AuditCounters;
+  readonly #logGate: DeliveryGate;
   readonly #webhook: AuditWebhook | undefined;
+  #lastWrite: Promise<unknown> | undefined;
 
   constructor(platform: Platform, options: AuditOptions, counters: AuditCounters) {
     this.#clock = platform.clock;
     this.#options = options;
     this.#counters = counters;
+    this.#logGate = new DeliveryGate(platform.clock, options.writeMode ?? 'blocking');
+    // Export the series from the start, so that an alert sees its first increase.
+    if (options.write !== undefined) counters.errors.of('log');
     const { webhook } = options;
     this.#webhook = webhook && new AuditWebhook(platform, webhook, counters.errors.of('webhook'));
   }
@@ -77,14 +87,18 @@ export class Audit {
   /** Flushes the buffered events. */
   async stop(): Promise<void> {
     await this.#webhook?.stop();
+    if (this.#lastWrite !== undefined)
+      await Promise.race([this.#lastWrite, this.#clock.sleep(flushMillisMax)]);
   }
 
-  #write(line: string): void {
+  #write(line: string): Promise<boolean> | undefined {
     const { write, writeBytesMax } = this.#options;
-    if (write === undefined) return;
+    if (write === undefined) return undefined;
     const event = writeBytesMax === undefined ? line : truncateEvent(line, writeBytesMax);
-    if (event === undefined) this.#counters.errors.of('log').add();
-    else write(event);
+    const delivery = event === undefined ? Promise.resolve(false) : write(event);
+    if (!(delivery instanceof Promise)) return undefined;
+    this.#lastWrite = delivery.then((isWritten) => isWritten || this.#counters.errors.of('log').add());
+    return this.#logGate.waitFor(delivery);
   }
 
   /**
@@ -123,8 +137,8 @@ export class Audit {
       const staged = { ...rest, stage, ...more, ...times, ...(annotations !== undefined && { annotations }) };
       const line = stringifyJson(staged);
       this.#counters.events.add();
-      this.#write(line);
-      return this.#webhook?.write(line);
+      const [logged, sent] = [this.#write(line), this.#webhook?.write(line)];
+      return logged && sent ? logged.then((isLogged) => isLogged && sent) : (logged ?? sent);
     };
     const isReceived = isUnauthenticated ? undefined : record('RequestReceived');
     const isObject = attributes.type === 'resource';

@@ -30,6 +30,7 @@ import {
 import { readTuning } from '../flags/apiserver/tuning.ts';
 import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
+import { checkLogPath } from '../../host/files/output-path.ts';
 import { consoleFiles } from '../../host/console-files.ts';
 import { withCors } from '../../host/cors.ts';
 import { withHttp2 } from '../../cluster/http2.ts';
@@ -130,6 +131,7 @@ async function runApiServer(
   const proxyClient = readProxyClient(flags);
   const serviceAccounts = await readServiceAccounts(flags);
   const { anonymousAuth, ...authentication } = readAuthentication(flags, serviceAccounts.issuers);
+  await checkLogPath('audit-log-path', flags['audit-log-path']);
   const store = await openStore(platform, flags);
   const server = create(platform, {
     etcd: store.client,

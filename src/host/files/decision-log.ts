@@ -1,10 +1,11 @@
-import { writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
 import { UserError } from '../../base/user-error.ts';
 import { readInput } from './input-file.ts';
-import { listBackups, RotatingFile } from './rotating-file.ts';
+import { selectBackups } from './log-backups.ts';
+import { RotatingFile } from './rotating-file.ts';
 
 /** File name of the decision log in a server's data directory. */
 export const decisionLogName = 'decisions.jsonl';
@@ -18,8 +19,6 @@ export interface LoggedDecision extends DecisionRecord {
 /**
  * Returns a function that appends each decision as a JSON line. The file is rotated at `megabytesMax`, and
  * one backup is retained.
- *
- * @throws UserError
  */
 export function openDecisionLog(path: string, megabytesMax: number): (record: DecisionRecord) => void {
   const bounds = {
@@ -28,13 +27,10 @@ export function openDecisionLog(path: string, megabytesMax: number): (record: De
     daysMax: Infinity,
     compresses: false,
   };
-  const fail = (error: Error): never => {
-    throw new UserError(`failed to write decision log ${path}: ${error.message}`, { cause: error });
-  };
-  const log = new RotatingFile(path, bounds, fail);
+  const log = new RotatingFile(path, bounds);
   return (record) => {
     const line: LoggedDecision = { time: new Date().toISOString(), ...record };
-    log.write(`${JSON.stringify(line)}\n`);
+    void log.write(`${JSON.stringify(line)}\n`);
   };
 }
 
@@ -64,9 +60,8 @@ export function openSimulatedDecisionLog(path: string): (record: DecisionRecord)
 /** Returns the latest decision for `pod` (`namespace/name`) in the given logs and their backups. */
 export function findDecision(paths: readonly string[], pod: string): LoggedDecision | undefined {
   const found = paths.map((path) => {
-    // Backup names sort chronologically.
-    const backups = listBackups(path).map(({ name }) => join(dirname(path), name));
-    for (const file of [path, ...backups.toSorted().toReversed()]) {
+    const backups = selectBackups(path, readdirSync(dirname(path)));
+    for (const file of [path, ...backups.map((backup) => backup.path)]) {
       const decision = findLastDecision(readInput(file) ?? '', pod);
       if (decision !== undefined) return decision;
     }

@@ -1,34 +1,31 @@
-import { createReadStream, createWriteStream, openSync } from 'node:fs';
+import { createReadStream, createWriteStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 
 import type { Logger } from '../../platform/logger.ts';
 import { recordingVersion, type RecordedLine } from '../../scheduler/driver/recording.ts';
 import { UserError } from '../../base/user-error.ts';
 
+/** The lines that may wait for a slow disk. A recording starts with all pods and nodes at once. */
+const queuedBytesMax = 128 * 1024 * 1024;
+
 /**
  * Returns a function that records each scheduler input as a JSON line, until the file reaches `megabytesMax`.
- *
- * @throws UserError
+ * The recording also stops at the first line that cannot be written, because one with a gap cannot be replayed.
  */
 export function openRecording(
   path: string,
   megabytesMax: number,
   logger: Logger,
 ): (line: RecordedLine) => void {
-  const fail = (error: Error): never => {
-    throw new UserError(`failed to write recording ${path}: ${error.message}`, { cause: error });
-  };
-  const open = (): number => {
-    try {
-      return openSync(path, 'w', 0o600);
-    } catch (error) {
-      return fail(error as Error);
-    }
-  };
-  const stream = createWriteStream(path, { fd: open() }).on('error', fail);
   let bytesLeft = megabytesMax * 1024 * 1024;
+  const stop = (problem: string): void => {
+    bytesLeft = 0;
+    logger.error('failed to write the recording, stopping it', { path, problem });
+  };
+  const stream = createWriteStream(path, { mode: 0o600 }).on('error', (error) => stop(error.message));
   return (line) => {
     if (bytesLeft <= 0) return;
+    if (stream.writableLength >= queuedBytesMax) return stop('the disk is too slow');
     const text = `${JSON.stringify(line)}\n`;
     bytesLeft -= Buffer.byteLength(text);
     stream.write(text);

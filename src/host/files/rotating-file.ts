@@ -1,148 +1,189 @@
-import { createReadStream, createWriteStream, existsSync, fstatSync, mkdirSync, openSync } from 'node:fs';
-import { readdirSync, renameSync, rmSync } from 'node:fs';
-import type { WriteStream } from 'node:fs';
-import { dirname, join, parse } from 'node:path';
-import { finished, pipeline } from 'node:stream/promises';
-import { createGzip } from 'node:zlib';
+import { close, constants, fstat, ftruncate, open, write } from 'node:fs';
+import { rename, stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
-export interface Rotation {
+import type { Logger } from '../../platform/logger.ts';
+import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { messageOf, systemCode } from '../../platform/os/system-errors.ts';
+import { applyRetention, backupPathOf, type Retention } from './log-backups.ts';
+import { createDirectories } from './output-path.ts';
+
+export interface Rotation extends Retention {
   /** Maximum size of one file. A single write that is larger gets a file of its own. */
   readonly bytesMax: number;
-  /** Maximum number of backups, and their maximum age in days. */
-  readonly backupsMax: number;
-  readonly daysMax: number;
-  /** Whether backups are compressed with gzip. */
-  readonly compresses: boolean;
 }
 
-/** A rotated file. During compression, the plain and the compressed file briefly both exist. */
-export interface Backup {
-  readonly name: string;
-  /** The timestamp in the file name. These strings sort chronologically. */
-  readonly time: string;
+interface OpenFile {
+  readonly descriptor: number;
+  /** Infinite for a pipe or a device, which must not be renamed. */
+  readonly bytesMax: number;
+  bytes: number;
 }
 
-const dayMillis = 86_400_000;
-const gzipSuffix = '.gz';
+interface QueuedLine {
+  readonly bytes: Buffer;
+  readonly resolve: (isWritten: boolean) => void;
+}
+
+/** The lines that may wait for a slow disk. Further lines are dropped. */
+const queuedBytesMax = 32 * 1024 * 1024;
+const betweenReportsMillis = 60_000;
+const fullPipeRetryMillis = 5;
+/** Without O_NONBLOCK, a named pipe that is not being read would occupy a thread, and prevent the exit. */
+const openFlags = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
+const writeBytes = promisify(write);
 
 /**
- * An append-only log with size-based rotation. A full file is renamed with a UTC timestamp, as in
- * `audit-2026-01-31T10-20-30.456.log`, and backups beyond the count or age limit are deleted. The names match
- * those of kube-apiserver, so that existing tools find them.
+ * An append-only log with size-based rotation. It never throws and never blocks its thread: lines that cannot be
+ * written are dropped and reported to the logger, and the next line opens the file again.
  */
 export class RotatingFile {
   readonly #path: string;
   readonly #rotation: Rotation;
-  readonly #fail: (error: Error) => never;
-  #stream: WriteStream;
-  #bytes = 0;
-  /** Tail of the promise chain that compresses backups one at a time. */
-  #compression = Promise.resolve();
+  readonly #logger: Logger;
+  readonly #queue: QueuedLine[] = [];
+  #queuedBytes = 0;
+  #isWriting = false;
+  #file: OpenFile | undefined;
+  #rotatedMillis = 0;
+  #droppedLines = 0;
+  #reportedMillis = -Infinity;
+  #isFailureReported = false;
+  /** Tail of the promise chain that applies the retention. At most one run waits behind the current one. */
+  #retention = Promise.resolve();
+  #isRetentionQueued = false;
 
-  /**
-   * Opens the log. `fail` is called for every I/O error and must throw, including if the file cannot be
-   * opened.
-   */
-  constructor(path: string, rotation: Rotation, fail: (error: Error) => never) {
+  constructor(path: string, rotation: Rotation, logger: Logger = new ConsoleLogger()) {
     this.#path = path;
     this.#rotation = rotation;
-    this.#fail = fail;
-    this.#stream = this.#attempt(() => {
-      mkdirSync(dirname(path), { recursive: true });
-      this.#removeOld();
-      return this.#open();
+    this.#logger = logger.with({ path });
+    // Create the file now, so that a failure is reported at startup.
+    void this.write('').then(() => this.#scheduleRetention());
+  }
+
+  /** Appends a line with its line break. Resolves with false if it was dropped. */
+  write(text: string): Promise<boolean> {
+    if (this.#queuedBytes >= queuedBytesMax) {
+      this.#reportDropped(1, 'the file does not accept lines as fast as they are logged');
+      return Promise.resolve(false);
+    }
+    return new Promise((resolve) => {
+      const bytes = Buffer.from(text);
+      this.#queue.push({ bytes, resolve });
+      this.#queuedBytes += bytes.length;
+      if (!this.#isWriting) void this.#drain();
     });
-    this.#scheduleCompression();
   }
 
-  write(text: string): void {
-    const length = Buffer.byteLength(text);
-    if (this.#bytes > 0 && this.#bytes + length > this.#rotation.bytesMax)
-      this.#attempt(() => this.#rotate());
-    this.#bytes += length;
-    this.#stream.write(text);
+  async #drain(): Promise<void> {
+    this.#isWriting = true;
+    while (this.#queue.length > 0) {
+      try {
+        this.#settle(await this.#writeBatch(), true);
+        if (this.#isFailureReported)
+          this.#logger.info('resumed writing a log file', { droppedLines: this.#droppedLines });
+        this.#isFailureReported = false;
+      } catch (error) {
+        // Closing lets the operator free the space by deleting the file.
+        await this.#close();
+        this.#reportDropped(this.#queue.filter(({ bytes }) => bytes.length > 0).length, messageOf(error));
+        this.#settle(this.#queue.length, false);
+      }
+    }
+    this.#isWriting = false;
   }
 
-  /** Opens the file synchronously, so that it exists before a rotation can try to rename it. */
-  #open(): WriteStream {
-    const fd = openSync(this.#path, 'a', 0o600);
-    this.#bytes = fstatSync(fd).size;
-    return createWriteStream(this.#path, { fd }).on('error', this.#fail);
+  /** Writes the oldest lines that fit in one file, and returns their number. */
+  async #writeBatch(): Promise<number> {
+    let file = this.#file ?? (await this.#open());
+    if (file.bytes > 0 && file.bytes + this.#queue[0]!.bytes.length > file.bytesMax)
+      file = await this.#rotate();
+    const batch = [];
+    for (const { bytes } of this.#queue) {
+      if (batch.length > 0 && file.bytes + bytes.length > file.bytesMax) break;
+      batch.push(bytes);
+      file.bytes += bytes.length;
+    }
+    await append(file.descriptor, Buffer.concat(batch));
+    return batch.length;
   }
 
-  #rotate(): void {
-    let millis = Date.now();
-    while (existsSync(this.#backupPath(millis))) millis++;
-    // An external tool may already have moved the file.
-    if (existsSync(this.#path)) renameSync(this.#path, this.#backupPath(millis));
-    // Buffered writes still go to the renamed file, through its open descriptor.
-    const written = finished(this.#stream.end());
-    this.#stream = this.#open();
-    this.#removeOld();
-    this.#scheduleCompression(written);
-  }
-
-  #backupPath(millis: number): string {
-    const { dir, name, ext } = parse(this.#path);
-    return join(dir, `${name}-${timeText(millis)}${ext}`);
-  }
-
-  #removeOld(): void {
-    const { backupsMax, daysMax } = this.#rotation;
-    const oldest = timeText(Math.max(0, Date.now() - daysMax * dayMillis));
-    const backups = listBackups(this.#path);
-    const times = [...new Set(backups.map(({ time }) => time))].toSorted().toReversed();
-    const retained = new Set(times.filter((time, index) => index < backupsMax && time >= oldest));
-    for (const { name, time } of backups) if (!retained.has(time)) this.#remove(name);
-  }
-
-  /**
-   * Once `written` resolves, compresses all uncompressed backups, including those left by an earlier process.
-   */
-  #scheduleCompression(written: Promise<void> = Promise.resolve()): void {
-    if (!this.#rotation.compresses) return;
-    const work = async (): Promise<void> => {
-      await written;
-      for (const { name } of listBackups(this.#path))
-        if (!name.endsWith(gzipSuffix)) await this.#compress(name);
-    };
-    this.#compression = this.#compression.then(work).catch(this.#fail);
-  }
-
-  async #compress(name: string): Promise<void> {
-    const path = join(dirname(this.#path), name);
-    // The retention limits may have deleted the backup in the meantime.
-    if (!existsSync(path)) return;
-    const source = createReadStream(path, { fd: openSync(path, 'r') });
-    await pipeline(source, createGzip(), createWriteStream(path + gzipSuffix, { mode: 0o600 }));
-    this.#remove(name);
-  }
-
-  #remove(name: string): void {
-    rmSync(join(dirname(this.#path), name), { force: true });
-  }
-
-  #attempt<T>(work: () => T): T {
-    try {
-      return work();
-    } catch (error) {
-      return this.#fail(error as Error);
+  #settle(count: number, isWritten: boolean): void {
+    for (const { bytes, resolve } of this.#queue.splice(0, count)) {
+      this.#queuedBytes -= bytes.length;
+      resolve(isWritten);
     }
   }
+
+  async #open(): Promise<OpenFile> {
+    await createDirectories(dirname(this.#path));
+    const descriptor = await promisify(open)(this.#path, openFlags, 0o600);
+    this.#file = { descriptor, bytes: 0, bytesMax: Infinity };
+    const found = await promisify(fstat)(descriptor);
+    if (found.isFile()) this.#file = { descriptor, bytes: found.size, bytesMax: this.#rotation.bytesMax };
+    return this.#file;
+  }
+
+  async #close(): Promise<void> {
+    if (this.#file === undefined) return;
+    await promisify(close)(this.#file.descriptor).catch((error: Error) =>
+      this.#reportDropped(0, error.message),
+    );
+    this.#file = undefined;
+  }
+
+  async #rotate(): Promise<OpenFile> {
+    await this.#close();
+    let millis = Math.max(Date.now(), this.#rotatedMillis + 1);
+    while (await stat(backupPathOf(this.#path, millis)).catch(() => false)) millis++;
+    this.#rotatedMillis = millis;
+    await rename(this.#path, backupPathOf(this.#path, millis)).catch((error: unknown) => {
+      // An external tool may already have moved the file.
+      if (systemCode(error) !== 'ENOENT') throw error;
+    });
+    this.#scheduleRetention();
+    return await this.#open();
+  }
+
+  #scheduleRetention(): void {
+    if (this.#isRetentionQueued) return;
+    this.#isRetentionQueued = true;
+    this.#retention = this.#retention
+      .then(() => {
+        this.#isRetentionQueued = false;
+        return applyRetention(this.#path, this.#rotation);
+      })
+      .catch((error: Error) =>
+        this.#logger.warn('failed to delete or compress rotated logs', { problem: error.message }),
+      );
+  }
+
+  #reportDropped(lines: number, problem: string): void {
+    this.#droppedLines += lines;
+    if (performance.now() - this.#reportedMillis < betweenReportsMillis) return;
+    this.#reportedMillis = performance.now();
+    this.#isFailureReported = true;
+    this.#logger.error('failed to write a log file, dropping lines', {
+      problem,
+      droppedLines: this.#droppedLines,
+    });
+  }
 }
 
-/** Lists the backups of the log at `path`, in no particular order. */
-export function listBackups(path: string): readonly Backup[] {
-  const logPath = parse(path);
-  return readdirSync(dirname(path)).flatMap((name) => {
-    const plain = name.endsWith(gzipSuffix) ? name.slice(0, -gzipSuffix.length) : name;
-    if (!plain.startsWith(`${logPath.name}-`) || !plain.endsWith(logPath.ext)) return [];
-    const time = plain.slice(logPath.name.length + 1, plain.length - logPath.ext.length);
-    return /^\d{4}-\d\d-\d\dT\d\d-\d\d-\d\d\.\d{3}$/.test(time) ? [{ name, time }] : [];
-  });
-}
-
-/** Formats a time in UTC for use in a file name. */
-function timeText(millis: number): string {
-  return new Date(millis).toISOString().slice(0, -1).replaceAll(':', '-');
+/** Appends all of `bytes` or none, because a partial line would also corrupt the line after it. */
+async function append(descriptor: number, bytes: Buffer): Promise<void> {
+  for (let written = 0; written < bytes.length;) {
+    try {
+      written += (await writeBytes(descriptor, bytes, written)).bytesWritten;
+    } catch (error) {
+      if (systemCode(error) !== 'EAGAIN') {
+        const found = await promisify(fstat)(descriptor);
+        if (written > 0 && found.isFile()) await promisify(ftruncate)(descriptor, found.size - written);
+        throw error;
+      }
+      await sleep(fullPipeRetryMillis, undefined, { ref: false });
+    }
+  }
 }

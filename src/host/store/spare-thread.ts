@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
 
+import { writeToStandardError } from '../../platform/os/console-logger.ts';
 import { scriptPath } from '../program.ts';
 
 let spare: Worker | undefined;
@@ -16,8 +17,18 @@ export function prepareStoreThread(): void {
 
 /** Returns the prepared thread or a new one. The thread waits for its StoreThreadData. */
 export function takeStoreThread(): Worker {
-  const worker = spare ?? new Worker(scriptPath('store-thread'));
+  const worker = spare ?? startThread();
   spare = undefined;
   worker.ref();
+  return worker;
+}
+
+function startThread(): Worker {
+  const worker = new Worker(scriptPath('store-thread'));
+  // Node's own forwarding of the thread's log would end permanently at the first failed write.
+  worker.stderr
+    .unpipe(process.stderr)
+    .on('data', (line: Buffer) => writeToStandardError(line.toString()))
+    .resume();
   return worker;
 }

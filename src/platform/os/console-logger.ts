@@ -1,4 +1,5 @@
 import { isLevelEnabled, SinkLogger, type LogFields, type LogLevel } from '../logger.ts';
+import { writeLines } from './standard-streams.ts';
 
 export interface Logging {
   /** The minimum level to log. */
@@ -30,7 +31,7 @@ export class ConsoleLogger extends SinkLogger {
     const {
       level: minLevel = defaults.level,
       format = defaults.format,
-      write = writeToStandardError,
+      write = (line: string) => writeToStandardError(line, format),
     } = options;
     const formatLine = format === 'json' ? formatJson : formatText;
     super(
@@ -52,8 +53,20 @@ function formatText(time: string, level: LogLevel, message: string, fields: LogF
   return `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
 }
 
-function writeToStandardError(line: string): void {
-  process.stderr.write(line);
+let droppedLines = 0;
+
+/** Writes a formatted line. After a failure of standard error has ended, logs how many lines were lost. */
+export function writeToStandardError(line: string, format = defaults.format): void {
+  writeLines(process.stderr, line, (isWritten) => {
+    if (!isWritten) droppedLines++;
+    else if (droppedLines > 0 && process.stderr.writableLength === 0) {
+      const lines = droppedLines;
+      droppedLines = 0;
+      new ConsoleLogger({ format }).error('dropped log lines while standard error was unavailable', {
+        lines,
+      });
+    }
+  });
 }
 
 function formatFields(fields: LogFields): string {

@@ -137,3 +137,28 @@ it('flushes buffered events when the server stops', async () => {
   await h.server.stop();
   expect(sink.sizes).toEqual([2]);
 });
+
+it('stops waiting for a sink that hangs in blocking mode', async () => {
+  const { h, sink } = await start({ mode: 'blocking' });
+  sink.status = 'never';
+  const sent = sendRequests(h, 3);
+  await settle();
+  await h.platform.clock.advance(1_000);
+  await sent;
+  await settle();
+  expect(sink.sizes).toEqual([1, 1, 1]);
+});
+
+it.each([
+  [200, 0],
+  ['never', 2],
+])('bounds the size of the events that it holds: a sink that responds %s loses %i', async (status, lost) => {
+  const { h, sink } = await start({ batchMax: 400, bufferSize: 10_000 });
+  sink.status = status;
+  const headers = { 'user-agent': 'x'.repeat(4 * 2 ** 20) };
+  for (let i = 0; i < 10; i++) {
+    await h.call('GET', configMaps, undefined, { headers });
+    await settle();
+  }
+  expect(await lostOf(h)).toBe(lost);
+});

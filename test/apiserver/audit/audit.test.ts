@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { AuditPolicy } from '../../../src/apiserver/audit/audit-policy.ts';
 import { configMap, configMaps, Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
+import { settle } from '../test-platform.ts';
 
 const policyOf = (rules: readonly Json[], more: Json = {}) =>
   new AuditPolicy({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', rules, ...more });
@@ -156,4 +157,38 @@ it('records the source IPs of a forwarded request', async () => {
   const { h, events } = await serverWith(policyOf([{ level: 'Metadata' }]));
   await h.get(configMaps, { 'x-forwarded-for': '1.2.3.4, nowhere, 5.6.7.8', 'x-real-ip': '9.9.9.9' });
   expect(events[0]!['sourceIPs']).toEqual(['1.2.3.4', '5.6.7.8', '9.9.9.9', '127.0.0.1']);
+});
+
+describe('an audit log that fails', () => {
+  const policy = policyOf([{ level: 'Metadata', resources: [{ group: '', resources: ['configmaps'] }] }]);
+
+  it.each([
+    ['batch', 201, 200],
+    ['blocking', 201, 200],
+    ['blocking-strict', 500, 404],
+  ])('is counted, and in mode %s a create returns %i', async (writeMode, created, read) => {
+    let works = false;
+    const h = await Harness.start({ audit: { policy, writeMode, write: async () => works } });
+    expect((await h.call('POST', configMaps, configMap('a', {}))).status).toBe(created);
+    expect((await h.get('/metrics')).text).toContain('apiserver_audit_error_total{plugin="log"} 2');
+    works = true;
+    expect((await h.get(`${configMaps}/a`)).status).toBe(read);
+  });
+
+  it('delays requests only at the start of each stall', async () => {
+    const pending = [];
+    const write = () => new Promise((resolve) => pending.push(resolve));
+    const h = await Harness.start({ audit: { policy, write } });
+    for (let stall = 0; stall < 2; stall++) {
+      let response;
+      const first = h.get(configMaps).then((result) => (response = result));
+      await settle();
+      expect(response).toBeUndefined();
+      await h.platform.clock.advance(1000);
+      expect((await first).status).toBe(200);
+      expect((await h.get(configMaps)).status).toBe(200);
+      for (const resolve of pending) resolve(true);
+      await settle();
+    }
+  });
 });

@@ -2,6 +2,8 @@ import { parseYaml } from '../../../api/yaml/document.ts';
 import { AuditPolicy } from '../../../apiserver/audit/audit-policy.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import type { AuditWebhookOptions } from '../../../apiserver/audit/audit-webhook.ts';
+import type { AuditMode } from '../../../apiserver/audit/audit-mode.ts';
+import { writeLines } from '../../../platform/os/standard-streams.ts';
 import type { FlagName } from './flag-table.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { durationMillis } from '../flag-set.ts';
@@ -14,12 +16,6 @@ import { readTextFile } from '../../../host/files/input-file.ts';
 
 type WebhookFlag =
   Extract<FlagName, `audit-webhook-${string}`> extends `audit-webhook-${infer Name}` ? Name : never;
-
-/**
- * Rotation size when --audit-log-maxsize is 0. kube-apiserver inherits this default from its log rotation
- * library.
- */
-const defaultMegabytes = 100;
 
 /**
  * Reads the audit flags. As in kube-apiserver, auditing requires both a policy and at least one backend (log
@@ -35,7 +31,10 @@ export function readAudit(flags: ApiServerFlags): Pick<ApiServerOptions, 'audit'
   return {
     audit: {
       policy: readPolicy(policyFile),
-      ...(path !== undefined && { write: openLogWriter(path, flags) }),
+      ...(path !== undefined && {
+        write: openLogWriter(path, flags),
+        writeMode: flags['audit-log-mode'] as AuditMode,
+      }),
       ...(flags['audit-log-truncate-enabled'] === true && {
         writeBytesMax: integerOption(
           '--audit-log-truncate-max-event-size',
@@ -58,13 +57,11 @@ function readPolicy(path: string): AuditPolicy {
   }
 }
 
-function openLogWriter(path: string, flags: ApiServerFlags): (line: string) => void {
-  if (path === '-') return (line) => void process.stdout.write(`${line}\n`);
-  const fail = (error: Error): never => {
-    // Fail closed: the server must not keep serving requests that it cannot audit.
-    throw new UserError(`failed to write --audit-log-path ${path}: ${error.message}`, { cause: error });
-  };
-  const log = new RotatingFile(path, readRotation(flags), fail);
+function openLogWriter(path: string, flags: ApiServerFlags): (line: string) => Promise<boolean> {
+  const rotation = readRotation(flags);
+  if (path === '-')
+    return (line) => new Promise((resolve) => writeLines(process.stdout, `${line}\n`, resolve));
+  const log = new RotatingFile(path, rotation);
   return (line) => log.write(`${line}\n`);
 }
 
@@ -78,7 +75,7 @@ function readAuditWebhook(path: string, flags: ApiServerFlags): AuditWebhookOpti
     throw usageError('invalid --audit-webhook-batch-throttle-qps: expected a number greater than 0');
   return {
     ...readWebhook('audit-webhook-config-file', path),
-    mode: text('mode') as AuditWebhookOptions['mode'],
+    mode: text('mode') as AuditMode,
     initialBackoffMillis: millis('initial-backoff'),
     bufferSize: count('batch-buffer-size'),
     batchMax: count('batch-max-size'),
@@ -99,7 +96,7 @@ function readRotation(flags: ApiServerFlags): Rotation {
   const number = (flag: 'audit-log-maxsize' | 'audit-log-maxbackup' | 'audit-log-maxage'): number =>
     integerOption(`--${flag}`, String(flags[flag]), 0, 1_000_000);
   return {
-    bytesMax: (number('audit-log-maxsize') || defaultMegabytes) * 1024 * 1024,
+    bytesMax: (number('audit-log-maxsize') || Infinity) * 1024 * 1024,
     backupsMax: number('audit-log-maxbackup') || Infinity,
     daysMax: number('audit-log-maxage') || Infinity,
     compresses: flags['audit-log-compress'] === true,

@@ -1,5 +1,5 @@
 import { addressTypesDefault } from '../../../apiserver/kubelets/kubelet-address.ts';
-import { auditModes } from '../../../apiserver/audit/audit-webhook.ts';
+import { auditModes } from '../../../apiserver/audit/audit-mode.ts';
 import { monitoringFlags } from '../component-flag-table.ts';
 import { count, duration, list, text, toggle } from '../flag.ts';
 import type { FlagValues } from '../flag-set.ts';
@@ -404,13 +404,22 @@ const audit = [
     ignored: notImplemented,
     acceptedValue: 'json',
   }),
-  text('audit-log-mode', undefined, 'whether requests block on the audit log', { ignored: noAuditBatching }),
+  text(
+    'audit-log-mode',
+    'blocking',
+    'whether requests wait for the audit log; blocking-strict also fails those that cannot be logged',
+    { choices: auditModes },
+  ),
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],
   }),
-  count('audit-log-maxage', '0', 'number of days to retain rotated audit logs; 0 means no limit'),
-  count('audit-log-maxbackup', '0', 'maximum number of rotated audit logs to retain; 0 means no limit'),
-  count('audit-log-maxsize', '0', 'size in megabytes at which the audit log is rotated; 0 means 100'),
+  count('audit-log-maxage', '366', 'number of days to retain rotated audit logs; 0 means no limit'),
+  count('audit-log-maxbackup', '100', 'maximum number of rotated audit logs to retain; 0 means no limit'),
+  count(
+    'audit-log-maxsize',
+    '100',
+    'size in megabytes at which the audit log is rotated; 0 disables rotation',
+  ),
   toggle('audit-log-compress', false, 'compress rotated audit logs with gzip'),
   text('audit-webhook-config-file', undefined, 'kubeconfig file of a webhook that receives audit events'),
   text(

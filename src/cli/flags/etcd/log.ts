@@ -1,9 +1,8 @@
-import { openSync, writeSync } from 'node:fs';
-
-import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
+import { RotatingFile } from '../../../host/files/rotating-file.ts';
+import { writeLines } from '../../../platform/os/standard-streams.ts';
+import { ConsoleLogger, writeToStandardError, type Logging } from '../../../platform/os/console-logger.ts';
 import type { LogLevel } from '../../../platform/logger.ts';
 import type { Logger } from '../../../platform/logger.ts';
-import { UserError } from '../../../base/user-error.ts';
 import type { EtcdFlags } from './flags.ts';
 import { usageError } from '../../../host/options.ts';
 
@@ -18,35 +17,30 @@ export function createLogger(flags: EtcdFlags): Logger {
       'invalid --log-outputs: "default" means stderr and cannot be combined with other outputs',
     );
   }
-  const writers = outputs.map(openOutput);
+  const format = flags['log-format'] === 'console' ? 'text' : 'json';
+  const writers = outputs.map((output) => openOutput(output, format));
   return new ConsoleLogger({
     level: logLevel(String(flags['log-level'])),
-    format: flags['log-format'] === 'console' ? 'text' : 'json',
+    format,
     write: (line) => {
       for (const write of writers) write(line);
     },
   });
 }
 
-function openOutput(output: string): (line: string) => void {
+function openOutput(output: string, format: Logging['format']): (line: string) => void {
   switch (output) {
     case 'default':
     case 'stderr':
-      return (line) => void process.stderr.write(line);
+      return (line) => writeToStandardError(line, format);
     case 'stdout':
-      return (line) => void process.stdout.write(line);
+      return (line) => writeLines(process.stdout, line);
     case 'systemd/journal':
       throw usageError('--log-outputs systemd/journal is not supported: use stderr, which systemd captures');
     default: {
-      let file: number;
-      try {
-        file = openSync(output, 'a', 0o600);
-      } catch (error) {
-        throw new UserError(`failed to open --log-outputs ${output}: ${(error as Error).message}`, {
-          cause: error,
-        });
-      }
-      return (line) => void writeSync(file, line);
+      const unlimited = { bytesMax: Infinity, backupsMax: Infinity, daysMax: Infinity, compresses: false };
+      const file = new RotatingFile(output, unlimited, new ConsoleLogger({ format }));
+      return (line) => void file.write(line);
     }
   }
 }

@@ -1,10 +1,8 @@
 /** The audit and OpenID Connect flags of `drydock apiserver`, as settings of a server. */
 
-import { accessSync, constants, existsSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
-
 import type { ConfiguredApiServer } from '../../../cluster/server/control-plane.ts';
 import { tokenIssuer } from '../../../cluster/settings.ts';
+import { checkLogPath } from '../../../host/files/output-path.ts';
 import { usageError } from '../../../host/options.ts';
 import { flagGroups, type ApiServerFlags } from '../../flags/apiserver/flag-table.ts';
 import type { Flag } from '../../flags/flag.ts';
@@ -51,7 +49,10 @@ export const apiServer = group(
       forwards: Object.fromEntries(flags.map(({ name }) => [name, name])),
     }),
   },
-  async (values, { sourceOf }): Promise<{ readonly openApiServerOptions?: () => ConfiguredApiServer }> => {
+  async (
+    values,
+    { sourceOf, warn },
+  ): Promise<{ readonly openApiServerOptions?: () => ConfiguredApiServer }> => {
     const given = flags.map(({ name }) => name).filter((name) => sourceOf(name) !== undefined);
     if (given.length === 0) return {};
     const valueOf = ({ name, default: fallback }: Flag): unknown => {
@@ -62,6 +63,7 @@ export const apiServer = group(
     return readOptions(
       Object.fromEntries(allFlags.map((flag) => [flag.name, valueOf(flag)])) as ApiServerFlags,
       given,
+      warn,
     );
   },
 );
@@ -69,12 +71,14 @@ export const apiServer = group(
 async function readOptions(
   values: ApiServerFlags,
   given: readonly string[],
+  warn: (warning: string) => void,
 ): Promise<{ readonly openApiServerOptions: () => ConfiguredApiServer }> {
   const { readAudit } = await import('../../flags/apiserver/audit.ts');
   const { readAuthentication } = await import('../../flags/apiserver/authentication.ts');
   rejectIncompleteAudit(values, given);
   const log = values['audit-log-path']?.toString();
-  if (log !== undefined && log !== '-') requireWritable(log);
+  const warning = await checkLogPath('audit-log-path', log);
+  if (warning !== undefined) warn(warning);
   // Validate with standard output in place of the log, because opening the log creates it.
   readAudit({ ...values, 'audit-log-path': log && '-' });
   const authentication = readAuthentication(values, [tokenIssuer]);
@@ -99,19 +103,4 @@ function rejectIncompleteAudit(values: ApiServerFlags, given: readonly string[])
     throw usageError(`--${first} requires --audit-policy-file, which selects the events to record`);
   if (values['audit-log-path'] === undefined && values['audit-webhook-config-file'] === undefined)
     throw usageError('--audit-policy-file requires --audit-log-path or --audit-webhook-config-file');
-}
-
-function requireWritable(log: string): void {
-  let existing = log;
-  while (!existsSync(existing)) existing = dirname(existing);
-  const fail = (reason: string): never => {
-    throw usageError(`invalid --audit-log-path ${log}: ${existing} ${reason}`);
-  };
-  if (statSync(existing).isDirectory() === (existing === log))
-    fail(existing === log ? 'is a directory: specify a file' : 'is not a directory');
-  try {
-    accessSync(existing, constants.W_OK);
-  } catch {
-    fail('is not writable');
-  }
 }
