@@ -8,7 +8,7 @@ import type { HttpRequest } from '../../../src/platform/http.ts';
 import { verifyToken } from '../../../src/platform/os/crypto/token-verifier.ts';
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
-import { testPlatform } from '../test-platform.ts';
+import { settle, testPlatform } from '../test-platform.ts';
 
 const url = 'https://issuer.example/realm';
 
@@ -16,12 +16,15 @@ const url = 'https://issuer.example/realm';
 class Issuer {
   readonly requestedPaths: string[] = [];
   isUp = true;
+  /** Replaces the responses for some paths. */
+  routes = {};
   #id = 0;
   #pair = generateKeyPairSync('ec', { namedCurve: 'P-256' });
 
-  readonly platform = testPlatform(1, async (_address, { path }: HttpRequest) => {
+  readonly platform = testPlatform(1, async (_address, { path, headers }: HttpRequest) => {
     if (!this.isUp) throw new NetworkError('ECONNREFUSED', 'connection refused');
     this.requestedPaths.push(path);
+    if (path in this.routes) return this.routes[path](headers);
     const key = { ...this.#pair.publicKey.export({ format: 'jwk' }), kid: `key-${this.#id}`, use: 'sig' };
     const document = path.endsWith('/keys') ? { keys: [key] } : { issuer: url, jwks_uri: `${url}/keys` };
     return { status: 200, headers: {}, body: new TextEncoder().encode(JSON.stringify(document)) };
@@ -186,3 +189,70 @@ it.each(['claims.email', 'claims.?email.orValue("")'])(
     await expect(withConfiguration({ claimMappings, claimValidationRules })).resolves.toBeDefined();
   },
 );
+
+describe('an OIDC issuer', () => {
+  const respond = (text) => ({ status: 200, headers: {}, body: new TextEncoder().encode(text) });
+  const redirect = (location) => () => ({ status: 301, headers: { location }, body: new Uint8Array() });
+
+  it.each([
+    ['hangs', () => new Promise(() => {})],
+    ['returns no key set', () => respond('{"error":"maintenance"}')],
+  ])('that %s does not affect valid tokens, and can revoke its key afterwards', async (_, route) => {
+    const { issuer, h } = await withConfiguration({ claimMappings: bySubject });
+    const token = await issuer.token({ exp: 2 ** 32 });
+    const isAcceptedAfter = async (millis) => {
+      await settle();
+      await issuer.platform.clock.advance(millis);
+      return (await review(h, token))['authenticated'] === true;
+    };
+    expect(await isAcceptedAfter(0)).toBe(true);
+    issuer.routes = { '/realm/keys': route };
+    expect([await isAcceptedAfter(3_601_000), await isAcceptedAfter(20_000)]).toEqual([true, true]);
+    issuer.routes = {};
+    issuer.rotate();
+    await isAcceptedAfter(20_000);
+    expect(await isAcceptedAfter(20_000)).toBe(false);
+  });
+
+  it.each([
+    ['../moved/keys', true],
+    ['https://cdn.example/keys', true],
+    ['http://cdn.example/keys', false],
+    ['/realm/keys', false],
+  ])('may redirect its keys to %s: %s', async (location, isAccepted) => {
+    const { issuer, h } = await withConfiguration({ claimMappings: bySubject });
+    issuer.routes = { '/realm/keys': redirect(location) };
+    expect((await review(h, await issuer.token()))['authenticated'] === true).toBe(isAccepted);
+  });
+
+  it('may serve the groups as a distributed claim, which is verified', async () => {
+    const { issuer, h } = await withConfiguration({ claimMappings: bySubject });
+    const token = await issuer.token({
+      _claim_names: { roles: 'a' },
+      _claim_sources: { a: { endpoint: `${url}/roles`, access_token: 'secret' } },
+    });
+    const sent = [];
+    const reviewWith = (claim) => {
+      issuer.routes = {
+        '/realm/roles': ({ authorization }) => (
+          sent.push(authorization),
+          redirect('https://cdn.example/roles')()
+        ),
+        '/roles': async ({ authorization }) => (sent.push(authorization), respond(await claim)),
+      };
+      return review(h, token);
+    };
+    const roles = ['dev'];
+    for (const invalid of [
+      new Issuer().token({ roles }),
+      issuer.token({ roles, aud: 'other' }),
+      issuer.token(),
+    ])
+      expect((await reviewWith(invalid))['error']).toContain('could not expand distributed claims');
+    expect((await reviewWith(issuer.token({ roles })))['user'].groups).toEqual([
+      'r:dev',
+      'system:authenticated',
+    ]);
+    expect(sent.slice(0, 2)).toEqual(['Bearer secret', undefined]);
+  });
+});

@@ -2,12 +2,12 @@ import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { readResponseText, httpsTarget } from '../../outbound-http.ts';
+import { fetchDocument } from './fetch-document.ts';
 import type { OpenIdIssuer } from './issuer.ts';
 
 /** Limits the rate of fetches, because anyone can trigger one with a token for an unknown key. */
 const betweenFetchesMillis = 1_000;
-/** The maximum age of cached keys, so that revoked keys stop being trusted. */
+/** Older keys are fetched again, so that revoked keys stop being trusted. */
 const keysMillisMax = 3_600_000;
 const wellKnownPath = '/.well-known/openid-configuration';
 
@@ -26,10 +26,10 @@ export class PublishedKeys {
     this.#issuer = issuer;
   }
 
-  /** Returns the cached keys, fetching them first if they are missing or expired. */
-  async current(): Promise<readonly JsonMap[]> {
-    const age = this.#platform.clock.monotonicMillis() - this.#fetchedMillis;
-    return age > keysMillisMax ? this.refresh() : this.#keys;
+  /** Returns the cached keys. Old ones are refreshed in the background, so that valid tokens never wait for the issuer. */
+  current(): readonly JsonMap[] {
+    if (this.#platform.clock.monotonicMillis() - this.#fetchedMillis > keysMillisMax) void this.refresh();
+    return this.#keys;
   }
 
   /** Fetches the keys. Returns the cached ones if the fetch fails or is rate limited. */
@@ -55,6 +55,7 @@ export class PublishedKeys {
         );
       }
       const { keys } = await this.#get(textOf(document['jwks_uri']));
+      if (!Array.isArray(keys)) throw new NetworkError('EOTHER', 'the jwks_uri did not return a key set');
       this.#keys = listOf(keys).map(mapOf);
       this.#fetchedMillis = this.#platform.clock.monotonicMillis();
     } catch (error) {
@@ -65,29 +66,11 @@ export class PublishedKeys {
 
   /** Fetches a JSON document. Rejects with NetworkError on any failure. */
   async #get(url: string): Promise<JsonMap> {
-    const target = httpsTarget(url);
-    if (target === undefined) throw new NetworkError('EOTHER', `"${url}" is not an https URL`);
-    const response = await this.#platform.network.http.request(
-      target.address,
-      {
-        method: 'GET',
-        path: target.path,
-        headers: { accept: 'application/json', host: hostOf(url) },
-        body: new Uint8Array(0),
-      },
-      { tls: { ca: this.#issuer.ca, serverName: target.address.host }, proxy: 'environment' },
-    );
-    const text = await readResponseText(response.body);
-    if (response.status !== 200)
-      throw new NetworkError('EOTHER', `${url} returned status ${response.status}`);
+    const text = await fetchDocument(this.#platform, { url, ca: this.#issuer.ca });
     try {
       return mapOf(JSON.parse(text));
     } catch (error) {
       throw new NetworkError('EOTHER', `${url} returned invalid JSON`, { cause: error });
     }
   }
-}
-
-function hostOf(url: string): string {
-  return /^https:\/\/([^/?#]+)/.exec(url)?.[1] ?? '';
 }
