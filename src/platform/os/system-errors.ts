@@ -10,6 +10,8 @@ export function systemCode(error: unknown): string {
 }
 
 export function messageOf(error: unknown): string {
+  // Node reports the failures of all addresses of a name in one error without a message.
+  if (error instanceof AggregateError && error.message === '') return error.errors.map(messageOf).join('; ');
   return error instanceof Error ? error.message : String(error);
 }
 

@@ -1,7 +1,11 @@
 import { Agent as HttpAgent, request as httpRequest } from 'node:http';
 import type { AgentOptions, ClientRequest, RequestOptions } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
-import { isIP } from 'node:net';
+import {
+  getDefaultAutoSelectFamilyAttemptTimeout,
+  isIP,
+  setDefaultAutoSelectFamilyAttemptTimeout,
+} from 'node:net';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { checkServerIdentity, connect as connectTls, createSecureContext } from 'node:tls';
@@ -19,6 +23,11 @@ import { isSocks, openTunnel, proxyAddress, proxyHeaders } from './proxy-tunnel.
 
 /** The number of TLS and proxy settings whose connections are retained. */
 const routesMax = 256;
+/**
+ * Node tries the addresses of a name one after the other, and by default abandons each but the last after 250 ms.
+ * This leaves time for a distant server and a lost SYN, which is sent again after 1 s.
+ */
+const addressAttemptMillis = 2500;
 
 /** The connections that share their TLS settings and their proxy. */
 interface Route {
@@ -39,6 +48,10 @@ export class ExternalClient {
 
   constructor(pool: AgentOptions) {
     this.#pool = pool;
+    // Set the default, so that it also applies to HTTP/2, to proxies and to the SOCKS library.
+    setDefaultAutoSelectFamilyAttemptTimeout(
+      Math.max(addressAttemptMillis, getDefaultAutoSelectFamilyAttemptTimeout()),
+    );
   }
 
   /** Returns the HTTP/2 client for direct connections with these settings. */

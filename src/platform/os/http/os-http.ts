@@ -52,6 +52,8 @@ const socketsPerAddressMax = 512;
 const idleSocketsPerAddressMax = 32;
 /** The server's keep-alive timeout. It is advertised to clients, which close idle connections earlier. */
 const serverIdleMillisMax = 75_000;
+/** The limit of a request's line and headers, as over HTTP/2. A token with a few hundred groups exceeds Node's default. */
+const headLimit = { maxHeaderSize: 64 * 1024 };
 
 const pool = {
   keepAlive: true,
@@ -111,8 +113,11 @@ export class OsHttp implements Http {
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
     const server =
       tls === 'none'
-        ? createServer(onRequest)
-        : createTlsServer(serverTlsOptions(tls === 'mutual' ? this.#material() : tls, protocols), onRequest);
+        ? createServer(headLimit, onRequest)
+        : createTlsServer(
+            { ...headLimit, ...serverTlsOptions(tls === 'mutual' ? this.#material() : tls, protocols) },
+            onRequest,
+          );
     rejectMalformedRequests(server);
     if (options.upgrades === true) {
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
