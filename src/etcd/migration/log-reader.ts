@@ -98,9 +98,7 @@ class Replay {
       const record = decodeRecord(bytes.subarray(start, start + length));
       if (record === 'short' || (count === 0) !== (record?.type === recordTypes.crc)) throw damaged();
       if (record === undefined || !this.#verify(record)) {
-        // A write that a crash interrupts ends at a sector boundary.
-        const lastSector = Math.max(start, start + length - 1 - ((start + length - 1) % sectorBytes));
-        if (isLast && count >= 2 && isZero(bytes, lastSector)) return true;
+        if (isLast && count >= 2 && isTorn(bytes, start, length)) return true;
         throw damaged();
       }
       try {
@@ -148,6 +146,34 @@ class Replay {
     this.start = index;
     this.entries.length = 0;
   }
+}
+
+/**
+ * Reports whether a crash can explain the invalid record at `start`. A disk stores the sectors of a write in any
+ * order, so any of them may still be zero. If another record follows, this one may have been acknowledged.
+ */
+function isTorn(bytes: Uint8Array, start: number, length: number): boolean {
+  // A length of 0 means that the sector with the start of the frame is missing.
+  for (let at = length === 0 ? start - lengthBytes : start; at < start + length;) {
+    const sectorEnd = at - (at % sectorBytes) + sectorBytes;
+    if (isZero(bytes.subarray(at, sectorEnd))) return !hasFrame(bytes, sectorEnd);
+    at = sectorEnd;
+  }
+  return false;
+}
+
+/** Searches for a well-formed frame. Its checksum cannot be verified, because that covers the damaged data too. */
+function hasFrame(bytes: Uint8Array, from: number): boolean {
+  const view = viewOf(bytes);
+  for (let start = from + lengthBytes; start < bytes.length; start += lengthBytes) {
+    const length = view.getUint32(start - lengthBytes, true);
+    const padding = -length & 7;
+    if (length === 0 || start + length > bytes.length) continue;
+    if (view.getUint32(start - 4) !== (padding === 0 ? 0 : 0x80 | padding)) continue;
+    const record = decodeRecord(bytes.subarray(start, start + length));
+    if (typeof record === 'object' && record.data.length > 0) return true;
+  }
+  return false;
 }
 
 interface LogRecord {

@@ -82,6 +82,21 @@ describe('the log of etcd', () => {
     expect(() => read(files, 0)).toThrow('is damaged at byte');
   });
 
+  it.each(['first', 'middle'])(
+    'ends before a write without its %s sector, unless a record follows',
+    (sector) => {
+      const frameStart = Object.values(logOf([0, entry(1, 1)]))[0].length - 1024;
+      const readTorn = (...later: LogRecord[]) => {
+        const files = logOf([0, entry(1, 1), entry(1, 2, 3000), ...later]);
+        Object.values(files)[0].fill(0, ...(sector === 'first' ? [frameStart, 512] : [1024, 1536]));
+        return read(files, 0);
+      };
+      expect(readTorn()).toMatchObject({ entries: '1/1', torn: true });
+      expect(() => readTorn(entry(1, 3))).toThrow('is damaged at byte');
+      expect(() => readTorn(commit(2))).toThrow('is damaged at byte');
+    },
+  );
+
   it('is rejected if entries or segments are missing', () => {
     expect(() => read(logOf([5, entry(1, 5)]), 2)).toThrow('entries 3 to 4 are missing');
     expect(() => read(logOf([0, entry(1, 1)]), 2)).toThrow('it ends at entry 1, but entry 2 was committed');
