@@ -103,15 +103,28 @@ groups:
           description: The log of that server has the cause.
 
       - alert: DrydockSnapshotTooOld
-        expr: time() - drydock_snapshot_last_success_timestamp_seconds > 25 * 3600
+        # The timestamp is 0 while no snapshot is known, which is normal for a new server whose attempts have not failed.
+        expr: >-
+          time() - (drydock_snapshot_last_success_timestamp_seconds != 0) > 25 * 3600
+          or drydock_snapshot_last_success_timestamp_seconds == 0 and drydock_snapshot_last_attempt_failed == 1
+          or drydock_snapshot_last_success_timestamp_seconds == 0
+          and on (job, instance) time() - process_start_time_seconds > 25 * 3600
         for: 15m
         labels: { severity: critical }
         annotations:
-          summary: The newest {{ $labels.destination }} snapshot of {{ $labels.instance }} is {{ $value | humanizeDuration }} old.
+          summary: No {{ $labels.destination }} snapshot of {{ $labels.instance }} from the last 25 hours is known.
           description: Check the log of that server. If you take snapshots less often than daily, raise this threshold.
 
   - name: drydock-control-plane
     rules:
+      - alert: DrydockAuditEventsLost
+        expr: rate(apiserver_audit_error_total{job="apiserver"}[5m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The audit {{ $labels.plugin }} of {{ $labels.instance }} is losing events.
+          description: Check the free space of the audit volume, or the webhook. The log of that server has the cause.
+
       - alert: DrydockApiErrors
         expr: >-
           sum by (instance) (rate(apiserver_request_total{job="apiserver", code=~"5.."}[5m]))

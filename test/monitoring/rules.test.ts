@@ -59,6 +59,7 @@ const cases = {
   DrydockSnapshotTooOld: {
     drydock_snapshot_last_success_timestamp_seconds: [steady(-23 * 3600), steady(-25 * 3600)],
   },
+  DrydockAuditEventsLost: { [`apiserver_audit_error_total{${api}}`]: [steady(1), rising(1)] },
   DrydockApiErrors: {
     [`apiserver_request_total{${api}, code="404"}`]: [rising(100)],
     [`apiserver_request_total{${api}, code="503"}`]: [rising(1), rising(10)],
@@ -113,7 +114,14 @@ const cases = {
   },
 };
 
-function promtoolTest(name, series, isFailing) {
+/** A server that knows no snapshot in its bucket. */
+const emptyBucket = (failed, upHours) => ({
+  [`drydock_snapshot_last_success_timestamp_seconds{${api}, destination="s3"}`]: [steady(0)],
+  [`drydock_snapshot_last_attempt_failed{${api}, destination="s3"}`]: [steady(failed)],
+  [`process_start_time_seconds{${api}}`]: [steady(-upHours * 3600)],
+});
+
+function promtoolTest(name, series, isFailing, others = []) {
   return {
     name: `${name}, ${isFailing ? 'failing' : 'healthy'}`,
     interval: '1m',
@@ -125,7 +133,9 @@ function promtoolTest(name, series, isFailing) {
       {
         expr: `count by (alertname) (ALERTS${isFailing ? '{alertstate="firing"}' : ''})`,
         eval_time: `${minutes}m`,
-        exp_samples: isFailing ? [{ labels: `{alertname="${name}"}`, value: 1 }] : [],
+        exp_samples: isFailing
+          ? [name, ...others].map((each) => ({ labels: `{alertname="${each}"}`, value: 1 }))
+          : [],
       },
     ],
   };
@@ -148,6 +158,9 @@ describe('the shipped alert rules', () => {
     const tests = [
       promtoolTest('all', Object.assign({}, ...Object.values(cases)), false),
       ...Object.entries(cases).map(([name, series]) => promtoolTest(name, series, true)),
+      promtoolTest('a new server', emptyBucket(0, 1), false),
+      promtoolTest('DrydockSnapshotTooOld', emptyBucket(0, 25), true),
+      promtoolTest('DrydockSnapshotTooOld', emptyBucket(1, 1), true, ['DrydockSnapshotFailed']),
     ];
     const file = join(directory, 'tests.yml');
     writeFileSync(file, JSON.stringify({ rule_files: [rulesFile], evaluation_interval: '5m', tests }));

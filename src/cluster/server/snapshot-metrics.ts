@@ -22,9 +22,15 @@ export class SnapshotMetrics {
     );
     this.#lastSuccess = metrics.gauges(
       'drydock_snapshot_last_success_timestamp_seconds',
-      'The Unix time of the newest verified snapshot.',
+      'The Unix time of the newest verified snapshot, or 0 if none is known.',
       ['destination'],
     );
+  }
+
+  /** Exports the series of a destination, because an alert cannot fire for one that is absent. */
+  register(destination: Destination): void {
+    this.#lastFailed.of(destination);
+    this.#lastSuccess.of(destination);
   }
 
   /** Records the wall-clock time of the newest snapshot that exists when the server starts. */
@@ -34,8 +40,12 @@ export class SnapshotMetrics {
 
   succeeded(destination: Destination, atMillis: number): void {
     this.#attempts.of(destination, 'success').add();
-    this.#lastFailed.of(destination).value = 0;
+    this.recovered(destination);
     this.found(destination, atMillis);
+  }
+
+  recovered(destination: Destination): void {
+    this.#lastFailed.of(destination).value = 0;
   }
 
   failed(destination: Destination): void {

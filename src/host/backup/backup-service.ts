@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { createReadStream, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { must } from '../../base/assert.ts';
@@ -74,7 +75,11 @@ export class BackupService {
     const secrets = keys && { keys, serverToken: new ServerToken(store, directory, keys) };
     this.#attached = { platform: this.#platform, client, administration, secrets };
     // Remove the files of downloads that a crash interrupted.
-    for (const name of readdirSync(directory)) if (downloadPattern.test(name)) rmSync(join(directory, name));
+    for (const name of readdirSync(directory).filter((each) => downloadPattern.test(each))) {
+      rm(join(directory, name)).catch((error: Error) =>
+        this.#platform.logger.warn('failed to delete a temporary snapshot', { problem: error.message }),
+      );
+    }
   }
 
   get #source(): SnapshotSource {

@@ -217,7 +217,7 @@ export class S3Client {
       { method, path: signed.path ?? unsigned.path, headers, body },
       {
         tls: isTls ? { ca, trustsSystem: true, serverName: host, isUnchecked: skipsVerification } : 'none',
-        proxy: proxy ?? 'environment',
+        ...(proxy !== 'none' && { proxy: proxy ?? 'environment' }),
         timeoutMillis,
         signal: signal === undefined ? stalled.signal : AbortSignal.any([signal, stalled.signal]),
       },

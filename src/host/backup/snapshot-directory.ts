@@ -1,12 +1,11 @@
 /** The directory in which a server keeps its snapshots. */
 
-import { mkdirSync } from 'node:fs';
 import { lstat, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
 import { diskError, systemCode } from '../../platform/os/system-errors.ts';
-import { syncPath } from '../files/atomic-file.ts';
+import { createDirectories, syncEntries } from '../files/output-path.ts';
 import {
   findExpired,
   formatSnapshotName,
@@ -53,9 +52,7 @@ export async function addToDirectory(
 ): Promise<StoredSnapshot> {
   const name = formatSnapshotName(snapshot);
   const location = join(directory, name);
-  await onDisk('create directory', directory, async () =>
-    mkdirSync(directory, { recursive: true, mode: 0o700 }),
-  );
+  await onDisk('create directory', directory, () => createDirectories(directory, 0o700));
   // Remove what this server left when it crashed during a snapshot.
   for (const other of await namesIn(directory)) {
     const left = other.endsWith(partSuffix)
@@ -68,7 +65,7 @@ export async function addToDirectory(
     const bytes = await write(location + partSuffix);
     await onDisk('write', location, async () => {
       await rename(location + partSuffix, location);
-      syncPath(directory);
+      await syncEntries(directory);
     });
     return { ...snapshot, name, location, bytes };
   } catch (error) {

@@ -1,9 +1,11 @@
 /** Saves a server's snapshots to its directory and its bucket, applies the retention, and records the results. */
 
 import { UserError } from '../../base/user-error.ts';
+import { runTogether } from '../../client/run-together.ts';
 import { SnapshotMetrics } from '../../cluster/server/snapshot-metrics.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { SnapshotBucket } from './snapshot-bucket.ts';
 import { addToDirectory, listDirectory, pruneDirectory } from './snapshot-directory.ts';
@@ -14,8 +16,9 @@ import {
   type SnapshotOwner,
   type StoredSnapshot,
 } from './snapshot-names.ts';
-import { runSchedule } from './snapshot-schedule.ts';
-import type { SnapshotSettings } from './snapshot-settings.ts';
+import { isIntact } from './snapshot-reader.ts';
+import { retryMillisAfter, runSchedule } from './snapshot-schedule.ts';
+import type { S3Settings, SnapshotSettings } from './snapshot-settings.ts';
 
 /** The number of snapshots that may be in progress or waiting. One is written at a time. */
 const queuedMax = 4;
@@ -103,23 +106,31 @@ export class SnapshotKeeper {
 
   /** Saves the scheduled snapshots until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { schedule, directory, owner } = this.#options;
+    const { schedule, directory, owner, s3 } = this.#options;
     if (schedule === undefined) return;
     this.#metrics = this.#platform.metrics?.group(SnapshotMetrics);
+    this.#metrics?.register('local');
+    if (s3 !== undefined) this.#metrics?.register('s3');
     await this.#reportingFailure('local', signal, async () => {
       [this.#newest] = scheduledBy(owner, await listDirectory(directory));
       if (this.#newest !== undefined) this.#metrics?.found('local', this.#newest.timeMillis);
     });
-    let isSaved = false;
-    const run = async (): Promise<boolean> => {
+    const { clock } = this.#platform;
+    const saved = new Wakeup(clock);
+    const save = async (each: AbortSignal): Promise<boolean> => {
       const before = this.#newest;
-      await this.#saveScheduled(signal);
+      await this.#saveScheduled(each);
       // If only the deletion of an old snapshot failed, a retry would add yet another.
-      isSaved = this.#newest !== before;
-      return isSaved && (await this.#uploadNewest(signal));
+      if (this.#newest === before) return false;
+      saved.notify();
+      return true;
     };
-    const retry = (): Promise<boolean> => (isSaved ? this.#uploadNewest(signal) : run());
-    await runSchedule(this.#platform.clock, schedule, this.#newest?.timeMillis, { run, retry }, signal);
+    const tasks = [
+      (each: AbortSignal) => runSchedule(clock, schedule, this.#newest?.timeMillis, () => save(each), each),
+    ];
+    // Uploads have their own task, so that a bucket that hangs does not delay local snapshots.
+    if (s3 !== undefined) tasks.push((each) => this.#runUploads(s3, saved, each));
+    await runTogether(tasks, signal);
   }
 
   async #saveScheduled(signal: AbortSignal): Promise<void> {
@@ -133,17 +144,41 @@ export class SnapshotKeeper {
     });
   }
 
-  async #uploadNewest(signal: AbortSignal): Promise<boolean> {
-    const [{ s3 }, saved] = [this.#options, this.#newest];
-    if (s3 === undefined || saved === undefined) return true;
+  /** Brings the bucket up to date at startup, and whenever a snapshot was `saved`. */
+  async #runUploads(s3: S3Settings, saved: Wakeup, signal: AbortSignal): Promise<void> {
+    const atStartup = this.#newest;
+    for (let failures = 0; !signal.aborted;) {
+      const isDone = await this.#reportingFailure('s3', signal, async () => {
+        const bucket = await SnapshotBucket.open(this.#platform, s3, signal);
+        const newest = this.#newest;
+        await (newest === undefined || newest === atStartup
+          ? this.#catchUp(bucket, newest)
+          : this.#upload(bucket, newest));
+      });
+      failures = isDone ? 0 : failures + 1;
+      await saved.wait(retryMillisAfter(failures), signal);
+    }
+  }
+
+  /** Records the newest snapshot in the bucket, and uploads that of an earlier process if it is newer. */
+  async #catchUp(bucket: SnapshotBucket, local: StoredSnapshot | undefined): Promise<void> {
+    const remote = scheduledBy(this.#options.owner, await bucket.list()).find(
+      ({ name, bytes }) => name !== local?.name || bytes >= local.bytes,
+    );
+    if (remote !== undefined) this.#metrics?.found('s3', remote.timeMillis);
+    if (local === undefined || local.timeMillis <= (remote?.timeMillis ?? 0))
+      return this.#metrics?.recovered('s3');
+    if (!(await isIntact(local.location)))
+      throw new UserError(`cannot upload ${local.location}: it is damaged; the next snapshot replaces it`);
+    await this.#upload(bucket, local);
+  }
+
+  async #upload(bucket: SnapshotBucket, snapshot: StoredSnapshot): Promise<void> {
     const { logger } = this.#platform;
-    return await this.#reportingFailure('s3', signal, async () => {
-      const bucket = await SnapshotBucket.open(this.#platform, s3, signal);
-      logger.info('uploaded a snapshot', { location: await bucket.upload(saved) });
-      for (const { location } of await bucket.prune(saved))
-        logger.info('deleted an old snapshot', { location });
-      this.#metrics?.succeeded('s3', saved.timeMillis);
-    });
+    logger.info('uploaded a snapshot', { location: await bucket.upload(snapshot) });
+    for (const { location } of await bucket.prune(snapshot))
+      logger.info('deleted an old snapshot', { location });
+    this.#metrics?.succeeded('s3', snapshot.timeMillis);
   }
 
   #save(kind: SnapshotKind): Promise<StoredSnapshot> {

@@ -10,11 +10,9 @@ const catchUpDelayMillis = 60_000;
 const retryMillisFirst = 30_000;
 const retryMillisMax = 15 * 60_000;
 
-export interface ScheduledWork {
-  /** Saves and uploads a snapshot. Resolves with false if either failed. */
-  readonly run: () => Promise<boolean>;
-  /** Repeats the step that failed. */
-  readonly retry: () => Promise<boolean>;
+/** Returns the delay after a number of consecutive failures. Without any, no retry is due. */
+export function retryMillisAfter(failures: number): number {
+  return failures === 0 ? Infinity : Math.min(retryMillisFirst * 2 ** (failures - 1), retryMillisMax);
 }
 
 /** Returns the first time of `schedule` after `afterMillis`, in this host's time zone unless it names one. */
@@ -24,12 +22,15 @@ export function nextSnapshotMillis(schedule: string, afterMillis: number): numbe
   return nextRun(schedule, isUtc ? 'UTC' : new Intl.DateTimeFormat().resolvedOptions().timeZone, afterMillis);
 }
 
-/** Runs `work` on `schedule` until `signal` aborts. `lastMillis` is the time of the newest existing snapshot. */
+/**
+ * Calls `save` on `schedule` until `signal` aborts, and retries it while it resolves with false. `lastMillis` is the
+ * time of the newest existing snapshot.
+ */
 export async function runSchedule(
   clock: Clock,
   schedule: string,
   lastMillis: number | undefined,
-  work: ScheduledWork,
+  save: () => Promise<boolean>,
   signal: AbortSignal,
 ): Promise<void> {
   const after = (millis: number): number => nextSnapshotMillis(schedule, millis) ?? Infinity;
@@ -42,9 +43,8 @@ export async function runSchedule(
     const now = clock.wallMillis();
     if (now >= dueMillis || clock.monotonicMillis() >= retryAtMillis) {
       const isDue = now >= dueMillis;
-      failures = (await (isDue ? work.run() : work.retry())) ? 0 : failures + 1;
-      const delayMillis = Math.min(retryMillisFirst * 2 ** (failures - 1), retryMillisMax);
-      retryAtMillis = failures === 0 ? Infinity : clock.monotonicMillis() + delayMillis;
+      failures = (await save()) ? 0 : failures + 1;
+      retryAtMillis = clock.monotonicMillis() + retryMillisAfter(failures);
       if (isDue) dueMillis = after(clock.wallMillis());
       continue;
     }

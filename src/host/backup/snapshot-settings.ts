@@ -28,7 +28,7 @@ export interface S3Settings {
   /** CA certificates in PEM that are trusted in addition to the system's. May be empty. */
   readonly ca: string;
   readonly skipsVerification: boolean;
-  /** The URL of a proxy. By default, the environment selects one. */
+  /** The URL of a proxy, or `none`. By default, the environment selects one. */
   readonly proxy: string | undefined;
   /** How long a request may wait for a response, or for more of its body. */
   readonly timeoutMillis: number;

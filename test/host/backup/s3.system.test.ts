@@ -39,6 +39,18 @@ function localSnapshot(hours, content = randomBytes(100), server = 'h1') {
 }
 
 describe('the snapshot settings', () => {
+  it.each([
+    ['none', undefined],
+    [undefined, 'environment'],
+  ])('with the proxy %s select the proxy %s', async (setting, expected) => {
+    const request = async (_address, _request, { proxy }) => {
+      throw new Error(`selected ${proxy}`);
+    };
+    const { s3 } = await load({ ...required, 'etcd-s3-endpoint': 's3.test', 'etcd-s3-proxy': setting });
+    const bucket = await SnapshotBucket.open({ ...platform, network: { http: { request } } }, s3);
+    await expect(bucket.list()).rejects.toThrow(`selected ${expected}`);
+  });
+
   it("have k3s's defaults", async () => {
     expect(await load({})).toEqual({ schedule: '0 */12 * * *', retention: 5 });
     expect(await load({ 'etcd-disable-snapshots': 'true', ...required, 'etcd-s3': 'false' })).toEqual({
@@ -50,6 +62,10 @@ describe('the snapshot settings', () => {
     [
       { 'etcd-s3-region': 'eu-west-1' },
       { endpoint: 'https://s3.eu-west-1.amazonaws.com', isPathStyle: false },
+    ],
+    [
+      { 'etcd-s3-region': 'cn-north-1' },
+      { endpoint: 'https://s3.cn-north-1.amazonaws.com.cn', isPathStyle: false },
     ],
     [{ 'etcd-s3-bucket': 'a.b' }, { isPathStyle: true, retention: 5 }],
     [

@@ -5,9 +5,10 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { Metrics } from '../../../src/base/metrics.ts';
 import { UserError } from '../../../src/base/user-error.ts';
+import { SnapshotBucket } from '../../../src/host/backup/snapshot-bucket.ts';
 import { requireSpace } from '../../../src/host/backup/snapshot-directory.ts';
 import { SnapshotKeeper } from '../../../src/host/backup/snapshot-keeper.ts';
-import { formatSnapshotName } from '../../../src/host/backup/snapshot-names.ts';
+import { formatSnapshotName, parseSnapshotName } from '../../../src/host/backup/snapshot-names.ts';
 import { runSchedule } from '../../../src/host/backup/snapshot-schedule.ts';
 import { ManualClock, testPlatform } from '../../apiserver/test-platform.ts';
 import { scratch } from './fixtures.ts';
@@ -20,7 +21,7 @@ const nameAt = (hours, other = {}) =>
   formatSnapshotName({ ...owner, kind: 'scheduled', timeMillis: startMillis + hours * hour, ...other });
 
 /** Runs an hourly schedule with a retention of 3, in a directory that has `files`. */
-async function start(files) {
+async function start(files, s3) {
   const directory = scratch();
   for (const [name, content] of Object.entries(files)) writeFileSync(join(directory, name), content);
   const platform = { ...testPlatform(), metrics: new Metrics() };
@@ -37,6 +38,7 @@ async function start(files) {
     directory,
     owner,
     take,
+    s3,
   });
   const stop = new AbortController();
   const running = keeper.run(stop.signal);
@@ -57,6 +59,7 @@ async function start(files) {
   return {
     keeper,
     state,
+    clock: platform.clock,
     advance,
     directory,
     metrics: platform.metrics,
@@ -122,6 +125,58 @@ describe('scheduled snapshots', () => {
   });
 });
 
+describe('the bucket after a restart', () => {
+  const eventually = (read) => expect.poll(read, { timeout: 20_000 });
+  const stored = (hours) => ({
+    ...parseSnapshotName(nameAt(hours)),
+    name: nameAt(hours),
+    bytes: intact.length,
+  });
+  const secondsAt = (hours) => (startMillis + hours * hour) / 1000;
+
+  async function restart(content, list) {
+    const uploaded = [];
+    const bucket = { list, upload: async ({ name }) => uploaded.push(name), prune: async () => [] };
+    const open = vi.spyOn(SnapshotBucket, 'open').mockResolvedValue(bucket);
+    onTestFinished(() => open.mockRestore());
+    const started = await start({ [nameAt(0)]: content }, {});
+    const gauge = (name) =>
+      Number(new RegExp(`${name}{destination="s3"} (.+)`).exec(started.metrics.text())?.[1]);
+    const gauges = () => [gauge('last_attempt_failed'), gauge('last_success_timestamp_seconds')];
+    return { ...started, bucket, uploaded, gauges };
+  }
+
+  it('has both series while it fails, and then gets the missing snapshot and later ones', async () => {
+    const { bucket, uploaded, gauges, clock } = await restart(intact, () =>
+      Promise.reject(new UserError('denied')),
+    );
+    await eventually(gauges).toEqual([1, 0]);
+    bucket.list = async () => [stored(-30)];
+    await clock.advance(minute);
+    await eventually(gauges).toEqual([0, secondsAt(0)]);
+    expect(uploaded).toEqual([nameAt(0)]);
+    await clock.advance(hour - minute);
+    await eventually(() => uploaded).toEqual([nameAt(0), nameAt(1)]);
+  });
+
+  it.each([
+    ['that it has', intact, 0, 0],
+    ['that is damaged', intact.subarray(1), -30, 1],
+  ])('does not get a snapshot %s', async (_, content, hours, failed) => {
+    const { uploaded, gauges } = await restart(content, async () => [stored(hours)]);
+    await eventually(gauges).toEqual([failed, secondsAt(hours)]);
+    expect(uploaded).toEqual([]);
+  });
+
+  it('does not delay local snapshots while it hangs', async () => {
+    let respond;
+    const { advance, names } = await restart(intact, () => new Promise((resolve) => (respond = resolve)));
+    await advance(hour);
+    expect(names()).toEqual([nameAt(0), nameAt(1)]);
+    respond([]);
+  });
+});
+
 it('on-demand snapshots in the same second get different names, and only a few may wait', async () => {
   const { keeper, names } = await start({});
   const results = await Promise.allSettled(Array.from({ length: 5 }, () => keeper.saveOnDemand()));
@@ -136,18 +191,14 @@ describe('the schedule', () => {
   async function timesOf(lastMillis, results = []) {
     const clock = new ManualClock();
     const times = [];
-    const record = (kind) => async () => {
-      times.push(`${kind} ${(clock.wallMillis() - startMillis) / minute}`);
-      return results.shift() ?? true;
+    let isSaved = true;
+    const record = async () => {
+      times.push(`${isSaved ? 'run' : 'retry'} ${(clock.wallMillis() - startMillis) / minute}`);
+      isSaved = results.shift() ?? true;
+      return isSaved;
     };
     const stop = new AbortController();
-    void runSchedule(
-      clock,
-      'CRON_TZ=UTC 0 */12 * * *',
-      lastMillis,
-      { run: record('run'), retry: record('retry') },
-      stop.signal,
-    );
+    void runSchedule(clock, 'CRON_TZ=UTC 0 */12 * * *', lastMillis, record, stop.signal);
     await clock.advance(17 * hour);
     stop.abort();
     return times;

@@ -57,8 +57,9 @@ const region: ValueType<string> = {
 
 const proxy: ValueType<string> = {
   ...secret('url'),
-  expected: 'the URL of an http, https or socks5 proxy',
-  parse: (value) => (/^(https?|socks5h?):\/\//.test(value) && URL.canParse(value) ? value : undefined),
+  expected: 'the URL of an http, https or socks5 proxy, or none',
+  parse: (value) =>
+    value === 'none' || (/^(https?|socks5h?):\/\//.test(value) && URL.canParse(value)) ? value : undefined,
 };
 
 const retention = integer(0, 100_000);
@@ -89,7 +90,10 @@ const s3Settings = {
     'auto',
     'whether the bucket is part of the host name (dns) or of the path; auto uses dns only for Amazon S3',
   ),
-  'etcd-s3-proxy': optional(proxy, 'proxy for the S3 service (default: from $HTTPS_PROXY and $NO_PROXY)'),
+  'etcd-s3-proxy': optional(
+    proxy,
+    'proxy for the S3 service, or none (default: from $HTTPS_PROXY and $NO_PROXY)',
+  ),
   'etcd-s3-timeout': withDefault(duration, '5m', 'how long a request to the S3 service may wait for data'),
 };
 
@@ -165,11 +169,12 @@ function s3Of(values: LocationValues, s3Retention: number): S3Settings {
     given.includes('://') ? given : `${values.etcdS3Insecure ? 'http' : 'https'}://${given}`,
   );
   // Amazon's global endpoint only redirects to the region of a new bucket.
-  if (url.host === 's3.amazonaws.com') url.host = `s3.${where}.amazonaws.com`;
+  if (url.host === 's3.amazonaws.com')
+    url.host = `s3.${where}.amazonaws.com${where.startsWith('cn-') ? '.cn' : ''}`;
   if (lookup === 'dns' && parseIp(url.hostname.replaceAll(/[[\]]/g, '')) !== undefined)
     throw usageError('--etcd-s3-bucket-lookup-type dns requires a host name as the endpoint: use path');
   // Amazon's certificate does not match a bucket name that contains dots.
-  const suitsDns = url.hostname.endsWith('.amazonaws.com') && /^[a-z0-9-]+$/.test(name);
+  const suitsDns = /\.amazonaws\.com(\.cn)?$/.test(url.hostname) && /^[a-z0-9-]+$/.test(name);
   return {
     endpoint: url.origin,
     region: where,
