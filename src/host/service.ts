@@ -62,12 +62,13 @@ export function isListening(address: Address): Promise<boolean> {
  * @throws UserError with the end of the unit's log, if it fails or takes too long
  */
 export async function installService(
-  { role, flags, starts }: UnitRequest,
+  request: UnitRequest,
   directory: string,
   isComplete: () => Promise<boolean> = async () => true,
 ): Promise<string> {
+  const { role, starts } = request;
   const unit = unitName(role);
-  writeUnit(role, directory, flags);
+  writeUnit(request, directory);
   if (starts) await startService(role, isComplete);
   const state = starts
     ? `${unit} is running, and starts at boot.`

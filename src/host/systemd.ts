@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs';
 import { UserError } from '../base/user-error.ts';
 import { syncPath, writeFileAtomically } from './files/atomic-file.ts';
 import { scriptPath } from './program.ts';
+import { renderEnvironment, type Variables } from './unit-environment.ts';
 
 export type ServiceRole = 'server' | 'agent';
 
@@ -13,12 +14,13 @@ export interface UnitRequest {
   readonly role: ServiceRole;
   /** The arguments that the unit must pass. */
   readonly flags: readonly string[];
+  /** The variables to save for the unit. */
+  readonly variables: Variables;
   /** Whether to enable and start the unit too. */
   readonly starts: boolean;
 }
 
 const unitDirectory = '/etc/systemd/system';
-const proxyVariable = /^(https?|no|all)_proxy$/i;
 
 export function unitName(role: ServiceRole): string {
   return `drydock-${role}.service`;
@@ -28,9 +30,14 @@ export function unitPath(role: ServiceRole): string {
   return `${unitDirectory}/${unitName(role)}`;
 }
 
-/** Returns the file with the variables that `writeUnit` saves. Only root can read it, because a URL may have a password. */
+/** Returns the file with the variables that `writeUnit` saves. Only root can read it, because they include credentials. */
 export function environmentPath(role: ServiceRole): string {
   return `${unitPath(role)}.env`;
+}
+
+/** Returns the file with the operator's own variables, which take precedence. */
+export function overridesPath(role: ServiceRole): string {
+  return `/etc/default/drydock-${role}`;
 }
 
 /** A host can have unit files without running systemd as PID 1. */
@@ -47,13 +54,10 @@ export function checkSystemd(role: ServiceRole, starts: boolean): void {
   if (process.getuid?.() !== 0) throw new UserError(`--systemd requires root, to write ${unitPath(role)}`);
 }
 
-/**
- * Writes the unit for a server or an agent that has already joined, so that the unit needs no token. Proxy variables
- * in the environment are saved for it. Without any, those that were saved earlier stay.
- */
-export function writeUnit(role: ServiceRole, directory: string, flags: readonly string[]): void {
+/** Writes the unit for a server or an agent that has already joined, so that the unit needs no token. */
+export function writeUnit({ role, flags, variables }: UnitRequest, directory: string): void {
   const unit = renderUnit(role, directory, flags);
-  const environment = renderEnvironment(process.env);
+  const environment = renderEnvironment(variables);
   if (environment !== '') writeFileAtomically(environmentPath(role), environment);
   // systemd shows the contents to all users anyway, and warns about a unit that they cannot read.
   writeFileAtomically(unitPath(role), unit, 0o644);
@@ -65,17 +69,10 @@ export function syncEnabledUnits(): void {
     if (existsSync(path)) syncPath(path);
 }
 
-/** Renders the proxy variables for `EnvironmentFile=` (systemd.exec(5)). */
-export function renderEnvironment(variables: NodeJS.ProcessEnv): string {
-  return Object.entries(variables)
-    .filter(([name]) => proxyVariable.test(name))
-    .map(([name, value = '']) => `${name}="${value.replaceAll(/["\\`$]/g, '\\$&')}"\n`)
-    .join('');
-}
-
 /**
  * Renders a unit file. Pods can run in the unit's cgroup, also in that of a server, so its KillMode is `process`:
  * stopping the service leaves them running. A start has no time limit, because a server waits for a quorum.
+ * Logs and snapshots on a volume that hangs can occupy Node's default of four I/O threads, which the store needs too.
  */
 export function renderUnit(role: ServiceRole, directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
@@ -90,8 +87,9 @@ StartLimitIntervalSec=0
 [Service]
 Type=notify
 NotifyAccess=all
+Environment=UV_THREADPOOL_SIZE=8
 EnvironmentFile=-${environmentPath(role)}
-EnvironmentFile=-/etc/default/drydock-${role}
+EnvironmentFile=-${overridesPath(role)}
 ExecStart=${quoted.join(' ')}
 SyslogIdentifier=drydock
 TimeoutStartSec=infinity

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
-import { renderEnvironment, renderUnit } from '../../src/host/systemd.ts';
+import { renderUnit } from '../../src/host/systemd.ts';
+import { renderEnvironment, selectVariables } from '../../src/host/unit-environment.ts';
 
 it('escapes what systemd would expand or split in a command line', () => {
   const unit = renderUnit('agent', String.raw`/data/50%h "$HOME" a\b`, ['--name', '${USER}']);
@@ -21,7 +22,7 @@ it.each(['\n', '\r', '\0'])('rejects the control character %j', (character) => {
 
 it('saves only the proxy variables, and quotes their values', () => {
   const variables = { HTTPS_PROXY: 'http://user:p"$\\@proxy:3128', no_proxy: 'a, b', HOME: '/root' };
-  expect(renderEnvironment(variables)).toBe(
+  expect(renderEnvironment(selectVariables({}, variables, true))).toBe(
     `${String.raw`HTTPS_PROXY="http://user:p\"\$\\@proxy:3128"`}\nno_proxy="a, b"\n`,
   );
 });

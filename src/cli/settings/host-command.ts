@@ -11,12 +11,20 @@ import {
   selectConfigurationFile,
 } from '../../host/files/configuration-file.ts';
 import { usageError } from '../../host/options.ts';
-import { checkSystemd, type ServiceRole, type UnitRequest } from '../../host/systemd.ts';
+import {
+  checkSystemd,
+  environmentPath,
+  overridesPath,
+  type ServiceRole,
+  type UnitRequest,
+} from '../../host/systemd.ts';
+import { readEnvironment, selectVariables, withVariables } from '../../host/unit-environment.ts';
 import { configureProcessLogging, ConsoleLogger, type Logging } from '../../platform/os/console-logger.ts';
 import { rejectUnknownKeys } from './file-settings.ts';
 import { withLocation, type SettingTable } from './setting-table.ts';
 import type { GivenSettings, SettingGroup } from './setting.ts';
 import { agentTable } from './tables.ts';
+import { boolean } from './value-types.ts';
 
 interface Invocation {
   /** The values of the flags and the file. */
@@ -65,16 +73,26 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
       rejectUnknownKeys(file, [...new Set([...serverTable.keys, ...agentTable.keys])]);
     }
     const given = table.merge(flags, file);
-    const settings = await table.load(given, warn);
+    const usesS3 = boolean.parse(given.get('etcd-s3')?.at(-1)?.text ?? 'false') === true;
+    const variables =
+      options.systemd === true
+        ? selectVariables(readEnvironment(environmentPath(role)), process.env, usesS3)
+        : undefined;
+    const load = (): Promise<Settings> => table.load(given, warn);
+    const settings = await (variables === undefined
+      ? load()
+      : withVariables({ ...variables, ...readEnvironment(overridesPath(role)) }, load));
     await withLocation(given, async () => check?.(settings, given, warn));
     configureProcessLogging(settings.logging);
     for (const warning of warnings) new ConsoleLogger().warn('check the configuration', { problem: warning });
     const explicit = explicitConfigurationFile();
     const configFlag = explicit === undefined ? [] : ['--config', explicit];
-    const unit =
-      options.systemd === true
-        ? { role, starts, flags: [...configFlag, ...table.unitArguments(flags)] }
-        : undefined;
+    const unit = variables && {
+      role,
+      starts,
+      variables,
+      flags: [...configFlag, ...table.unitArguments(flags)],
+    };
     if (options.checkConfig === true) {
       process.stdout.write(
         file === undefined ? 'no configuration file; the flags are valid\n' : `${file.path} is valid\n`,

@@ -1,4 +1,4 @@
-import {
+import fs, {
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -7,6 +7,7 @@ import {
   rmSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
@@ -20,6 +21,7 @@ import { agentTable } from '../../../src/cli/settings/tables.ts';
 import { defaultDataDirectory } from '../../../src/host/data-directory.ts';
 import { selectConfigurationFile } from '../../../src/host/files/configuration-file.ts';
 import { resolveToken } from '../../../src/host/pki/shared-secret.ts';
+import { renderEnvironment } from '../../../src/host/unit-environment.ts';
 import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
 
 const secret = 'correct-horse-battery-staple';
@@ -267,4 +269,54 @@ it('derives the same token from a shared secret in every release', () => {
     }
   `);
   expect(resolveToken(`${secret}2`).secret).not.toBe(resolveToken(secret).secret);
+});
+
+describe('S3 credentials with --systemd', () => {
+  const s3 = 'etcd-s3: true\netcd-s3-bucket: b\n';
+  const saved = { AWS_ACCESS_KEY_ID: 'old', AWS_SECRET_ACCESS_KEY: 'a"$\\b', AWS_SESSION_TOKEN: 'token' };
+
+  beforeEach(() => {
+    // Redirect the unit's files to the scratch directory.
+    const redirect = (path) =>
+      typeof path === 'string'
+        ? path
+            .replace(/^\/etc\/systemd\/system.*/, join(directory, 'saved'))
+            .replace(/^\/etc\/default\/drydock-.*/, join(directory, 'overrides'))
+        : path;
+    for (const name of ['existsSync', 'readFileSync']) {
+      const original = fs[name];
+      vi.spyOn(fs, name).mockImplementation((path, options) => original(redirect(path), options));
+    }
+    syncBuiltinESMExports();
+    vi.spyOn(process, 'getuid').mockReturnValue(0);
+    for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined);
+    write('saved', renderEnvironment(saved));
+    return () => {
+      vi.unstubAllEnvs();
+      vi.restoreAllMocks();
+      syncBuiltinESMExports();
+    };
+  });
+
+  it('are saved together, and only if the server uses S3', async () => {
+    const current = { AWS_ACCESS_KEY_ID: 'new', AWS_SECRET_ACCESS_KEY: 'key' };
+    for (const [name, value] of Object.entries(current)) vi.stubEnv(name, value);
+    expect((await start('server', s3, '--systemd')).unit.variables).toEqual(current);
+    expect((await start('server', 'etcd-s3-bucket: b', '--etcd-s3', '--systemd')).unit.variables).toEqual(
+      current,
+    );
+    expect((await start('server', 'etcd-s3: false', '--systemd')).unit.variables).toEqual(saved);
+  });
+
+  it("are validated with the unit's variables", async () => {
+    write('overrides', "# AWS_SESSION_TOKEN=no\r\n AWS_REGION = eu-west-1 \r\nAWS_ACCESS_KEY_ID='own'\r\n");
+    const { unit, snapshots } = await start('server', s3, '--systemd');
+    expect(unit.variables).toEqual(saved);
+    expect(snapshots.s3).toMatchObject({
+      region: 'eu-west-1',
+      credentials: { accessKeyId: 'own', secretAccessKey: 'a"$\\b', sessionToken: 'token' },
+    });
+    write('overrides', 'AWS_SECRET_ACCESS_KEY=\n');
+    await expect(start('server', s3, '--systemd', '--check-config')).rejects.toThrow('requires credentials');
+  });
 });
