@@ -20,6 +20,7 @@ import { clientTrust } from './bootstrap/client-trust.ts';
 import { serviceRange } from './bootstrap/bootstrap-objects.ts';
 import { DefinitionController } from './custom-resources/definition-controller.ts';
 import { FlowControl } from './flow-control/flow-control.ts';
+import { ResponseBudget } from './flow-control/response-budget.ts';
 import { reconcileSchemaStatus } from './flow-control/schema-status.ts';
 import { HandlerChain, requestTimeoutMillisDefault } from './handler-chain.ts';
 import type { HandlerChainOptions } from './handler-chain.ts';
@@ -39,6 +40,7 @@ import type { RouterOptions } from './router.ts';
 import { ServerMetrics } from './server-metrics.ts';
 import { AddressRange } from './services/address-range.ts';
 import { Compactor } from './storage/compactor.ts';
+import { HistoryBudget } from './watch/event-history.ts';
 
 /**
  * The Kubernetes API server: the only component that reads and writes the store.
@@ -62,8 +64,8 @@ import { Compactor } from './storage/compactor.ts';
  *       ends. It never skips an event silently.
  *   A5  A read without a resourceVersion is linearizable, whether the cache or the store serves it.
  *   A6  Every error response is a Status. What is not served is absent from discovery and returns 404 or 405.
- *   A7  Named limits bound the memory that a client can use: request bodies, watcher queues and event
- *       histories.
+ *   A7  Named limits bound the memory that a client can use: request bodies, unread responses, watcher
+ *       queues and event histories.
  */
 
 /** The options of all parts of the server. Each group is declared beside the part that uses it. */
@@ -98,6 +100,8 @@ export interface ApiServerOptions
    * one event loop serves them all.
    */
   readonly maxRequestsInflight?: number;
+  /** The memory of the machine or cgroup, which sizes the limits on responses and histories. Defaults to 4 GiB. */
+  readonly memoryBytes?: number;
   /** The interval between store compactions, or 0 to disable them. Defaults to five minutes. */
   readonly compactionIntervalMillis?: number | undefined;
   /** Further conditions of the health endpoints, by name. Each reports whether its hook has finished. */
@@ -106,6 +110,11 @@ export interface ApiServerOptions
 
 export const defaultVersion = 'v1.36.0+drydock';
 const maxRequestsInflightDefault = 120;
+const memoryBytesDefault = 4 * 1024 ** 3;
+/** The limits stop growing here, because Node's heap limit does too. */
+const memoryBytesMax = 8 * 1024 ** 3;
+/** The parts of the memory for each pool of unread responses, and for all watch histories. */
+const [responsesShare, historyShare] = [1 / 8, 1 / 32];
 
 /** Wires the parts of the server together, and starts and stops them. */
 export class ApiServer {
@@ -133,12 +142,15 @@ export class ApiServer {
       options.routesToEndpoints === true
         ? withServiceRouting(platform, () => new CachedObjects(this.#registries), kubelets.tunnels)
         : platform;
-    const metrics = this.#createMetrics(version);
+    const memoryBytes = Math.min(options.memoryBytes ?? memoryBytesDefault, memoryBytesMax);
+    const responses = new ResponseBudget(platform, memoryBytes * responsesShare);
+    const metrics = this.#createMetrics(version, responses);
     const authorization = new Authorization();
     const registries = new Registries(routed, {
       ...options,
       measured: (client, resource) => metrics.measured(client, resource),
       resources: servedResources(options),
+      historyBudget: new HistoryBudget(memoryBytes * historyShare),
       authorization,
     });
     this.#registries = registries;
@@ -180,6 +192,7 @@ export class ApiServer {
         authentication,
         audit: this.#audit,
         flowControl,
+        responses,
         authorization,
         router: this.#router,
       },
@@ -238,7 +251,7 @@ export class ApiServer {
     return this.#chain.handle(request);
   }
 
-  #createMetrics(version: string): ServerMetrics {
+  #createMetrics(version: string, responses: ResponseBudget): ServerMetrics {
     return new ServerMetrics(this.#platform, {
       version,
       isServed: (info) => this.#router.isServed(info),
@@ -246,6 +259,7 @@ export class ApiServer {
         this.#registries
           .all()
           .flatMap(({ resource, cache }) => (cache.ready ? [[resource, cache.size] as const] : [])),
+      unreadBytes: () => responses.bytes,
       apiServices: () => this.#aggregator.availability(),
     });
   }

@@ -9,10 +9,12 @@ import type { Audit, AuditTrail } from './audit/audit.ts';
 import type { Authentication } from './authentication/authentication.ts';
 import { Impersonation } from './authentication/impersonation.ts';
 import { withProtocolToken } from './authentication/tokens/protocol-token.ts';
-import { userOf } from './authentication/user.ts';
+import { anonymous, userOf } from './authentication/user.ts';
 import { attributesOf, forbiddenError } from './authorization/authorization.ts';
 import type { Authorization } from './authorization/authorization.ts';
 import type { Admitted, FlowControl } from './flow-control/flow-control.ts';
+import type { ResponseBudget } from './flow-control/response-budget.ts';
+import { chargeResponse } from './flow-control/response-charge.ts';
 import { uuid } from './registry/uuid.ts';
 import type { RequestMeter, RequestMetrics } from './request-metrics.ts';
 import { isLongRunning } from './requests/long-running.ts';
@@ -46,6 +48,7 @@ interface HandlerChainParts {
   readonly authentication: Authentication;
   readonly audit: Audit | undefined;
   readonly flowControl: FlowControl;
+  readonly responses: ResponseBudget;
   readonly authorization: Authorization;
   readonly router: Router;
 }
@@ -133,9 +136,13 @@ export class HandlerChain {
     let isAuthenticated = false;
     let releaseBody: (() => void) | undefined;
     let largeSeat: Seat | undefined;
+    let chargedUser = anonymous;
     const finish = (response: HttpResponse): HttpResponse | Promise<HttpResponse> => {
       Object.assign(headers, admitted?.headers);
-      return trail?.responded(response) ?? response;
+      const metered = chargeResponse(this.#parts.responses, chargedUser, given, response);
+      if (metered === undefined) return throttle();
+      const recorded = trail?.responded(response) ?? response;
+      return 'then' in recorded ? recorded.then(metered) : metered(recorded);
     };
     const throttle = (): HttpResponse | Promise<HttpResponse> => {
       meter.isTerminated = true;
@@ -152,6 +159,7 @@ export class HandlerChain {
       if (trail?.received !== undefined && !(await trail.received))
         throw internal('failed to store audit event');
       const user = await this.#impersonation.userOf(request, callerAttributes);
+      chargedUser = user;
       if (user !== caller) trail?.impersonated(user);
       const attributes = user === caller ? callerAttributes : attributesOf(user, info);
       releaseBody = this.#largeRequests.holdBody(caller, request.body.length);
@@ -169,7 +177,7 @@ export class HandlerChain {
       const limits = this.#parts.router.bodyLimitsOf(info);
       if (
         limits !== undefined &&
-        Math.max(request.body.length, limits.stored?.storedBytes ?? 0) >= largeWriteBytes
+        Math.max(request.body.length, limits.stored?.byteLength ?? 0) >= largeWriteBytes
       ) {
         largeSeat = await this.#largeRequests.acquire(caller);
         if (largeSeat === undefined) return throttle();

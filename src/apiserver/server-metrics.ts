@@ -19,6 +19,7 @@ interface Sources {
   readonly counts: () => Iterable<readonly [Resource, number]>;
   /** Returns the name of each APIService that has an extension server, and whether that is available. */
   readonly apiServices: () => Iterable<readonly [name: string, isAvailable: boolean]>;
+  readonly unreadBytes: () => number;
 }
 
 /** The API server's own metrics, under kube-apiserver's names. */
@@ -31,7 +32,10 @@ export class ServerMetrics {
   readonly #storeErrors: CounterFamily;
   readonly #storeDurations: HistogramFamily;
 
-  constructor({ clock, containment }: Platform, { version, isServed, counts: all, apiServices }: Sources) {
+  constructor(
+    { clock, containment }: Platform,
+    { version, isServed, counts: all, apiServices, unreadBytes }: Sources,
+  ) {
     // Every version of a resource reports the same objects.
     const counts = () =>
       new Map(Array.from(all(), (each) => [`${each[0].group}/${each[0].resource}`, each])).values();
@@ -57,6 +61,11 @@ export class ServerMetrics {
       'Latency of etcd requests in seconds.',
       storeLabels,
       durationBounds,
+    );
+    metrics.gauge(
+      'drydock_apiserver_unread_response_bytes',
+      'Memory held for responses and watch events that clients have not read.',
+      unreadBytes,
     );
     metrics.labelled(
       'apiserver_resource_objects',

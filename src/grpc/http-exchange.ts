@@ -39,6 +39,8 @@ export class HttpExchange implements StreamOwner {
   #disconnectController: AbortController | undefined;
   #iterator: AsyncIterator<Uint8Array> | undefined;
   #wake: (() => void) | undefined;
+  #hasEnded = false;
+  #onEnded: (() => void) | undefined;
 
   constructor(stream: Http2Stream, service: HttpService, block: HeaderBlock, endStream: boolean) {
     this.#stream = stream;
@@ -75,6 +77,13 @@ export class HttpExchange implements StreamOwner {
     this.#disconnectController?.abort();
     this.#wake?.();
     void this.#iterator?.return?.();
+    this.finished();
+  }
+
+  finished(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#onEnded?.();
   }
 
   drained(): void {
@@ -126,6 +135,13 @@ export class HttpExchange implements StreamOwner {
       body,
       remoteHost,
       disconnectSignal: () => this.#disconnectSignal(),
+      transfer: () => ({
+        abort: () => this.#stream.evict(),
+        whenEnded: (ended) => {
+          if (this.#hasEnded) ended();
+          else this.#onEnded = ended;
+        },
+      }),
       identity,
       ...(this.#isBodyTooLarge && { isBodyTooLarge: true }),
     };

@@ -793,6 +793,7 @@ export class Http2Connection implements StreamEvents {
 
   /** Called once our side of a stream has been completely sent. */
   streamSent(stream: Http2Stream): void {
+    stream.owner?.finished?.();
     if (this.#output.length > largeResponseBytes) this.#flushNow();
     if (stream.remoteClosedAfterSend && !stream.remoteClosed) this.resetStream(stream, errorCode.noError);
     else this.#forgetIfClosed(stream);

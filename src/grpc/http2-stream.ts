@@ -14,6 +14,8 @@ export interface StreamOwner {
   aborted(code: number, reason: string): void;
   /** Called when all queued data has been sent. */
   drained(): void;
+  /** Called when this side of the stream has been sent completely, or has been reset by its owner. */
+  finished?(): void;
 }
 
 /** An item in a stream's send queue: pieces of DATA, or a header block. */
@@ -108,8 +110,9 @@ export class Http2Stream implements ResponseQueue {
     return false;
   }
 
-  /** Resets the stream. Its owner receives no further events. */
+  /** Resets the stream. Its owner receives no events after `finished`. */
   reset(code: number): void {
+    this.owner?.finished?.();
     this.connection.resetStream(this, code);
   }
 

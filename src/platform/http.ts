@@ -155,8 +155,18 @@ export interface HttpServerRequest extends HttpRequest {
    * lazily because few handlers need it. Undefined if the client cannot disconnect.
    */
   readonly disconnectSignal?: () => AbortSignal;
+  /** Lets the handler bound unread responses. Undefined in the simulator, which has no memory limit. */
+  readonly transfer?: () => ResponseTransfer;
   /** The body was discarded, and `body` is empty. Set only with `reportsLargeBodies`. */
   readonly isBodyTooLarge?: boolean;
+}
+
+/** The sending of one response, including the connection that it upgrades. */
+export interface ResponseTransfer {
+  /** Breaks the response off, and drops its unsent bytes. With HTTP/1.1, this closes the connection. */
+  abort(): void;
+  /** Sets the callback for when the response has been sent or has broken. If it already has, calls it at once. */
+  whenEnded(ended: () => void): void;
 }
 
 export interface HttpResponse {

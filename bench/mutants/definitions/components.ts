@@ -180,7 +180,7 @@ export const componentMutants: readonly Mutant[] = [
     about: 'The watch cache resumes a watch from before its history instead of responding with status 410.',
     edits: [
       {
-        file: 'src/apiserver/watch/watch-cache.ts',
+        file: 'src/apiserver/watch/event-history.ts',
         find: 'if (revision < this.#evictedRevision) return undefined;',
         replace: '',
       },

@@ -36,7 +36,9 @@ export class TenantLoad {
     this.#configMaps = `/api/v1/namespaces/${options.namespace}/configmaps`;
     this.#session = this.#connect();
     const keys = Array.from({ length: 250_000 }, (_, i) => `k${i.toString(36)}`);
-    const map = `{${keys.map((key) => `"${key}":""`).join(',')}}`;
+    const mapOf = (count: number): string =>
+      JSON.stringify(Object.fromEntries(keys.slice(0, count).map((key) => [key, ''])));
+    const map = mapOf(keys.length);
     const lines = keys.slice(0, 45_000).map((key) => `  ${key}: v\n`);
     const yaml = `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: wide}\ndata:\n${lines.join('')}`;
     const patchType = 'application/strategic-merge-patch+json';
@@ -44,6 +46,7 @@ export class TenantLoad {
       ['POST', '/apis/authentication.k8s.io/v1/selfsubjectreviews', `{"metadata":{"labels":${map}}}`],
       ['PATCH', `${this.#configMaps}/empty?dryRun=All`, `{"data":${map}}`, patchType],
       ['POST', `${this.#configMaps}?dryRun=All`, yaml, 'application/yaml'],
+      ['POST', `${this.#configMaps}?dryRun=All`, `{"metadata":{"name":"wide"},"data":${mapOf(19_000)}}`],
     ];
   }
 
@@ -89,7 +92,10 @@ export class TenantLoad {
     return countsOf(statuses);
   }
 
-  /** Sends a review and a patch with 250,000 keys, and YAML with 45,000, each twice at once. None is stored. */
+  /**
+   * Sends a review and a patch with 250,000 keys, YAML with 45,000, and a valid ConfigMap with 19,000. Each is
+   * sent twice at once, and none is stored.
+   */
   async sendLargeRequests(): Promise<StatusCounts> {
     const statuses: number[] = [];
     for (const request of this.#largeRequests)

@@ -2,6 +2,7 @@ import { badRequest, expired, timeoutTooLargeResourceVersion } from '../../api/m
 import type { Resource } from '../../api/meta/resource.ts';
 import { must } from '../../base/assert.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { KeyedMutex } from '../admission/keyed-mutex.ts';
 import type { ContinueToken } from '../storage/continue-token.ts';
 import { decodeContinueToken, encodeContinueToken } from '../storage/continue-token.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
@@ -33,6 +34,7 @@ export interface ListResult {
 export class Lister {
   readonly #storage: Storage;
   readonly #cache: WatchCache;
+  readonly #pastReads = new KeyedMutex();
   /**
    * Whether `resourceVersion=0` returns all objects whatever the `limit`. kube-apiserver does so for
    * resources that have a watch cache, which are all except Events.
@@ -115,10 +117,17 @@ export class Lister {
     }
   }
 
+  /** Any client can request a past state, and each gets its own copy. So a namespace reads one at a time. */
+  async #readPast(prefix: string, request: PageRequest): Promise<Page> {
+    const unlock = await this.#pastReads.lock(prefix);
+    return this.#storage.list(prefix, request).finally(unlock);
+  }
+
   async #readPage(prefix: string, request: PageRequest): Promise<Page> {
     try {
-      const cached = request.revision > 0 ? this.#cache.page(prefix, request) : undefined;
-      if (cached === undefined) return await this.#storage.list(prefix, request);
+      if (request.revision === 0) return await this.#storage.list(prefix, request);
+      const cached = this.#cache.page(prefix, request);
+      if (cached === undefined) return await this.#readPast(prefix, request);
       // A token must expire with the store's history, so that all servers agree on whether it is valid.
       await this.#storage.checkRevision(request.revision);
       return cached;
@@ -150,7 +159,7 @@ async function fillPage(
   const step = (): void => {
     for (let bytes = 0; bytes < stepBytesMax && !isDone();) {
       const candidate = candidates[next++]!;
-      bytes += candidate.storedBytes;
+      bytes += candidate.byteLength;
       if (matches?.(candidate.object) ?? true) page.push(candidate);
     }
   };

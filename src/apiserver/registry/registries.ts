@@ -24,6 +24,7 @@ import { Storage } from '../storage/storage.ts';
 import type { ObjectStore } from '../storage/storage.ts';
 import { ValueCodec } from '../storage/stored-value.ts';
 import type { StorageMediaType } from '../storage/stored-value.ts';
+import type { HistoryBudget } from '../watch/event-history.ts';
 import { WatchCache } from '../watch/watch-cache.ts';
 
 const serviceCidrs = { group: 'networking.k8s.io', version: 'v1', resource: 'servicecidrs' } as const;
@@ -48,6 +49,7 @@ interface RegistriesOptions extends StorageOptions {
   /** The CIDRs that cluster IPs are allocated from: one, or one per IP family. */
   readonly serviceCidrs: readonly string[];
   readonly authorization: Authorization;
+  readonly historyBudget: HistoryBudget;
 }
 
 /**
@@ -203,7 +205,12 @@ export class Registries implements RegistryLookup {
       new ValueCodec(resource, storageMediaType),
       expires ? () => this.#eventLease.current() : undefined,
     );
-    const cache = new WatchCache(this.#platform, this.#converting(resource, etcd), storage);
+    const cache = new WatchCache(
+      this.#platform,
+      this.#converting(resource, etcd),
+      storage,
+      this.#options.historyBudget,
+    );
     const hooks = isCore(resource, 'services')
       ? new ServiceAllocator(this.#platform, etcd, resource, {
           addresses: () => this.#serviceRanges(),

@@ -3,6 +3,7 @@ import type { Resource, Verb } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { User } from '../authentication/user.ts';
+import type { ApiResponse } from './held-memory.ts';
 import { parseListOptions, resourceVersionOf } from './list-options.ts';
 import type { ResourceRequest } from './request-info.ts';
 import { ResourceCall } from './resource-call.ts';
@@ -101,7 +102,7 @@ export class ResourceHandler {
     }
   }
 
-  async #handleObject(call: ResourceCall): Promise<HttpResponse> {
+  async #handleObject(call: ResourceCall): Promise<ApiResponse> {
     const { info, registry } = call;
     const { resource } = registry;
     requireVerb(resource.verbs, info.verb);
@@ -120,7 +121,7 @@ export class ResourceHandler {
         const options = parseListOptions(info.query, resource, info, 'watch');
         const { platform, watchSecondsMin } = this.#parts;
         const body = await startWatch(platform, registry, options, call.presentation, watchSecondsMin);
-        return watchResponse(call.request, call.serializer, body);
+        return { ...watchResponse(call.request, call.serializer, body), contents: body };
       }
       case 'create': {
         const body = await call.runStep(() => call.objectIn(resource));

@@ -5,6 +5,7 @@ import { byteStringOf } from '../../base/protobuf.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
 import type { Serializer } from '../serialization/serializer.ts';
+import type { ApiResponse, MemoryHolder } from './held-memory.ts';
 
 /** Longer bodies are sent in chunks, so that a list is never one huge write. */
 const chunkBytes = 64 * 1024;
@@ -73,13 +74,28 @@ export function statusResponse(status: Status, serializer: Serializer): HttpResp
 }
 
 /** Builds a response from encoded pieces. A short body is sent at once and a long one in chunks. */
-export function piecesResponse(contentType: string, pieces: readonly Uint8Array[]): HttpResponse {
+export function piecesResponse(contentType: string, pieces: readonly Uint8Array[]): ApiResponse {
   let length = 0;
   for (const piece of pieces) length += piece.length;
   const headers = { 'content-type': contentType };
   if (length <= chunkBytes) return { status: 200, headers, body: concatBytes(pieces) };
   // With a Content-Length, the body needs no chunked transfer encoding.
-  return { status: 200, headers: { ...headers, 'content-length': String(length) }, body: chunksOf(pieces) };
+  return {
+    status: 200,
+    headers: { ...headers, 'content-length': String(length) },
+    body: chunksOf(pieces),
+    contents: { chargeTo: (holder) => holdPieces(holder, pieces) },
+  };
+}
+
+/** Long pieces are held one by one, because lists share them. */
+function holdPieces(holder: MemoryHolder, pieces: readonly Uint8Array[]): void {
+  let byteLength = 0;
+  for (const piece of pieces) {
+    if (isLong(piece)) holder.hold(piece.buffer);
+    else byteLength += piece.length;
+  }
+  holder.hold({ byteLength });
 }
 
 async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array, void> {

@@ -6,6 +6,9 @@ import type { Key } from '../../etcd/client/client.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 
+/** A larger object does not cache its forms again after `shrink`, because the history counts only its value. */
+const recachedBytesMax = 16 * 1024;
+
 /**
  * One revision of a stored object, with its decoded and encoded forms. Each form is computed on first use and
  * shared by all lists and watches. Many objects are never decoded at all.
@@ -19,6 +22,10 @@ export class EncodedObject {
   /** The cached run of list items that starts with this object. */
   jsonRun: ListRun | undefined;
   protobufRun: ListRun | undefined;
+  /** Whether the watch cache has a later revision. No run is cached on the object then. */
+  isSuperseded = false;
+  /** Whether forms are retained once they are computed. */
+  #isCaching = true;
   readonly #value: Uint8Array;
   readonly #codec: ValueCodec;
   readonly #written: ApiObject | undefined;
@@ -44,16 +51,24 @@ export class EncodedObject {
     this.#written = written;
   }
 
+  /** The size of the stored value. */
+  get byteLength(): number {
+    return this.#value.length;
+  }
+
   get object(): ApiObject {
-    return (this.#object ??=
-      this.#written === undefined
+    const object =
+      this.#object ??
+      (this.#written === undefined
         ? this.#codec.decode(this.#value, this.revision)
         : withResourceVersion(this.#written, this.revision));
+    if (this.#isCaching) this.#object = object;
+    return object;
   }
 
   /** The JSON of the object, with `kind` and `apiVersion` first and a trailing newline. */
   get json(): Uint8Array {
-    return (this.#json ??= this.uncachedJson);
+    return this.#isCaching ? (this.#json ??= this.uncachedJson) : this.uncachedJson;
   }
 
   /** Like `json`, but the result is not cached. */
@@ -67,24 +82,32 @@ export class EncodedObject {
 
   /** The protobuf message of the object, without the envelope that names its kind. */
   get message(): Uint8Array {
-    return (this.#message ??= encodeProtobufMessage(this.object));
+    const message = this.#message ?? encodeProtobufMessage(this.object);
+    if (this.#isCaching) this.#message = message;
+    return message;
   }
 
   /** The object as PartialObjectMetadata, which is most of its row in a Table. */
   get metadataJson(): Uint8Array {
-    return (this.#metadataJson ??= encodeUtf8(JSON.stringify(partialMetadata(this.object))));
+    const json = this.#metadataJson ?? encodeUtf8(JSON.stringify(partialMetadata(this.object)));
+    if (this.#isCaching) this.#metadataJson = json;
+    return json;
   }
 
-  /** Drops the cached forms. */
+  /** Drops the runs, which hold other objects and can be much larger than this one. */
+  supersede(): void {
+    this.isSuperseded = true;
+    this.jsonRun = undefined;
+    this.protobufRun = undefined;
+  }
+
+  /** Drops the cached forms of a superseded object. */
   shrink(): void {
+    this.#isCaching = this.byteLength <= recachedBytesMax;
     this.#object = undefined;
     this.#json = undefined;
     this.#message = undefined;
     this.#metadataJson = undefined;
-  }
-
-  get storedBytes(): number {
-    return this.#value.length;
   }
 
   /** Reports whether the stored value equals `value`. */

@@ -27,7 +27,7 @@ export function itemsInRuns(
     let run = first[cacheField];
     if (run === undefined || !isStillConsecutive(run, objects, from)) {
       run = makeRun(objects, from, cacheField, encode);
-      first[cacheField] = run;
+      if (!first.isSuperseded) first[cacheField] = run;
     }
     pieces.push(run.bytes);
     from += run.objects.length;

@@ -10,21 +10,30 @@ export type WatchEventType = 'ADDED' | 'MODIFIED' | 'DELETED';
 export class SeenEvent {
   readonly type: WatchEventType;
   readonly object: EncodedObject;
-  readonly #frames = new Map<Serializer, Uint8Array>();
+  readonly byteLength: number;
+  /** Undefined if frames are no longer cached. */
+  #frames: Map<Serializer, Uint8Array> | undefined = new Map();
 
   constructor(type: WatchEventType, object: EncodedObject) {
     this.type = type;
     this.object = object;
+    this.byteLength = object.byteLength;
   }
 
   /** Returns the encoded event with the full object. */
   frame(serializer: Serializer): Uint8Array {
-    let frame = this.#frames.get(serializer);
+    let frame = this.#frames?.get(serializer);
     if (frame === undefined) {
       frame = serializer.frame(this.type, serializer.encodeObject(this.object));
-      this.#frames.set(serializer, frame);
+      this.#frames?.set(serializer, frame);
     }
     return frame;
+  }
+
+  /** Drops the cached frames, which the queue of a slow watcher would otherwise retain. */
+  shrink(): void {
+    this.#frames = undefined;
+    if (this.type === 'DELETED') this.object.shrink();
   }
 }
 
@@ -34,7 +43,8 @@ export class CacheEvent {
   /** Undefined if the object was deleted. */
   readonly current: EncodedObject | undefined;
   readonly previous: EncodedObject | undefined;
-  #seen: Partial<Record<WatchEventType, SeenEvent>> = {};
+  /** Undefined after `shrink`. */
+  #seen: Partial<Record<WatchEventType, SeenEvent>> | undefined = {};
   #parentKey: Key | undefined;
 
   constructor(revision: number, current: EncodedObject | undefined, previous: EncodedObject | undefined) {
@@ -53,6 +63,11 @@ export class CacheEvent {
    */
   get parentKey(): Key {
     return (this.#parentKey ??= this.key.slice(0, this.key.lastIndexOf('/')));
+  }
+
+  /** The stored size of the larger of the two states. */
+  get byteLength(): number {
+    return Math.max(this.current?.byteLength ?? 0, this.previous?.byteLength ?? 0);
   }
 
   get key(): Key {
@@ -74,12 +89,16 @@ export class CacheEvent {
    * Drops the cached encodings. Current watchers have received the event, and few will resume from before it.
    */
   shrink(): void {
-    this.#seen = {};
+    for (const seen of Object.values(this.#seen ?? {})) seen.shrink();
+    this.#seen = undefined;
     this.previous?.shrink();
   }
 
   #as(type: WatchEventType): SeenEvent {
-    return (this.#seen[type] ??= new SeenEvent(type, type === 'DELETED' ? this.#deleted() : this.current!));
+    const seen =
+      this.#seen?.[type] ?? new SeenEvent(type, type === 'DELETED' ? this.#deleted() : this.current!);
+    if (this.#seen !== undefined) this.#seen[type] = seen;
+    return seen;
   }
 
   /** Returns the object of a DELETED event: the previous state with the revision of the change. */

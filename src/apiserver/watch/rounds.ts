@@ -5,6 +5,8 @@ import type { Clock } from '../../platform/clock.ts';
 const pauseMillisEach = 0.1;
 /** The longest that batching may delay an event. */
 const pauseMillisMax = 20;
+/** A round continues in the next event loop iteration after this many bytes, which each watcher may copy. */
+const sliceBytesMax = 4 * 1024 * 1024;
 
 /**
  * Batches the writes to a resource's watchers. A write costs more than the few events in it, and widely
@@ -14,7 +16,7 @@ const pauseMillisMax = 20;
  */
 export class Rounds {
   readonly #clock: Clock;
-  #waiting: (() => void)[] = [];
+  #waiting: (() => number)[] = [];
   #pauseUntil = 0;
   #frames: readonly Uint8Array[] = [];
   #joined = emptyBytes;
@@ -23,8 +25,8 @@ export class Rounds {
     this.#clock = clock;
   }
 
-  /** Calls `serve` in the next round. */
-  join(serve: () => void): void {
+  /** Calls `serve` in the next round. It returns the size of the events that it delivers. */
+  join(serve: () => number): void {
     if (this.#waiting.push(serve) > 1) return;
     const pause = Math.floor(this.#pauseUntil - this.#clock.monotonicMillis());
     this.#clock.setTimer(Math.max(0, pause), () => this.#serveAll());
@@ -46,6 +48,12 @@ export class Rounds {
     this.#waiting = [];
     const pauseMillis = Math.min(pauseMillisMax, waiting.length * pauseMillisEach);
     this.#pauseUntil = this.#clock.monotonicMillis() + pauseMillis;
-    for (const serve of waiting) serve();
+    this.#serveFrom(waiting, 0);
+  }
+
+  #serveFrom(waiting: readonly (() => number)[], from: number): void {
+    let next = from;
+    for (let bytes = 0; next < waiting.length && bytes < sliceBytesMax; next++) bytes += waiting[next]!();
+    if (next < waiting.length) this.#clock.setTimer(0, () => this.#serveFrom(waiting, next));
   }
 }

@@ -16,14 +16,9 @@ import type { Platform } from '../../platform/platform.ts';
 import { CacheEvent } from './cache-event.ts';
 import { CacheListeners, type CacheListener } from './cache-listeners.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
+import { EventHistory, type HistoryBudget } from './event-history.ts';
 import { Rounds } from './rounds.ts';
 import type { ObjectStore, Page, PageRequest, Storage } from '../storage/storage.ts';
-
-/** The number of changes in a resource's history. A watch that starts before the oldest one must relist. */
-export const watchCacheEventsMax = 4_096;
-
-/** The number of recent changes whose encodings stay cached for watchers. */
-const freshEventsMax = 256;
 
 const listPageObjects = 1_000;
 const retryMillis = 200;
@@ -51,7 +46,7 @@ interface Waiter {
  *
  * Invariants
  *   W1  `#objects` is the state of the store at `revision`. The history holds every change in
- *       (`#evictedRevision`, `revision`] exactly once, in order.
+ *       (`oldestRevision`, `revision`] exactly once, in order.
  *   W2  A listener receives every change from its subscription until it is ended. A snapshot taken at
  *       subscription plus those changes equals the current state.
  *   W3  `revision` never decreases, except through a relist.
@@ -65,14 +60,14 @@ export class WatchCache {
   readonly #listeners: CacheListeners;
   readonly #abort = new AbortController();
   #objects = new OrderedMap<EncodedObject>();
-  #history: CacheEvent[] = [];
-  #evictedRevision = 0;
+  readonly #history: EventHistory;
   #revision = 0;
   #ready = false;
   #watch: Watch | undefined;
   #waiters: readonly Waiter[] = [];
 
-  constructor(platform: Platform, etcd: ObjectStore, storage: Storage) {
+  constructor(platform: Platform, etcd: ObjectStore, storage: Storage, budget: HistoryBudget) {
+    this.#history = new EventHistory(budget);
     this.rounds = new Rounds(platform.clock);
     this.#listeners = new CacheListeners(platform.containment);
     this.#platform = platform;
@@ -139,20 +134,12 @@ export class WatchCache {
 
   /** Returns the changes after `revision`, or undefined if some have been evicted. */
   changesSince(revision: number): readonly CacheEvent[] | undefined {
-    if (revision < this.#evictedRevision) return undefined;
-    let low = 0;
-    let high = this.#history.length;
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if (this.#history[middle]!.revision > revision) high = middle;
-      else low = middle + 1;
-    }
-    return this.#history.slice(low);
+    return this.#history.since(revision);
   }
 
   /** The oldest revision for which `changesSince` succeeds. */
   get oldestRevision(): number {
-    return this.#evictedRevision;
+    return this.#history.evictedRevision;
   }
 
   /**
@@ -232,6 +219,7 @@ export class WatchCache {
     this.#watch = undefined;
     for (const { done } of this.#waiters) done.resolve(false);
     this.#listeners.end('stopped');
+    this.#history.reset(this.#revision);
   }
 
   get #prefix(): Key {
@@ -262,8 +250,7 @@ export class WatchCache {
     }
     this.#objects = new OrderedMap();
     for (const object of objects) this.#objects.set(object.key, object);
-    this.#history = [];
-    this.#evictedRevision = revision;
+    this.#history.reset(revision);
     this.#ready = true;
     this.#listeners.end('expired');
     // The revision can decrease here if the store was restored from a backup (the exception in W3).
@@ -341,18 +328,9 @@ export class WatchCache {
     // A key that was created and deleted in one transaction was never visible.
     if (current === undefined && previous === undefined) return;
     const change = new CacheEvent(modRevision, current, previous);
-    this.#remember(change);
+    previous?.supersede();
+    this.#history.add(change);
     this.#listeners.notify(change);
-  }
-
-  #remember(event: CacheEvent): void {
-    this.#history.push(event);
-    this.#history.at(-freshEventsMax)?.shrink();
-    // Trim in batches, because shifting thousands of entries would cost more than handling the event.
-    if (this.#history.length > 1.25 * watchCacheEventsMax) {
-      const removed = this.#history.splice(0, this.#history.length - watchCacheEventsMax);
-      this.#evictedRevision = removed.at(-1)!.revision;
-    }
   }
 
   #advance(revision: number): void {

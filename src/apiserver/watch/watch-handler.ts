@@ -7,11 +7,11 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { must } from '../../base/assert.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { schemaTypeOf } from '../requests/body.ts';
+import { backlogOf, type Backlog } from './backlog.ts';
 import { SeenEvent } from './cache-event.ts';
 import type { CacheEvent } from './cache-event.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import type { Registry } from '../registry/registry.ts';
-import type { EncodedObject } from '../serialization/encoded-object.ts';
 import type { Presentation } from '../serialization/presentation.ts';
 import { Watcher } from './watcher.ts';
 
@@ -39,7 +39,7 @@ export async function startWatch(
   options: ListOptions,
   presentation: Presentation,
   watchSecondsMin = watchSecondsMinDefault,
-): Promise<AsyncIterable<Uint8Array>> {
+): Promise<Watcher> {
   const { cache, resource } = registry;
   const { resourceVersion, sendInitialEvents, matches, pin } = options;
   await registry.waitUntilReady();
@@ -64,46 +64,55 @@ export async function startWatch(
     return serializer.frame('ERROR', serializer.encode(status as unknown as JsonMap));
   };
   const prefix = registry.keyPrefixOf(options.namespace);
-  const seen = (event: CacheEvent): SeenEvent | undefined =>
-    options.namespace === undefined || event.parentKey === prefix ? event.seenThrough(matches) : undefined;
+  const isInScope = (event: CacheEvent): boolean =>
+    options.namespace === undefined || event.parentKey === prefix;
 
   // No await from here to `subscribe`: the backlog and the live events must meet without gap or overlap.
   const startRevision = isResumed ? resourceVersion! : cache.revision;
-  let backlog: Iterable<Uint8Array>;
-  if (isResumed) {
-    const changes = cache.changesSince(startRevision);
-    if (changes === undefined) return onlyFrame(tooOld(startRevision, cache.oldestRevision));
-    backlog = framesOf(changes);
-  } else if (sendInitialEvents === false) {
-    backlog = [];
-  } else {
+  const missed = isResumed ? cache.changesSince(startRevision) : undefined;
+  let backlog: Backlog | undefined;
+  if (missed !== undefined) {
+    backlog = backlogOf(missed.filter(isInScope), (event) => {
+      const visible = event.seenThrough(matches);
+      return visible && presentation.event(visible);
+    });
+  } else if (!isResumed && sendInitialEvents !== false) {
+    const { objects } = cache.snapshot(prefix);
     const endsWithBookmark = sendInitialEvents === true && options.allowWatchBookmarks;
-    backlog = initialFrames(cache.snapshot(prefix).objects, endsWithBookmark);
+    backlog = backlogOf(
+      // A kubelet's watch must not be charged for the pods of all other nodes.
+      pin === undefined ? objects : objects.filter(({ object }) => pin.read(object) === pin.value),
+      (object) =>
+        (matches?.(object.object) ?? true) ? presentation.event(new SeenEvent('ADDED', object)) : undefined,
+      endsWithBookmark ? () => bookmarkAt(startRevision, { [initialEventsEnd]: 'true' }) : undefined,
+    );
   }
 
   const { clock, random } = platform;
   const requestedSeconds = Math.min(options.timeoutSeconds ?? 0, watchSecondsMax);
   const timeoutSeconds =
     requestedSeconds > 0 ? requestedSeconds : watchSecondsMin + random.integer(watchSecondsMin);
-  const watcher = new Watcher({
-    clock,
-    rounds: cache.rounds,
-    frameOf: (visible) => presentation.event(visible),
+  const watcher = new Watcher(
+    {
+      clock,
+      rounds: cache.rounds,
+      frameOf: (visible) => presentation.event(visible),
+      timeoutMillis: timeoutSeconds * 1000,
+      ...(options.allowWatchBookmarks && {
+        bookmark: () => {
+          cache.requestProgress();
+          return cache.revision >= startRevision ? bookmarkAt(cache.revision) : undefined;
+        },
+      }),
+      closed: () => unsubscribe(),
+    },
     backlog,
-    timeoutMillis: timeoutSeconds * 1000,
-    ...(options.allowWatchBookmarks && {
-      bookmark: () => {
-        cache.requestProgress();
-        return cache.revision >= startRevision ? bookmarkAt(cache.revision) : undefined;
-      },
-    }),
-    closed: () => unsubscribe(),
-  });
+  );
   const unsubscribe = cache.subscribe(
     {
       changed: (event) => {
-        if (event.revision <= startRevision) return;
-        const visible = seen(event);
+        if (event.revision <= startRevision || !isInScope(event)) return;
+        const visible = event.seenThrough(matches);
         if (visible !== undefined) watcher.push(visible);
       },
       ended: (reason) =>
@@ -111,25 +120,8 @@ export async function startWatch(
     },
     pin,
   );
+  if (isResumed && missed === undefined) watcher.end(tooOld(startRevision, cache.oldestRevision));
   return watcher;
-
-  function* framesOf(changes: readonly CacheEvent[]): Generator<Uint8Array, void> {
-    for (const event of changes) {
-      const visible = seen(event);
-      if (visible !== undefined) yield presentation.event(visible);
-    }
-  }
-
-  function* initialFrames(
-    objects: readonly EncodedObject[],
-    endsWithBookmark: boolean,
-  ): Generator<Uint8Array, void> {
-    for (const object of objects) {
-      if (matches?.(object.object) ?? true) yield presentation.event(new SeenEvent('ADDED', object));
-    }
-    // Encoded last, because the first frame that is encoded carries the column definitions of a Table.
-    if (endsWithBookmark) yield bookmarkAt(startRevision, { [initialEventsEnd]: 'true' });
-  }
 }
 
 /** Returns the object of a bookmark event, which has only a kind and metadata. */
@@ -141,8 +133,4 @@ function emptyObject(resource: Resource, metadata: JsonMap): ApiObject {
     canonical.ok ? canonical.value.value : undefined,
     'an empty object must match its schema',
   ) as unknown as ApiObject;
-}
-
-async function* onlyFrame(frame: Uint8Array): AsyncGenerator<Uint8Array, void> {
-  yield frame;
 }

@@ -2,6 +2,8 @@ import { concatBytes } from '../../base/bytes.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
+import type { BodyContents, MemoryHolder } from '../requests/held-memory.ts';
+import { chunkBytesMax, type Backlog } from './backlog.ts';
 import type { SeenEvent } from './cache-event.ts';
 import type { Rounds } from './rounds.ts';
 
@@ -10,21 +12,21 @@ import type { Rounds } from './rounds.ts';
  * relists.
  */
 export const watcherQueueMax = 1_000;
+/** The same limit for the stored size of the events' objects. */
+export const watcherQueueBytesMax = 16 * 1024 * 1024;
 
 const bookmarkIntervalMillis = 60_000;
 /** The last bookmark goes out this long before the deadline, so that the client resumes close to the end. */
 const lastBookmarkLeadMillis = 2_000;
 
-/** The number of backlog frames in one chunk. */
-const backlogBatchMax = 256;
+/** The size of the backlog that is examined in one event loop iteration. */
+const backlogSliceBytes = 1024 * 1024;
 
 export interface WatcherOptions {
   readonly clock: Clock;
   readonly rounds: Rounds;
   /** Encodes an event for this client. It is called when the client reads the event. */
   readonly frameOf: (event: SeenEvent) => Uint8Array;
-  /** The frames to send before live events. They are generated lazily, so a long backlog uses no memory. */
-  readonly backlog: Iterable<Uint8Array>;
   readonly timeoutMillis: number;
   /** Returns a bookmark for the current revision. Unset if the client does not want bookmarks. */
   readonly bookmark?: () => Uint8Array | undefined;
@@ -36,21 +38,28 @@ export interface WatcherOptions {
  * One client's watch: a bounded queue between the watch cache, which never blocks, and a response body that
  * the client reads at its own pace. Events that are queued when the watch ends are still delivered.
  */
-export class Watcher implements AsyncIterable<Uint8Array> {
+export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
   readonly #options: WatcherOptions;
-  readonly #backlog: Iterator<Uint8Array>;
+  #backlog: Backlog | undefined;
+  #sliceBytes = 0;
   /** Holds events and frames that are already encoded. */
   #queue: (SeenEvent | Uint8Array)[] = [];
-  #wake: Deferred<void> | undefined;
+  #queueBytes = 0;
+  #holder: MemoryHolder | undefined;
+  /** The number of items at the front of the queue that `#holder` accounts for. */
+  #heldCount = 0;
+  /** Whether the last chunk left events in the queue. They do not wait for another round. */
+  #hasRest = false;
+  /** Set while the client waits for a chunk. */
+  #reader: Deferred<IteratorResult<Uint8Array>> | undefined;
   #ended = false;
-  #backlogDone = false;
   /** What a bookmark timer threw. The reader gets it, because a timer has no caller that could contain it. */
   #failure: { readonly error: unknown } | undefined;
   #timers: Timer[] = [];
 
-  constructor(options: WatcherOptions) {
+  constructor(options: WatcherOptions, backlog: Backlog | undefined) {
     this.#options = options;
-    this.#backlog = options.backlog[Symbol.iterator]();
+    this.#backlog = backlog;
     const { clock, timeoutMillis } = options;
     this.#timers.push(clock.setTimer(timeoutMillis, () => this.end()));
     if (options.bookmark !== undefined) {
@@ -63,7 +72,7 @@ export class Watcher implements AsyncIterable<Uint8Array> {
   /** Queues an event or a frame. Ends the watch if the client is too far behind. */
   push(next: SeenEvent | Uint8Array): void {
     if (this.#ended) return;
-    if (this.#queue.length >= watcherQueueMax) {
+    if (this.#queue.length >= watcherQueueMax || this.#queueBytes >= watcherQueueBytesMax) {
       // Deliver a revision entirely or not at all, because the client resumes after the last revision that it
       // saw. An expiring lease deletes many objects in one revision.
       this.#queue = this.#queue.filter((queued) => !areOfOneRevision(queued, next));
@@ -71,7 +80,22 @@ export class Watcher implements AsyncIterable<Uint8Array> {
       return;
     }
     this.#queue.push(next);
-    if (this.#queue.length === 1 && this.#wake !== undefined) this.#joinRound();
+    this.#queueBytes += next.byteLength;
+    // A waiting client gets the event in the next round, so only one that is behind is charged for it.
+    if (this.#reader === undefined) this.#holdQueue();
+    else if (this.#queue.length === 1) this.#joinRound();
+  }
+
+  chargeTo(holder: MemoryHolder): void {
+    this.#holder = holder;
+    this.#backlog?.chargeTo(holder);
+    this.#holdQueue();
+  }
+
+  discard(): void {
+    this.#queue = [];
+    this.#backlog = undefined;
+    this.end();
   }
 
   /** Ends the stream after what is queued, and after `lastFrame` if there is one. Idempotent. */
@@ -82,7 +106,7 @@ export class Watcher implements AsyncIterable<Uint8Array> {
     for (const timer of this.#timers) timer.cancel();
     this.#timers = [];
     this.#options.closed();
-    this.#wakeReader();
+    this.#serveReader();
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array> {
@@ -90,47 +114,68 @@ export class Watcher implements AsyncIterable<Uint8Array> {
     return {
       next: () => this.#next(),
       return: () => {
-        this.#queue = [];
-        this.#backlogDone = true;
-        this.end();
+        this.discard();
         return Promise.resolve({ done: true, value: undefined });
       },
     };
   }
 
   async #next(): Promise<IteratorResult<Uint8Array>> {
-    const backlog = this.#takeBacklog();
-    if (backlog.length > 0) return { done: false, value: concatBytes(backlog) };
-    if (!this.#ended) {
-      this.#wake = deferred();
-      if (this.#queue.length > 0) this.#joinRound();
-      await this.#wake.promise;
+    while (this.#backlog?.isEmpty === false) {
+      if (this.#sliceBytes >= backlogSliceBytes) {
+        this.#sliceBytes = 0;
+        await this.#options.clock.sleep(0);
+        continue;
+      }
+      const { frames, examinedBytes } = this.#backlog.take();
+      this.#sliceBytes += examinedBytes;
+      if (frames.length > 0) return { done: false, value: concatBytes(frames) };
     }
+    if (this.#ended || this.#hasRest) return this.#takeChunk();
+    this.#reader = deferred();
+    if (this.#queue.length > 0) this.#joinRound();
+    return await this.#reader.promise;
+  }
+
+  #takeChunk(): IteratorResult<Uint8Array> {
     if (this.#failure !== undefined) throw this.#failure.error;
     if (this.#queue.length === 0) return { done: true, value: undefined };
     const { frameOf, rounds } = this.#options;
-    const frames = this.#queue.map((next) => (next instanceof Uint8Array ? next : frameOf(next)));
-    this.#queue = [];
+    const frames: Uint8Array[] = [];
+    let bytes = 0;
+    for (const next of this.#queue) {
+      if (frames.length < this.#heldCount) this.#holder?.release(next);
+      frames.push(next instanceof Uint8Array ? next : frameOf(next));
+      if ((bytes += next.byteLength) >= chunkBytesMax) break;
+    }
+    this.#queue = this.#queue.slice(frames.length);
+    this.#queueBytes -= bytes;
+    this.#heldCount = Math.max(0, this.#heldCount - frames.length);
+    this.#hasRest = this.#queue.length > 0;
+    this.#holdQueue();
     return { done: false, value: rounds.joinFrames(frames) };
   }
 
-  #takeBacklog(): readonly Uint8Array[] {
-    const frames: Uint8Array[] = [];
-    while (!this.#backlogDone && frames.length < backlogBatchMax) {
-      const step = this.#backlog.next();
-      if (step.done === true) this.#backlogDone = true;
-      else frames.push(step.value);
-    }
-    return frames;
+  #holdQueue(): void {
+    if (this.#holder === undefined) return;
+    while (this.#heldCount < this.#queue.length) this.#holder.hold(this.#queue[this.#heldCount++]!);
   }
 
   #joinRound(): void {
-    this.#options.rounds.join(() => this.#wakeReader());
+    this.#options.rounds.join(() => this.#serveReader());
   }
 
-  #wakeReader(): void {
-    this.#wake?.resolve();
-    this.#wake = undefined;
+  /** Passes the next chunk to a waiting client. Returns the size of the events that it can now read. */
+  #serveReader(): number {
+    const reader = this.#reader;
+    const bytes = this.#queueBytes;
+    this.#reader = undefined;
+    try {
+      reader?.resolve(this.#takeChunk());
+    } catch (error) {
+      reader?.reject(error);
+    }
+    return bytes;
   }
 
   #scheduleBookmarks(bookmark: () => Uint8Array | undefined): void {

@@ -9,6 +9,7 @@ import type { ServerTls } from '../../platform/http.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
 import { optimizeSooner, tuneForService } from '../../platform/os/engine-limits.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
+import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { StorageMediaType } from '../../apiserver/storage/stored-value.ts';
@@ -159,6 +160,7 @@ async function runApiServer(
     enableBootstrapTokenAuth: flags['enable-bootstrap-token-auth'] === true,
     files: consoleFiles(),
     compress: gzipIfLarge,
+    memoryBytes: physicalMemoryBytes(),
     onBootstrapped: optimizeSooner,
     ...(proxyClient !== undefined && { proxyClient }),
   });

@@ -62,7 +62,8 @@ export interface ControlPlaneAdapters extends JoinServiceAdapters {
   /** Undefined if Secrets are stored unencrypted, as in simulation. */
   readonly secretsEncryption?: EncryptionAdapters | undefined;
   /** The console's files, response compression, and the version to report. */
-  readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'version'> & ConfiguredApiServer;
+  readonly apiServer: Pick<ApiServerOptions, 'files' | 'compress' | 'memoryBytes' | 'version'> &
+    ConfiguredApiServer;
   /** Defaults to the policy `kube-default`. */
   readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */

@@ -11,6 +11,7 @@ import {
 import { DiskError } from '../../platform/errors.ts';
 import { osCiphers } from '../../platform/os/crypto/ciphers.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
+import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { authorityKeyFile, tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { consoleFiles } from '../console-files.ts';
@@ -51,7 +52,12 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     disablesServiceLb: host.disablesServiceLb ?? false,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) => openServerTrust(platform, { config, clusterCa, client, listServers }),
-    apiServer: { files: consoleFiles(), compress: gzipIfLarge, ...host.apiServer },
+    apiServer: {
+      files: consoleFiles(),
+      compress: gzipIfLarge,
+      memoryBytes: physicalMemoryBytes(),
+      ...host.apiServer,
+    },
     secretsEncryption: {
       ciphers: osCiphers,
       keyEncryptionKey: clusterCa && deriveKeyEncryptionKey(clusterCa.key),

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 
-import { watchCacheEventsMax } from '../../../src/apiserver/watch/watch-cache.ts';
+import { watchCacheEventsMax } from '../../../src/apiserver/watch/event-history.ts';
 import { watcherQueueMax } from '../../../src/apiserver/watch/watcher.ts';
 import type { Json } from '../harness.ts';
 import { Harness, WatchClient, configMap, configMaps } from '../harness.ts';

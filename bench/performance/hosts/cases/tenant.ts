@@ -1,5 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { drydock } from '../../../../sim/live/soak/options.ts';
@@ -40,7 +39,7 @@ async function measureOn(servers: readonly TestHost[], options: BenchOptions): P
   const first = must(servers[0]);
   const cluster = new HostedCluster({ drydock, first, failover: options.failover });
   for (const host of servers) {
-    limitMemory(host);
+    host.limitMemory(hostMemoryBytes);
     await cluster.launchServer(host, host === first ? ['--virtual-ip', virtualIp] : []).ready;
   }
   const port = await first.forwardPort(apiPort);
@@ -94,14 +93,6 @@ async function measureOn(servers: readonly TestHost[], options: BenchOptions): P
     { title: 'rewrites of 1 MB', values: [rewrites] },
     { title: 'failed rewrites', values: [failures], atMost: 0 },
   ];
-}
-
-function limitMemory(host: TestHost): void {
-  const file = host
-    .cgroupDirectories()
-    .flatMap((directory) => [join(directory, 'memory.limit_in_bytes'), join(directory, 'memory.max')])
-    .find((path) => existsSync(path));
-  writeFileSync(must(file, `the cgroup of ${host.name} has no memory controller`), String(hostMemoryBytes));
 }
 
 /** Returns the anonymous memory of a process. The rest is mapped files, which the kernel reclaims. */

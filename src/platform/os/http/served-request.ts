@@ -16,6 +16,7 @@ import {
 import type { HttpHandler, HttpResponse, HttpServerRequest } from '../../http.ts';
 import type { LogFields } from '../../logger.ts';
 import { flatHeaders, repeatedHeaders } from './headers.ts';
+import { transferOf } from './response-transfer.ts';
 import { takeOver } from '../net/socket-stream.ts';
 import { systemCode } from '../system-errors.ts';
 import { peerIdentity } from '../net/tls.ts';
@@ -145,6 +146,7 @@ function serverRequestOf(request: IncomingMessage, body: Body, response: ServerR
     body: body === 'too-large' ? emptyBytes : body,
     remoteHost: request.socket.remoteAddress ?? '',
     disconnectSignal: () => (signal ??= disconnectSignalOf(response)),
+    transfer: () => transferOf(request.socket, response),
     identity,
     ...(repeated !== undefined && { repeated }),
     ...(body === 'too-large' && { isBodyTooLarge: true }),

@@ -1,0 +1,68 @@
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+
+import { createApiClient } from '../../../src/client/http-api-client.ts';
+import { configMaps, namespaces, serviceAccounts } from '../../../src/client/resources.ts';
+import { loadTlsMaterial } from '../../../src/platform/os/net/tls.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
+import { Workspace } from '../../upgrade/builds.ts';
+
+/** No other test uses this port and the next. */
+const port = 18_734;
+const namespace = 'default';
+const polling = { timeout: 60_000, interval: 200 };
+const noSpace = 'etcdserver: mvcc: database space exceeded';
+
+it(
+  'a server enforces its quota, and recovers after deletions or with a larger one',
+  { timeout: 240_000 },
+  async () => {
+    const workspace = new Workspace();
+    onTestFinished(() => workspace.close());
+    const start = (mebibytes: number) => {
+      const addresses = `--advertise-address 127.0.0.1 --bind-address 127.0.0.1 --port ${port} --peer-port ${port + 1}`;
+      const command = `server --data-dir s --failover fast ${addresses} --etcd-quota-backend-bytes ${mebibytes * 2 ** 20}`;
+      workspace.start('s', 'current', ...command.split(' '));
+      return vi.waitFor(async () => {
+        const tls = await loadTlsMaterial(join(workspace.directory, 's/pki/admin'));
+        const options = { servers: [{ host: '127.0.0.1', port }], tls: 'mutual', userAgent: 'test' };
+        const started = createApiClient(createOsPlatform({ hostname: 'test', tls }), options);
+        await started.resource(serviceAccounts).get('default', namespace);
+        return started;
+      }, polling);
+    };
+    const client = await start(16);
+    const maps = client.resource(configMaps);
+    let count = 0;
+    const create = () =>
+      maps.create({ metadata: { name: `m${count++}` }, data: { a: 'x'.repeat(1e6) } }, namespace);
+    /** The store may be full of old revisions at first, so this continues until the objects alone fill it. */
+    const fill = () =>
+      vi.waitFor(
+        async () => {
+          await expect(create()).rejects.toThrow(noSpace);
+          expect((await maps.list({ namespace })).items.length).toBeGreaterThan(15);
+        },
+        { ...polling, interval: 20 },
+      );
+
+    await create();
+    for (let i = 0; i < 40; i++)
+      await maps.patch('m0', { data: { b: `${i}` } }, { type: 'merge', namespace });
+
+    await fill();
+    await workspace.stop('s');
+    await start(16);
+    await expect(create()).rejects.toThrow(noSpace);
+    for (const name of ['m0', 'm1', 'm2']) await maps.delete(name, { namespace });
+    await vi.waitFor(create, polling);
+    // The controllers work again.
+    await client.resource(namespaces).create({ metadata: { name: 'after' } });
+    await vi.waitFor(() => client.resource(serviceAccounts).get('default', 'after'), polling);
+
+    await fill();
+    await workspace.stop('s');
+    await start(32);
+    await vi.waitFor(create, polling);
+  },
+);
