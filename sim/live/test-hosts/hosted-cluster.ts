@@ -56,8 +56,15 @@ export class HostedCluster {
   launchServer(host: TestHost, moreFlags: readonly string[] = []): Launched {
     const { first, failover = 'fast', serverFlags = [] } = this.#options;
     const isNew = !this.#processes.has(host);
-    const flags = host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
-    const process = this.#start(host, ['server', ...(isNew ? flags : []), ...serverFlags, ...moreFlags]);
+    // A restart must not read the token, because the first host's disk may be recovering from a power cut.
+    const firstFlags = (): readonly string[] =>
+      host === first ? ['--failover', failover] : this.#joinFlags('--join', 'server');
+    const process = this.#start(host, [
+      'server',
+      ...(isNew ? firstFlags() : []),
+      ...serverFlags,
+      ...moreFlags,
+    ]);
     const ready = async (): Promise<void> => {
       await process.waitForOutput('ready to serve client requests', startMillisMax);
       if (host === first && isNew) await process.waitForOutput('The cluster runs', startMillisMax);
