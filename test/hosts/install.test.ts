@@ -160,8 +160,11 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
         expect(await succeed(host, mainPid(role))).not.toBeOneOf([before, '0']);
         await succeed(host, `systemctl restart drydock-${role}; systemctl stop drydock-${role}`);
         expect((await run(host, `pgrep -f '${program}/bin/nod[e]'`)).stdout).toBe('');
-        // An upgrade does not start a service that the operator has stopped.
-        await succeed(host, 'sh install.sh');
+        // An upgrade does not start a service that the operator has stopped, and only warns of a missing tool.
+        const withoutNft = `command() { [ "$2" != nft ] && builtin command "$@"; }; export -f command`;
+        expect(await succeed(host, `${withoutNft}; bash install.sh 2>&1`)).toContain(
+          'install the package nftables',
+        );
         expect(await succeed(host, mainPid(role))).toBe('0');
         // The pods of a failed node would be evicted by now.
         if (role === 'agent') await succeed(host, 'sleep 8');

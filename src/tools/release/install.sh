@@ -190,6 +190,10 @@ main() {
     [ ! -e "$units/drydock-$each.service" ] || grep -q "^ExecStart=.*/lib/drydock/bin/node" "$units/drydock-$each.service" ||
       echo "install.sh: warning: drydock-$each still runs another installation: run this script with \"$each\" and its flags" >&2
   done
+  for each in ip:iproute2 nft:nftables conntrack:conntrack; do
+    (PATH=$PATH:/usr/sbin:/sbin && command -v "${each%:*}" >/dev/null) ||
+      echo "install.sh: warning: ${each%:*} is not installed, and a host that runs pods needs it: install the package ${each#*:}" >&2
+  done
   echo "Installed $version as $link${running:+, and restarted ${running% }}."
 }
 
