@@ -4,7 +4,7 @@ import { defaultLogBounds } from '../container-log.ts';
 import { listIfExists, removeIfExists } from '../files.ts';
 import { logFileAt, rotatedPath, rotationsOf } from '../log-files.ts';
 import { readFileSize } from '../log-usage.ts';
-import { ignoreNotFound } from './container-table.ts';
+import { RuntimeError } from '../runtime.ts';
 import type { ContainerTable } from './container-table.ts';
 import type { CriClient } from './cri-client.ts';
 
@@ -48,7 +48,7 @@ export class LogRotation {
     return this.#counts.get(containerId) ?? 0;
   }
 
-  /** Rotates oversized logs if a check is due. Rejects with a RuntimeError. */
+  /** Rotates oversized logs and reopens missing ones, if a check is due. */
   async run(): Promise<void> {
     const { clock, logger } = this.#platform;
     if (clock.monotonicMillis() < this.#dueAtMillis) return;
@@ -57,10 +57,12 @@ export class LogRotation {
     for (const id of this.#counts.keys()) if (this.#table.get(id) === undefined) this.#counts.delete(id);
     for (const { id, logPath } of running) {
       try {
-        const sizeBytes = (await readFileSize(this.#platform.disk, logPath)) ?? 0;
-        if (sizeBytes > this.#bytesMax) await this.#rotate(id, logPath);
+        const sizeBytes = await readFileSize(this.#platform.disk, logPath);
+        // The log was deleted, or the agent was killed in the middle of a rotation.
+        if (sizeBytes === undefined) await this.#reopen(id, logPath);
+        else if (sizeBytes > this.#bytesMax) await this.#rotate(id, logPath);
       } catch (error) {
-        if (!(error instanceof DiskError)) throw error;
+        if (!(error instanceof DiskError || error instanceof RuntimeError)) throw error;
         logger.warn('failed to rotate container log', { path: logPath, problem: error.message });
       }
     }
@@ -69,15 +71,32 @@ export class LogRotation {
   async #rotate(containerId: string, path: string): Promise<void> {
     await this.loadCount(containerId, path);
     const rotation = this.countOf(containerId) + 1;
+    const { disk } = this.#platform;
+    const rotated = rotatedPath(path, rotation);
     this.#rotating.add(containerId);
     try {
-      await this.#platform.disk.rename(path, rotatedPath(path, rotation));
-      this.#counts.set(containerId, rotation);
-      await ignoreNotFound(this.#client.call('ReopenContainerLog', { containerId }));
+      await disk.rename(path, rotated);
+      try {
+        await this.#reopen(containerId, path);
+      } catch (error) {
+        // The runtime still writes to the renamed file, unless only its response was lost.
+        if (!(await disk.exists(path))) await disk.rename(rotated, path);
+        else this.#counts.set(containerId, rotation);
+        throw error;
+      }
     } finally {
       this.#rotating.delete(containerId);
     }
-    const oldest = rotation - defaultLogBounds.filesMax + 1;
-    if (oldest > 0) await removeIfExists(this.#platform.disk, rotatedPath(path, oldest));
+  }
+
+  /** Has the runtime create the log again, and then removes the oldest rotated files. */
+  async #reopen(containerId: string, path: string): Promise<void> {
+    const { disk } = this.#platform;
+    const { directory, name } = logFileAt(path);
+    await this.#client.call('ReopenContainerLog', { containerId });
+    const rotations = rotationsOf(name, await listIfExists(disk, directory));
+    this.#counts.set(containerId, Math.max(this.countOf(containerId), rotations.at(-1) ?? 0));
+    for (const old of rotations.toReversed().slice(defaultLogBounds.filesMax - 1))
+      await removeIfExists(disk, rotatedPath(path, old));
   }
 }
