@@ -31,8 +31,7 @@ Examples:
   const withDataDirOption = (command: Command): Command =>
     command.option(
       '--data-dir <dir>',
-      'data directory of an agent, or a parent directory to select all agents in it',
-      '.drydock',
+      'data directory of an agent, or a parent directory to select all agents in it (default: .drydock if it has agents, otherwise the directory of the agent of this host)',
     );
   withDataDirOption(image.command('build <dir>'))
     .description('build an image with a directory as its root file system, without downloading anything')
@@ -72,12 +71,12 @@ Examples:
   withDataDirOption(image.command('import <path>'))
     .description('import an image from an OCI layout directory or tar archive (docker save, skopeo, buildah)')
     .option('--name <name>', 'image name that pods refer to (default: the name in the layout)')
-    .action(async (path: string, options: { dataDir: string; name?: string }) => {
+    .action(async (path: string, options: { dataDir?: string; name?: string }) => {
       await withLayout(resolve(path), (layout) => importInto(options.dataDir, layout, options.name));
     });
   withDataDirOption(image.command('list'))
     .description('list the images of each agent')
-    .action(async ({ dataDir }: { dataDir: string }) => {
+    .action(async ({ dataDir }: { dataDir?: string }) => {
       for (const [agent, images] of await openAgentImageStores(dataDir)) {
         for (const { id, tags, sizeBytes } of images.list()) {
           const size = `${(sizeBytes / 1e6).toFixed(1)} MB`;
@@ -87,13 +86,13 @@ Examples:
     });
   withDataDirOption(image.command('remove <name>'))
     .description('remove an image by name or ID')
-    .action(async (name: string, { dataDir }: { dataDir: string }) => {
+    .action(async (name: string, { dataDir }: { dataDir?: string }) => {
       for (const [, images] of await openAgentImageStores(dataDir)) await images.remove(name);
     });
 }
 
 interface BuildOptions {
-  readonly dataDir: string;
+  readonly dataDir?: string;
   readonly tag: string;
   readonly output?: string;
   readonly entrypoint?: readonly string[];
@@ -108,7 +107,11 @@ function collect(value: string, previous: readonly string[] = []): readonly stri
   return [...previous, value];
 }
 
-async function importInto(dataDir: string, layout: string, name: string | undefined): Promise<void> {
+async function importInto(
+  dataDir: string | undefined,
+  layout: string,
+  name: string | undefined,
+): Promise<void> {
   for (const [agent, images] of await openAgentImageStores(dataDir)) {
     const names = await withUserErrors(images.importLayout(layout, name));
     for (const each of names) process.stdout.write(`${agent}: ${each}\n`);

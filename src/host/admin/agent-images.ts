@@ -6,6 +6,7 @@ import type { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
 import { UserError } from '../../base/user-error.ts';
+import { defaultDataDirectory, holds } from '../data-directory.ts';
 import { openImages } from '../runtime/node-runtime.ts';
 
 /** Copies an OCI layout to `output`: as a tar archive if the path ends in .tar, otherwise as a directory. */
@@ -21,22 +22,29 @@ export function exportLayout(layout: string, output: string): void {
  * pairs.
  */
 export async function openAgentImageStores(
-  dataDir: string,
+  dataDir: string | undefined,
 ): Promise<readonly (readonly [string, ImageStore])[]> {
-  const directory = resolve(dataDir);
-  const isAgent = (path: string): boolean => existsSync(join(path, 'agent.json'));
-  const subdirectories = existsSync(directory)
-    ? readdirSync(directory).map((name) => join(directory, name))
-    : [];
-  const agents = isAgent(directory) ? [directory] : subdirectories.filter(isAgent);
-  if (agents.length === 0) {
-    throw new UserError(`no agent found in ${directory}: specify its data directory with --data-dir`);
-  }
+  const agents = findAgents(dataDir);
   const platform = createOsPlatform({ hostname: 'drydock-image' });
   return await Promise.all(
     agents.map(
       async (agent) => [agent.slice(agent.lastIndexOf('/') + 1), await openImages(platform, agent)] as const,
     ),
+  );
+}
+
+/** Without `dataDir`, the agents of `drydock up` in the working directory take precedence over the host's. */
+function findAgents(dataDir: string | undefined): readonly string[] {
+  const directory = resolve(dataDir ?? '.drydock');
+  if (holds('agent', directory)) return [directory];
+  const names = existsSync(`${directory}/`) ? readdirSync(directory) : [];
+  const agents = names.map((name) => join(directory, name)).filter((path) => holds('agent', path));
+  if (agents.length > 0) return agents;
+  const installed = dataDir === undefined ? [defaultDataDirectory('agent')] : [];
+  if (installed.some((path) => holds('agent', path))) return installed;
+  const asRoot = process.getuid?.() === 0 ? '' : ', or run this command as root';
+  throw new UserError(
+    `no agent found in ${[directory, ...installed].join(' or ')}: specify its data directory with --data-dir${asRoot}`,
   );
 }
 

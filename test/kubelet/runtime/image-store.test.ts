@@ -231,6 +231,38 @@ describe('a layer', () => {
   });
 });
 
+describe('an imported image', () => {
+  it('is pinned until another image takes its name', async () => {
+    await unpack([tar([text('first')])]);
+    const running = await openStore();
+    expect(running.list()).toMatchObject([{ pinned: true }]);
+    await unpack([tar([text('second')])]);
+    const images = (await openStore()).list();
+    expect(images.map(({ tags, pinned }) => `${tags.length} ${pinned}`).toSorted()).toEqual([
+      '0 false',
+      '1 true',
+    ]);
+    // The agent must see what `drydock image` has pinned, before it collects garbage.
+    await running.usage();
+    expect(running.list()).toEqual(images);
+  });
+
+  it('is the one for this machine if the layout lists several platforms', async () => {
+    const manifests = ['arm64', 'amd64', 's390x'].map((architecture) => {
+      const layout = imageLayout('app:1', [tar([text(architecture)])]);
+      writeLayout(`${directory}/layout`, layout);
+      return {
+        ...JSON.parse(layout[1]!.bytes!.toString()).manifests[0],
+        platform: { os: 'linux', architecture },
+      };
+    });
+    writeFileSync(`${directory}/layout/index.json`, JSON.stringify({ manifests }));
+    const store = await openStore();
+    await store.importLayout(`${directory}/layout`);
+    expect(readdirSync((await store.find('app:1'))!.layers[0]!)).toEqual(['amd64']);
+  });
+});
+
 describe('values of an image', () => {
   it.each([
     [{ config: { digest: `sha256:${'0'.repeat(64)}`, size: 1 }, layers: [] }, 'is not an image index'],

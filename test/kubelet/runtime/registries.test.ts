@@ -147,6 +147,47 @@ describe('mirrors', () => {
   });
 });
 
+describe('rate limits', () => {
+  /** Starts a registry whose response to HEAD is `head`. `methods` has those of the authorized manifest requests. */
+  async function startWithHead(head: Handler, login?: string) {
+    const methods: string[] = [];
+    const handle: Handler = (request, response) => {
+      if (request.url!.includes('/manifests/')) methods.push(request.method!);
+      (request.method === 'HEAD' ? head : content)(request, response);
+    };
+    return { ...(await start(withTokens(handle, login))), methods };
+  }
+  const resolvingTo = (file) =>
+    failing(200, '', { 'docker-content-digest': digestOf(file), 'content-length': 500 });
+
+  it('are not used up by a stored image, which still needs its credentials', async () => {
+    const { host, methods } = await startWithHead(resolvingTo(manifest), 'node:p');
+    const file = { configs: { [host]: { auth: account('node') } } };
+    for (const name of ['a', 'a', 'a:other', `a@${digestOf(manifest)}`, 'b'])
+      expect(await pull(`${host}/${name}`, file)).toBe(imageId);
+    expect(methods).toEqual(['GET', 'HEAD', 'HEAD', 'HEAD', 'GET']);
+    await expect(pull(`${host}/a`)).rejects.toThrow('status 401');
+  });
+
+  it.each([
+    ['names another digest', resolvingTo(config)],
+    ['names no digest', failing(200)],
+    ['is rejected', failing(405)],
+  ])('count a pull if HEAD %s', async (_, head) => {
+    const { host, methods } = await startWithHead(head);
+    expect([await pull(`${host}/a`), await pull(`${host}/a`)]).toEqual([imageId, imageId]);
+    expect(methods).toEqual(['GET', 'HEAD', 'GET']);
+  });
+
+  it('are retried briefly, unless the registry requests a long wait', async () => {
+    const responses = [failing(429, '', { 'retry-after': '3600' }), failing(429), failing(408)];
+    const { host } = await start((request, response) => (responses.shift() ?? content)(request, response));
+    await expect(pull(`${host}/a`)).rejects.toThrow('status 429');
+    expect(responses).toHaveLength(2);
+    expect(await pull(`${host}/a`)).toBe(imageId);
+  });
+});
+
 describe('credentials', () => {
   it("are tried in turn: every matching Secret, and then the node's", async () => {
     const { host, logins } = await start(withTokens(content, 'node:p'));

@@ -3,7 +3,7 @@ import type { Platform } from '../../../platform/platform.ts';
 import type { Keyring, RegistryCredentials } from '../runtime.ts';
 import { credentialsAt, tlsAt, type Endpoint, type Registries } from './registries.ts';
 import { describeFailure, RegistryError, RegistryHttp } from './registry-http.ts';
-import type { Headers, RegistryResponse } from './registry-http.ts';
+import type { Headers, ReadMethod, RegistryResponse } from './registry-http.ts';
 import { isDowngrade, logIn } from './registry-login.ts';
 
 /** The number of hosts in a chain of redirects that may each require a login. */
@@ -33,9 +33,9 @@ export class EndpointClient {
   }
 
   /** Returns a response with status 200 or 206. Rejects with NetworkError or RegistryError. */
-  async get(path: string, headers: Headers): Promise<RegistryResponse> {
-    let response = await this.#getWithAnyScheme(path, headers);
-    const send = (): Promise<RegistryResponse> => this.#send(path, headers);
+  async get(path: string, headers: Headers, method: ReadMethod = 'GET'): Promise<RegistryResponse> {
+    const send = (): Promise<RegistryResponse> => this.#send(method, path, headers);
+    let response = await this.#sendWithAnyScheme(send);
     for (let hosts = 0; response.status === 401 && hosts < loginHostsMax; hosts++)
       response = await this.#sendWithLogin(response, send);
     if (response.status === 200 || response.status === 206) return response;
@@ -46,24 +46,24 @@ export class EndpointClient {
     this.#http.close();
   }
 
-  async #getWithAnyScheme(path: string, headers: Headers): Promise<RegistryResponse> {
+  async #sendWithAnyScheme(send: () => Promise<RegistryResponse>): Promise<RegistryResponse> {
     const { root, plainRoot } = this.#endpoint;
     try {
-      return await this.#send(path, headers);
+      return await send();
     } catch (error) {
       const hasNoTls =
         error instanceof NetworkError && ['ENOTLS', 'ECONNREFUSED', 'ECONNRESET'].includes(error.code);
       if (!hasNoTls || plainRoot === undefined || this.#root !== root || this.#hasResponded) throw error;
       this.#root = plainRoot;
-      return await this.#send(path, headers);
+      return await send();
     }
   }
 
-  async #send(path: string, headers: Headers): Promise<RegistryResponse> {
+  async #send(method: ReadMethod, path: string, headers: Headers): Promise<RegistryResponse> {
     const url = new URL(`${this.name}/${path}`);
     // A mirror of several registries learns from `ns` which one is meant.
     if (this.#endpoint.mirrored !== undefined) url.searchParams.set('ns', this.#endpoint.mirrored);
-    const response = await this.#http.get(url, headers, this.#authorizations);
+    const response = await this.#http.get(url, headers, this.#authorizations, method);
     this.#hasResponded = true;
     return response;
   }

@@ -18,7 +18,7 @@ import type { LayerToolsOptions } from './layer-tools.ts';
 import { removeLayer, unpackLayer } from './layer-unpacker.ts';
 import type { LayerUnpacker } from './layer-unpacker.ts';
 import { chooseManifest, parseConfig, parseManifest } from './manifest.ts';
-import type { ImageConfig } from './manifest.ts';
+import type { Descriptor, ImageConfig } from './manifest.ts';
 import { parseReference } from './reference.ts';
 import type { ImageReference } from './reference.ts';
 import { noRegistries, type Registries } from './registries.ts';
@@ -55,6 +55,13 @@ interface StoredImage {
   readonly layerFormat?: number;
   /** Layers that `layers` has replaced. They are retained because running containers may still use them. */
   readonly retiredLayers?: readonly string[];
+  /** The names under which it was built or imported. While it has one, garbage collection leaves it alone. */
+  readonly importedNames?: readonly string[];
+}
+
+/** An image whose config and layers are on disk, with the digest of the manifest or index that it came from. */
+interface ImageContent extends Pick<StoredImage, 'id' | 'sizeBytes' | 'layers'> {
+  readonly digest: string;
 }
 
 /** Layer names are short, because all of an image's must fit in one mount option of 4096 bytes. */
@@ -103,11 +110,19 @@ export class ImageStore {
 
   list(): readonly RuntimeImage[] {
     return this.#images
-      .map(({ id, tags, digests, sizeBytes }) => ({ id, tags, digests, sizeBytes, pinned: false }))
+      .map(({ id, tags, digests, sizeBytes, importedNames = [] }) => ({
+        id,
+        tags,
+        digests,
+        sizeBytes,
+        pinned: importedNames.length > 0,
+      }))
       .toSorted((a, b) => compareStrings(a.id, b.id));
   }
 
   async usage(): Promise<ImageFilesystem> {
+    // Garbage collection begins with this call, and `drydock image` may have pinned an image since the last read.
+    await this.#read();
     const { directory } = this.#options;
     await this.#platform.disk.makeDirectory(directory);
     return { path: directory, usedBytes: (await this.#platform.files.usage(directory)).bytes };
@@ -157,19 +172,29 @@ export class ImageStore {
       manifest: (digest) => read(blobOf(digest)),
       blob: (digest, start) => chunksOf(disk, `${directory}/${blobOf(digest)}`, start),
     };
-    const names: string[] = [];
+    const entriesByName = new Map<string, readonly Descriptor[]>();
     const index = parseManifest(await read('index.json'));
     if (!('manifests' in index))
       throw new RuntimeError('ImagePull', `${directory}/index.json is not an image index`);
-    for (const { digest, annotations = {} } of index.manifests) {
+    for (const entry of index.manifests) {
+      const { annotations = {} } = entry;
       const own = annotations['io.containerd.image.name'] ?? annotations['org.opencontainers.image.ref.name'];
       const reference = parseReference(name ?? own ?? '');
       if (reference === undefined)
         throw new RuntimeError('ImagePull', `the image in ${directory} has no name: specify one with --name`);
-      await this.#serialized(() => this.#addImage(source, digest, reference.name));
-      names.push(reference.name);
+      // Of equally suitable entries, the last one gets the name.
+      entriesByName.set(reference.name, [entry, ...(entriesByName.get(reference.name) ?? [])]);
     }
-    return names;
+    for (const [each, manifests] of entriesByName) {
+      const { digest } =
+        manifests.length === 1 ? manifests[0]! : chooseManifest({ manifests }, this.#options.architecture);
+      const manifest = await source.manifest(digest);
+      requireDigest(digest, digestOf(manifest), each);
+      await this.#serialized(async () =>
+        this.#record(await this.#download(source, manifest, each), each, 'imported'),
+      );
+    }
+    return [...entriesByName.keys()];
   }
 
   async remove(image: string): Promise<void> {
@@ -218,9 +243,34 @@ export class ImageStore {
       this.#options.registries ?? noRegistries,
       keyring,
     );
-    return await this.#serialized(() =>
-      this.#addImage(registry, reference.version, reference.name).finally(() => registry.close()),
-    );
+    return await this.#serialized(async () => {
+      try {
+        const { name, version } = reference;
+        const found = await registry.manifestUnlessStored(version, await this.#contentsOf(reference));
+        const content = found instanceof Uint8Array ? await this.#download(registry, found, name) : found;
+        return await this.#record(content, name, 'pulled');
+      } finally {
+        registry.close();
+      }
+    });
+  }
+
+  /**
+   * Returns the images of a repository that need no download, by digest. Other repositories do not count, because a
+   * response to HEAD proves access only to this one.
+   */
+  async #contentsOf({ registry, repository }: ImageReference): Promise<ReadonlyMap<string, ImageContent>> {
+    await this.#read();
+    const prefix = `${registry}/${repository}@`;
+    const contents = new Map<string, ImageContent>();
+    for (const image of this.#images) {
+      if (image.layerFormat !== layerFormat) continue;
+      for (const name of image.digests.filter((each) => each.startsWith(prefix))) {
+        const digest = name.slice(prefix.length);
+        contents.set(digest, { ...image, digest });
+      }
+    }
+    return contents;
   }
 
   /**
@@ -261,15 +311,13 @@ export class ImageStore {
     await attempt;
   }
 
-  async #addImage(source: ImageSource, version: string, name: string): Promise<string> {
-    let bytes = await source.manifest(version);
-    let parsed = parseManifest(bytes);
+  async #download(source: ImageSource, manifest: Uint8Array, name: string): Promise<ImageContent> {
+    let parsed = parseManifest(manifest);
     // For a multi-platform image this is the digest of the index, which is what users pin.
-    const digest = digestOf(bytes);
-    if (version.startsWith('sha256:')) requireDigest(version, digest, name);
+    const digest = digestOf(manifest);
     if ('manifests' in parsed) {
       const chosen = chooseManifest(parsed, this.#options.architecture);
-      bytes = await source.manifest(chosen.digest);
+      const bytes = await source.manifest(chosen.digest);
       requireDigest(chosen.digest, digestOf(bytes), name);
       parsed = parseManifest(bytes);
     }
@@ -290,25 +338,41 @@ export class ImageStore {
       }
       layerNames.unshift(layerName);
     }
+    const sizeBytes = layers.reduce((sum, { size }) => sum + size, config.size);
+    return { id: config.digest, digest, sizeBytes, layers: layerNames };
+  }
+
+  /** Gives `name` to an image in images.json, and returns its ID. */
+  async #record(content: ImageContent, name: string, origin: 'pulled' | 'imported'): Promise<string> {
+    const { digest, sizeBytes, layers } = content;
     await this.#read();
     const repository = name.replace(/@.*|:[^:/]*$/, '');
-    const before = this.#images.find(({ id }) => id === config.digest);
+    const before = this.#images.find(({ id }) => id === content.id);
     const isTag = !name.includes('@');
     const image: StoredImage = {
-      id: config.digest,
+      id: content.id,
       tags: [...new Set([...(before?.tags ?? []), ...(isTag ? [name] : [])])],
       digests: [...new Set([...(before?.digests ?? []), `${repository}@${digest}`])],
-      sizeBytes: layers.reduce((sum, { size }) => sum + size, config.size),
-      layers: layerNames,
+      importedNames: [
+        ...new Set([...(before?.importedNames ?? []), ...(origin === 'imported' ? [name] : [])]),
+      ],
+      sizeBytes,
+      layers,
       layerFormat,
       retiredLayers: (before === undefined ? [] : allLayersOf(before)).filter(
-        (each) => !layerNames.includes(each),
+        (each) => !layers.includes(each),
       ),
     };
     // Remove the tag from any other image.
+    const withoutName = (names: readonly string[] = []): readonly string[] =>
+      names.filter((each) => each !== name);
     const others = this.#images
       .filter(({ id }) => id !== image.id)
-      .map((other) => ({ ...other, tags: other.tags.filter((tag) => tag !== name) }));
+      .map((other) => ({
+        ...other,
+        tags: withoutName(other.tags),
+        importedNames: withoutName(other.importedNames),
+      }));
     this.#images = [...others, image];
     await this.#write();
     return image.id;
@@ -337,9 +401,12 @@ export class ImageStore {
 
   async #write(): Promise<void> {
     const { disk } = this.#platform;
+    // A concurrent `#read` may replace the list with that of the old file.
+    const images = this.#images;
     await disk.makeDirectory(this.#options.directory);
-    const text = encodeUtf8(JSON.stringify(this.#images, undefined, 2));
+    const text = encodeUtf8(JSON.stringify(images, undefined, 2));
     await writeFileAtomically(disk, this.#options.directory, 'images.json', text);
+    this.#images = images;
   }
 
   get #blobs(): string {

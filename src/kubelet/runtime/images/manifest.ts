@@ -8,7 +8,7 @@ export interface Descriptor {
   /** The content digest, in the form `sha256:…`. */
   readonly digest: string;
   readonly size: number;
-  readonly platform?: { readonly os: string; readonly architecture: string };
+  readonly platform?: { readonly os: string; readonly architecture: string; readonly variant?: unknown };
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
@@ -103,16 +103,36 @@ export function parseConfig(bytes: Uint8Array): NonNullable<ImageConfig['config'
   };
 }
 
-/** Returns the entry of an index that matches this machine's platform. */
+/** Returns the entry of an index that best matches this machine's platform. */
 export function chooseManifest({ manifests }: Index, architecture: string): Descriptor {
-  const matching = manifests.find(
-    ({ platform }) =>
-      platform === undefined || (platform.os === 'linux' && platform.architecture === architecture),
-  );
+  const [matching] = manifests
+    .filter(
+      ({ platform }) =>
+        platform === undefined || (platform.os === 'linux' && platform.architecture === architecture),
+    )
+    .toSorted((a, b) => rankOf(a) - rankOf(b));
   if (matching !== undefined) return matching;
   const platforms = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`).join(', ');
   throw new RuntimeError(
     'ImagePull',
     `no image for linux/${architecture}: available platforms are ${platforms}`,
   );
+}
+
+/** The variant that every CPU of an architecture supports if it runs Node.js. An image without a variant has it. */
+const baselineVariants: Readonly<Record<string, number>> = { amd64: 1, arm: 7, arm64: 8 };
+const ranks = { withoutPlatform: 100, newerVariant: 200, unknownVariant: 1000 } as const;
+
+/**
+ * Ranks an entry for this architecture, the best one lowest: the baseline variant, older variants, and an entry
+ * without a platform. Newer variants are the last resort, because the CPU may lack their instructions.
+ */
+function rankOf({ platform }: Descriptor): number {
+  if (platform === undefined) return ranks.withoutPlatform;
+  const variant = textOf(platform.variant);
+  if (variant === '') return 0;
+  const version = /^v?(\d\d?(?:\.\d)?)$/.exec(variant)?.[1];
+  if (version === undefined) return ranks.unknownVariant;
+  const distance = Number(version) - (baselineVariants[platform.architecture] ?? 0);
+  return distance > 0 ? ranks.newerVariant + distance : -distance;
 }

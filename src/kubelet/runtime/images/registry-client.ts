@@ -12,6 +12,7 @@ import { readDocument, RegistryError, type RegistryResponse } from './registry-h
 const resumesMax = 200;
 const fruitlessResumesMax = 3;
 const resumeDelayMillis = 250;
+const manifestHeaders = { accept: manifestTypes.join(', ') };
 
 const remedies: Readonly<Partial<Record<NetworkError['code'], string>>> = {
   EUNTRUSTED: "; check the system trust store, and the registry's tls settings in registries.yaml",
@@ -33,20 +34,28 @@ export class RegistryClient implements ImageSource {
     );
   }
 
-  async manifest(version: string): Promise<Uint8Array> {
+  manifest(version: string): Promise<Uint8Array> {
+    return this.#fromFirstEndpoint((endpoint) => fetchManifest(endpoint, version));
+  }
+
+  /**
+   * Returns the entry of `stored` for the digest that `version` resolves to, or else the manifest. It resolves with
+   * HEAD, because Docker Hub counts each GET of a manifest as a pull.
+   */
+  manifestUnlessStored<T>(version: string, stored: ReadonlyMap<string, T>): Promise<T | Uint8Array> {
+    return this.#fromFirstEndpoint(async (endpoint) => {
+      const digest = stored.size === 0 ? undefined : await resolveDigest(endpoint, version);
+      return stored.get(digest ?? '') ?? (await fetchManifest(endpoint, version));
+    });
+  }
+
+  async #fromFirstEndpoint<T>(request: (endpoint: EndpointClient) => Promise<T>): Promise<T> {
     const failures: string[] = [];
     for (const endpoint of this.#endpoints) {
       try {
-        const response = await endpoint.get(`manifests/${version}`, { accept: manifestTypes.join(', ') });
-        const bytes = await readDocument(response);
-        // A mirror that returns a login page or other content must not keep the next endpoint from being tried.
-        parseManifest(bytes);
-        if (version.startsWith('sha256:') && digestOf(bytes) !== version)
-          throw new RegistryError(
-            `the manifest is damaged: expected digest ${version}, got ${digestOf(bytes)}`,
-          );
+        const result = await request(endpoint);
         this.#prefer(endpoint, failures);
-        return bytes;
+        return result;
       } catch (error) {
         failures.push(describe(endpoint, error));
       }
@@ -105,6 +114,27 @@ export class RegistryClient implements ImageSource {
 
   #failure(failures: readonly string[]): RuntimeError {
     return new RuntimeError('ImagePull', `cannot pull ${this.#name}: ${failures.join(' | ')}`);
+  }
+}
+
+async function fetchManifest(endpoint: EndpointClient, version: string): Promise<Uint8Array> {
+  const bytes = await readDocument(await endpoint.get(`manifests/${version}`, manifestHeaders));
+  // A mirror that returns a login page or other content must not keep the next endpoint from being tried.
+  parseManifest(bytes);
+  if (version.startsWith('sha256:') && digestOf(bytes) !== version)
+    throw new RegistryError(`the manifest is damaged: expected digest ${version}, got ${digestOf(bytes)}`);
+  return bytes;
+}
+
+/** Returns undefined if HEAD yields no digest. A GET then either works or has the reason in its body. */
+async function resolveDigest(endpoint: EndpointClient, version: string): Promise<string | undefined> {
+  try {
+    const { headers } = await endpoint.get(`manifests/${version}`, manifestHeaders, 'HEAD');
+    const digest = headers['docker-content-digest'];
+    return version.startsWith('sha256:') && digest !== version ? undefined : digest;
+  } catch (error) {
+    if (error instanceof RegistryError) return undefined;
+    throw error;
   }
 }
 

@@ -12,7 +12,12 @@ const reasonLengthMax = 400;
 const redirectsMax = 10;
 /** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
 const idleMillisMax = 60_000;
+/** The delays before the retries of a request that got status 408 or 429. */
+const retryDelaysMillis = [250, 750];
+/** A longer Retry-After fails the request, because the wait would block all other pulls on the node. */
+const retryAfterMillisMax = 5_000;
 
+export type ReadMethod = 'GET' | 'HEAD';
 export type Headers = Readonly<Record<string, string>>;
 
 export interface RegistryResponse extends HttpResponse {
@@ -44,11 +49,12 @@ export class RegistryHttp {
     url: URL,
     headers: Headers,
     authorizations: ReadonlyMap<string, string>,
+    method: ReadMethod = 'GET',
   ): Promise<RegistryResponse> {
     let target = url;
     for (let redirects = 0; redirects <= redirectsMax; redirects++) {
       const authorization = authorizations.get(target.origin);
-      const response = await this.send('GET', target, {
+      const response = await this.send(method, target, {
         ...headers,
         ...(authorization && { authorization }),
       });
@@ -60,6 +66,17 @@ export class RegistryHttp {
   }
 
   async send(method: string, url: URL, headers: Headers, body = emptyBytes): Promise<RegistryResponse> {
+    let response = await this.#sendOnce(method, url, headers, body);
+    for (const delayMillis of retryDelaysMillis) {
+      const retryAfterMillis = Number(response.headers['retry-after']) * 1000 || 0;
+      if (![408, 429].includes(response.status) || retryAfterMillis > retryAfterMillisMax) break;
+      await this.#platform.clock.sleep(Math.max(delayMillis, retryAfterMillis));
+      response = await this.#sendOnce(method, url, headers, body);
+    }
+    return response;
+  }
+
+  async #sendOnce(method: string, url: URL, headers: Headers, body: Uint8Array): Promise<RegistryResponse> {
     const isPlain = url.protocol === 'http:';
     const host = url.hostname.replace(/^\[|\]$/g, '');
     const address = { host, port: Number(url.port || (isPlain ? 80 : 443)) };
