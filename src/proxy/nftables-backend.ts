@@ -1,8 +1,7 @@
 import { cmd } from '../linux/command-text.ts';
-import { NetworkCommandError } from '../linux/network-commands.ts';
+import { deleteUdpFlows } from '../linux/conntrack.ts';
 import { NftWriter } from '../linux/nft-writer.ts';
 import type { NftRepairOptions, NftWriterOptions } from '../linux/nft-writer.ts';
-import { ProcessError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { tableName } from './nftables-rules.ts';
 import type { NftablesCidrs } from './nftables-skeleton.ts';
@@ -27,7 +26,7 @@ export class NftablesBackend implements ProxyBackend {
   readonly #options: NftablesBackendOptions;
   readonly #table: NftablesTable;
   readonly #writer: NftWriter;
-  #hasConntrack = true;
+  #hasWarned = false;
 
   constructor(platform: Platform, options: NftablesBackendOptions) {
     this.#platform = platform;
@@ -57,20 +56,11 @@ export class NftablesBackend implements ProxyBackend {
   }
 
   async #deleteFlows(searches: ReturnType<typeof staleUdpFlows>): Promise<void> {
-    for (const search of this.#hasConntrack ? searches : []) {
-      try {
-        await this.#options.commands.run(['conntrack', cmd`--delete`, cmd`--proto`, cmd`udp`, ...search]);
-      } catch (error) {
-        if (error instanceof ProcessError) {
-          this.#hasConntrack = false;
-          this.#platform.logger.warn('failed to run conntrack, UDP flows may keep using removed endpoints', {
-            problem: error.message,
-          });
-          return;
-        }
-        // conntrack also exits with an error if no flow matched.
-        if (!(error instanceof NetworkCommandError)) throw error;
-      }
-    }
+    const problem = await deleteUdpFlows(this.#options.commands, searches);
+    if (problem === undefined || this.#hasWarned) return;
+    this.#hasWarned = true;
+    this.#platform.logger.warn('failed to run conntrack, UDP flows may keep using removed endpoints', {
+      problem,
+    });
   }
 }

@@ -1,4 +1,5 @@
-import { spawnSync } from 'node:child_process';
+import { spawnSync, spawn } from 'node:child_process';
+import { onTestFinished } from 'vitest';
 
 /** Connects from a namespace and returns the server's response, or `refused` or `timeout`. */
 export async function fetchFrom(namespacePath: string, host: string, port: number): Promise<string> {
@@ -23,4 +24,12 @@ export async function fetchRepeatedly(
     .map((line) =>
       /refused|unreachable/.test(line) ? 'refused' : /timed out/.test(line) ? 'timeout' : line,
     );
+}
+
+/** Runs `script` with a UDP `socket` in a network namespace until the test ends, and returns its output. */
+export function withSocket(namespace: string, script: string) {
+  const program = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
+  const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', program]);
+  onTestFinished(() => void child.kill());
+  return child.stdout;
 }

@@ -1,5 +1,4 @@
-import { spawn } from 'node:child_process';
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
 import { BridgeNetwork } from '../../src/kubelet/network/bridge-network.ts';
@@ -8,7 +7,7 @@ import { NftablesBackend } from '../../src/proxy/nftables-backend.ts';
 import { buildProxyTable, diffProxyTables } from '../../src/proxy/proxy-table.ts';
 import type { ProxyTable } from '../../src/proxy/proxy-table.ts';
 import { TestHosts } from '../linux/test-hosts.ts';
-import { fetchFrom, fetchRepeatedly } from '../linux/traffic.ts';
+import { withSocket, fetchFrom, fetchRepeatedly } from '../linux/traffic.ts';
 import { requires } from '../requirements.ts';
 import { serviceOf, sliceOf } from './objects.ts';
 
@@ -195,12 +194,6 @@ describe('Services through nftables', requires('test-hosts'), () => {
   });
 
   it('moves a continuously sending UDP client to a new Service, and then to its next endpoint', async () => {
-    const withSocket = (namespace: string, script: string) => {
-      const program = `const socket = require('node:dgram').createSocket('udp4'); ${script}`;
-      const child = spawn('nsenter', [`--net=${namespace}`, process.execPath, '-e', program]);
-      onTestFinished(() => void child.kill());
-      return child.stdout;
-    };
     for (const [name, { namespacePath }] of Object.entries({ near, far }))
       withSocket(
         namespacePath!,

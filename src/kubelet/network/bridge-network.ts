@@ -34,7 +34,7 @@ import { RuntimeError } from '../runtime/runtime.ts';
 import type { HostPort } from '../runtime/runtime.ts';
 import { AddressBlock } from './address-block.ts';
 import { bridgeTable } from './bridge-table.ts';
-import { closeHostPorts, openHostPorts, parseHostPorts } from './host-ports.ts';
+import { closeHostPorts, deleteHostPortFlows, openHostPorts, parseHostPorts } from './host-ports.ts';
 import { configureLinks, createLinks, listPorts, portName } from './pod-links.ts';
 import type { BridgePort, PodLink } from './pod-links.ts';
 import { applyNodeRoutes } from './route-table.ts';
@@ -327,6 +327,13 @@ export class BridgeNetwork implements PodNetwork {
       for (const [i, { host }] of links.entries()) {
         await openHostPorts(commands, { bridge, blocks, host }, must(pods[i]).ports);
       }
+      const problem = await deleteHostPortFlows(
+        commands,
+        blocks,
+        pods.flatMap(({ ports }) => ports),
+      );
+      if (problem !== undefined)
+        this.#logger.warn('failed to run conntrack, UDP flows may not reach a new host port', { problem });
       return links.map(({ host, namespacePath }) => ({ ips: this.#ipsOf(host), namespacePath }));
     } finally {
       for (const { host } of links) this.#pending.delete(host);

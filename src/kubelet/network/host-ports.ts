@@ -5,6 +5,7 @@ import { cmd, joinLines, joinScripts, joinValues, protocolKeywords } from '../..
 import type { CommandText, CommandValue } from '../../linux/command-text.ts';
 import { parseIpAddress, parseName, parsePort, parseProtocol } from '../../linux/command-values.ts';
 import type { IpAddress, Name, Port, Protocol } from '../../linux/command-values.ts';
+import { deleteUdpFlows } from '../../linux/conntrack.ts';
 import type { NetworkCommands } from '../../linux/network-commands.ts';
 import { familyOf } from '../../linux/nft-family.ts';
 import type { Skip } from '../../linux/skipped-values.ts';
@@ -58,6 +59,28 @@ export async function openHostPorts(
   }
 }
 
+/**
+ * Deletes the UDP flows to ports that have just been opened, because a client that keeps sending would never reach
+ * the pod. Returns the error message if conntrack cannot be run.
+ */
+export function deleteHostPortFlows(
+  commands: NetworkCommands,
+  blocks: readonly AddressBlock[],
+  ports: readonly ParsedHostPort[],
+): Promise<string | undefined> {
+  const families = blocks.map(({ family }) => [cmd`--family`, family === 'IPv6' ? cmd`ipv6` : cmd`ipv4`]);
+  const searches = ports
+    .filter(({ protocol }) => protocol === 'UDP')
+    .flatMap(({ hostIP, hostPort }) =>
+      (hostIP === undefined ? families : [[cmd`--orig-dst`, hostIP]]).map((filter) => [
+        ...filter,
+        cmd`--orig-port-dst`,
+        cmd`${hostPort}`,
+      ]),
+    );
+  return deleteUdpFlows(commands, searches);
+}
+
 /** Returns the script that adds a pod's ports to the maps. */
 export function hostPortsScript(
   { bridge, blocks, host }: PodOnBridge,
@@ -68,7 +91,7 @@ export function hostPortsScript(
   );
 }
 
-/** Removes every map element that leads to the pod. */
+/** Removes every map element and UDP flow that leads to the pod, whose address may be reused. */
 export async function closeHostPorts(
   commands: NetworkCommands,
   { bridge, blocks, host }: PodOnBridge,
@@ -84,6 +107,10 @@ export async function closeHostPorts(
     }
   }
   if (removals.length > 0) await commands.nft(joinLines(removals));
+  await deleteUdpFlows(
+    commands,
+    blocks.map((block) => [cmd`--reply-src`, block.at(host)]),
+  );
 }
 
 /**

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 
 import { BridgeNetwork } from '../../../src/kubelet/network/bridge-network.ts';
 import { TestHosts } from '../../linux/test-hosts.ts';
-import { fetchFrom } from '../../linux/traffic.ts';
+import { fetchFrom, withSocket } from '../../linux/traffic.ts';
 import { requires } from '../../requirements.ts';
 
 async function openBridge(machines, options = {}) {
@@ -145,6 +145,31 @@ describe('BridgeNetwork', requires('test-hosts'), () => {
     await host.nft('flush ruleset');
     await network.setRoutes([]);
     expect(await fetchFrom(outer.namespacePath, '127.0.0.1', 9000)).toBe('timeout');
+  });
+
+  it('moves a continuously sending UDP client to each new pod of a host port', async () => {
+    using machines = new TestHosts(2);
+    const { network } = await openBridge(machines);
+    const node = machines.addressOf(0);
+    let received = '';
+    withSocket(
+      machines.hosts[1].namespacePath,
+      `socket.on('message', (name) => console.log(String(name)));
+       setInterval(() => socket.send('?', 5353, '${node}', () => console.log('sent')), 50)`,
+    ).on('data', (text) => (received += text));
+    for (const [name, hostIP] of [['first'], ['second', node]]) {
+      received = '';
+      await expect.poll(() => received, { timeout: 20_000 }).toContain('sent');
+      const pod = await network.attach(name, [
+        { protocol: 'UDP', hostIP, hostPort: 5353, containerPort: 53 },
+      ]);
+      withSocket(
+        pod.namespacePath,
+        `socket.on('message', (_, { port, address }) => socket.send('${name}', port, address)).bind(53)`,
+      );
+      await expect.poll(() => received, { timeout: 20_000 }).toContain(name);
+      await network.detach(name);
+    }
   });
 
   it('skips and logs an invalid host port, and opens the others', async () => {
