@@ -1,5 +1,4 @@
-import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
@@ -10,6 +9,7 @@ import { configMaps, nodes, pods, services } from '../../src/client/resources.ts
 import { eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
+import { setUpContainerdNetwork } from './containerd-network.ts';
 import { findTool } from '../tools.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -70,10 +70,17 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     containerd = await Containerd.start(node);
     await containerd.importShell(image);
     await startAgent(true);
-    const { spec } = await client.resource(nodes).get(node.name);
-    const cniDirectory = join(containerd.directory, 'cni');
-    const flags = ['--pod-cidr', spec.podCIDR!, '--bin-dir', cniDirectory, '--conf-dir', cniDirectory];
-    expect(await cluster.run(node, 'cni', ...flags)).toMatchObject({ code: 0 });
+    const conditions = async () => (await client.resource(nodes).get(node.name)).status?.conditions;
+    const notReady = {
+      type: 'Ready',
+      status: 'False',
+      message: expect.stringContaining('drydock cni --pod-cidr'),
+    };
+    await vi.waitFor(
+      async () => expect(await conditions()).toContainEqual(expect.objectContaining(notReady)),
+      millisMax,
+    );
+    await setUpContainerdNetwork({ cluster, client }, node, containerd);
   }, 3 * millisMax);
 
   afterAll(async () => {

@@ -3,12 +3,12 @@
  * share its subnet, and h4 and h5 are behind a router. The tests are consecutive steps.
  */
 
-import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
-import { nodes, pods } from '../../src/client/resources.ts';
+import { pods } from '../../src/client/resources.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
+import { setUpContainerdNetwork } from './containerd-network.ts';
 import { programs } from '../upgrade/builds.ts';
 import { ExposureCluster, millisMax, until } from './exposure-cluster.ts';
 import { probePorts } from './network-probe.ts';
@@ -131,9 +131,7 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
       '--container-runtime-endpoint',
       containerd.socket,
     ]).ready;
-    const { spec } = await lab.client.resource(nodes).get(h5.name);
-    const cni = join(containerd.directory, 'cni');
-    await lab.cluster.run(h5, 'cni', '--pod-cidr', spec.podCIDR, '--bin-dir', cni, '--conf-dir', cni);
+    await setUpContainerdNetwork(lab, h5, containerd);
     const script =
       'busybox dd if=/dev/zero of=/tmp/large bs=1000 count=3000; exec busybox httpd -f -p 80 -h /tmp';
     const containers = [

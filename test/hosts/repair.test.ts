@@ -1,5 +1,4 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
@@ -9,6 +8,7 @@ import { findApiServers } from '../../src/cluster/api-servers.ts';
 import { networkPolicies, nodes, pods, services } from '../../src/client/resources.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
+import { setUpContainerdNetwork } from './containerd-network.ts';
 import { findTool } from '../tools.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -64,9 +64,7 @@ describe(
       containerd = await Containerd.start(agents[1]);
       await containerd.importShell(image);
       await Promise.all(agents.map((host) => cluster.launchAgent(host, true, flagsOf(host)).ready));
-      const { podCIDR } = (await client.resource(nodes).get(agents[1].name)).spec;
-      const cni = join(containerd.directory, 'cni');
-      await cluster.run(agents[1], 'cni', '--pod-cidr', podCIDR, '--bin-dir', cni, '--conf-dir', cni);
+      await setUpContainerdNetwork({ cluster, client }, agents[1], containerd);
       const script =
         'cd /dev/shm; echo ok >index.html; busybox httpd -p 9090; echo started; exec busybox httpd -f -p 8080';
       for (const [i, { name }] of agents.entries()) {

@@ -28,7 +28,10 @@ import { runRegisteredNode, type NodeLifecycle } from './node-registration.ts';
 import { maintainTunnels } from './tunnels.ts';
 
 /** A container runtime, and the labels and annotations that describe it on the Node. */
-type NodeRuntime = Pick<KubeletOptions, 'runtime' | 'cgroupDriver' | 'labels' | 'annotations'>;
+type NodeRuntime = Pick<
+  KubeletOptions,
+  'runtime' | 'cgroupDriver' | 'checkRuntime' | 'labels' | 'annotations'
+>;
 
 /** One API client for each component that has its own informers. `network` is the DNS, the routes and the policies. */
 type AgentClients = Readonly<Record<'kubelet' | 'registration' | 'kube-proxy' | 'network', ApiClient>>;

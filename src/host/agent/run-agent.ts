@@ -142,7 +142,13 @@ function runtimeAdapters(
       };
       const containerd = await openContainerd(platform, { ...options, runtime }, node);
       if (containerd !== undefined) configureContainerdHosts(platform, directory, options.registries);
-      return containerd && containerdNode(containerd);
+      return (
+        containerd && {
+          ...containerdNode(containerd),
+          // A node with loopback addresses has no pod network to wait for.
+          ...(config.podNetwork === 'cluster' && { checkRuntime: () => containerd.check() }),
+        }
+      );
     },
     openEmbeddedRuntime: (podCidr, network) =>
       openNodeRuntime(platform, {

@@ -8,9 +8,13 @@ import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure, problemOf } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
+import { RuntimeHealth } from './runtime-health.ts';
 import { nodeImages, nodeLabels, nodeStatus, sameEntries, sameNodeStatus } from './status.ts';
 import type { NodeConditionState } from './status.ts';
 import type { Runtime } from '../runtime/runtime.ts';
+
+/** How often the runtime is checked while it keeps the node from being Ready. */
+const notReadyCheckMillis = 1_000;
 
 /**
  * Maintains this node's Node object. It creates the object, sets its labels and pod CIDR, and writes its
@@ -24,6 +28,7 @@ export class NodeRegistrar {
   readonly #informer: Informer<Node>;
   readonly #runtime: Runtime;
   readonly #runtimeVersion: string;
+  readonly #health: RuntimeHealth;
   readonly #wakeup: Wakeup;
   readonly #backoff: Backoff;
   #reportedAtMillis = Number.NEGATIVE_INFINITY;
@@ -44,6 +49,7 @@ export class NodeRegistrar {
     this.#informer = informer;
     this.#runtime = runtime;
     this.#runtimeVersion = runtimeVersion;
+    this.#health = new RuntimeHealth(platform.clock, options);
     this.#wakeup = new Wakeup(platform.clock);
     this.#backoff = new Backoff(platform.random, {
       baseMillis: 200,
@@ -67,11 +73,13 @@ export class NodeRegistrar {
     let node: Node | undefined;
     while (!signal.aborted) {
       try {
+        if (this.#options.checkRuntime !== undefined) await this.#health.check();
         // Until the informer has synced, use the Node returned by the last write.
         const cached = this.#informer.lister.get(this.#options.nodeName);
         node = await this.#reconcile(this.#informer.synced ? cached : node);
         this.#backoff.reset();
-        await this.#wakeup.wait(timing.statusUpdateMillis, signal);
+        const isHealthy = this.#health.condition === undefined;
+        await this.#wakeup.wait(isHealthy ? timing.statusUpdateMillis : notReadyCheckMillis, signal);
       } catch (error) {
         const retryMillis = this.#backoff.nextMillis();
         this.#platform.logger.warn('failed to register node or update its status, retrying', {
@@ -89,7 +97,13 @@ export class NodeRegistrar {
     const images = await this.#imagesOf(node);
     const status = {
       images,
-      ...nodeStatus(this.#options, this.#runtimeVersion, node.status, clock.wallMillis(), this.conditions()),
+      ...nodeStatus(
+        this.#options,
+        this.#runtimeVersion,
+        node.status,
+        clock.wallMillis(),
+        this.#withHealth(this.conditions()),
+      ),
     };
     const sinceReportMillis = clock.monotonicMillis() - this.#reportedAtMillis;
     if (sameNodeStatus(status, node.status) && sinceReportMillis < this.#options.timing.statusReportMillis) {
@@ -107,6 +121,13 @@ export class NodeRegistrar {
     );
     this.#reportedAtMillis = clock.monotonicMillis();
     return written;
+  }
+
+  #withHealth(conditions: readonly NodeConditionState[]): readonly NodeConditionState[] {
+    const { condition } = this.#health;
+    return condition === undefined || conditions.some(({ type }) => type === condition.type)
+      ? conditions
+      : [...conditions, condition];
   }
 
   /**
@@ -136,7 +157,13 @@ export class NodeRegistrar {
           ...(this.#options.annotations !== undefined && { annotations: this.#options.annotations }),
         },
         spec: { podCIDR: podCidr },
-        status: nodeStatus(this.#options, this.#runtimeVersion, undefined, this.#platform.clock.wallMillis()),
+        status: nodeStatus(
+          this.#options,
+          this.#runtimeVersion,
+          undefined,
+          this.#platform.clock.wallMillis(),
+          this.#withHealth([]),
+        ),
       });
       this.#platform.logger.info('node registered', { node: nodeName });
       return created;

@@ -84,7 +84,11 @@ export function sameNodeStatus(own: NodeStatus, stored: NodeStatus | undefined):
   if (stored === undefined) return false;
   const conditions = (own.conditions ?? []).every((condition) => {
     const other = stored.conditions?.find((candidate) => candidate.type === condition.type);
-    return other?.status === condition.status && other.reason === condition.reason;
+    return (
+      other?.status === condition.status &&
+      other.reason === condition.reason &&
+      other.message === condition.message
+    );
   });
   return (
     conditions &&

@@ -107,7 +107,11 @@ export class CriRuntime implements Runtime {
   static async open(platform: Platform, options: CriRuntimeOptions): Promise<CriRuntime> {
     const runtime = new CriRuntime(platform, options);
     try {
-      await runtime.#checkConditions();
+      const { networkProblem: problem } = await runtime.check();
+      if (problem !== undefined)
+        platform.logger.warn('container runtime has no pod network, only hostNetwork pods can run', {
+          problem,
+        });
       runtime.#cgroupDriver = await runtime.#findCgroupDriver();
       const cgroups = await Cgroups.detect(platform);
       runtime.#hasCgroupV2 = cgroups?.isUnified === true && !cgroups.missingControllers.includes('memory');
@@ -509,7 +513,8 @@ export class CriRuntime implements Runtime {
     }
   }
 
-  async #checkConditions(): Promise<void> {
+  /** Returns why the runtime has no pod network. Rejects with 'Unavailable' if the runtime itself is not ready. */
+  async check(): Promise<{ readonly networkProblem: string | undefined }> {
     const { status } = await this.#client.call('Status', {});
     const problem = (type: string): string | undefined => {
       const condition = status?.conditions.find((one) => one.type === type);
@@ -520,12 +525,7 @@ export class CriRuntime implements Runtime {
     const unready = problem('RuntimeReady');
     if (unready !== undefined)
       throw new RuntimeError('Unavailable', `the container runtime is not ready: ${unready}`);
-    const withoutNetwork = problem('NetworkReady');
-    if (withoutNetwork !== undefined) {
-      this.#platform.logger.warn('container runtime has no pod network, only hostNetwork pods can run', {
-        problem: withoutNetwork,
-      });
-    }
+    return { networkProblem: problem('NetworkReady') };
   }
 
   /**
