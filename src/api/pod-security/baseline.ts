@@ -1,5 +1,6 @@
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
+import { hostImage } from '../pods/host-image.ts';
 import type { CheckedPod, SecurityCheck, Violation } from './violations.ts';
 import {
   containersOf,
@@ -168,7 +169,23 @@ export const baselineChecks: readonly SecurityCheck[] = [
       };
     },
   },
+  { since: 0, check: hostImageUsers },
 ];
+
+/** Kubernetes has no such check. The image exposes the node's files, as a hostPath volume does. */
+function hostImageUsers(pod: CheckedPod): Violation | undefined {
+  const containers = containersOf(pod).filter(({ image }) => image === hostImage);
+  const volumes = listOf(pod.spec['volumes'])
+    .map(mapOf)
+    .filter(({ image }) => mapOf(image)['reference'] === hostImage);
+  const subjects = [
+    ...(containers.length > 0 ? [formatNames('container', namesOf(containers))] : []),
+    ...(volumes.length > 0 ? [formatNames('volume', namesOf(volumes))] : []),
+  ];
+  if (subjects.length === 0) return undefined;
+  const detail = `${subjects.join(' and ')} must not use the image "${hostImage}", which exposes the node's files`;
+  return { reason: 'host image', detail };
+}
 
 function appArmorProfile(pod: CheckedPod): Violation | undefined {
   const typeOf = (holder: JsonMap): string | undefined => {

@@ -5,7 +5,7 @@ import type { Container, Pod, PodSpec } from '../../api/types/pod.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import type { Lister } from '../../client/informer.ts';
 import { isEvictable } from '../eviction/eviction.ts';
-import { checkPodFit, checkResourceFit } from './fit.ts';
+import { checkPodFit, checkResourceFit, osMismatch } from './fit.ts';
 import { checkPodNames } from './paths.ts';
 import type { PodFailure } from './status.ts';
 import { checkSysctls } from './sysctls.ts';
@@ -95,10 +95,12 @@ export class PodAdmission {
 }
 
 /**
- * Returns why the pod's names or sysctls are unsafe, or undefined. This check also applies to static and
+ * Returns why the pod's names, sysctls or OS are unsafe, or undefined. This check also applies to static and
  * critical pods.
  */
 export function checkPodSafety(pod: Pod): PodFailure | undefined {
+  // Pod Security exempts Windows pods from its Linux checks, and any pod can name a system priority class.
+  if (pod.spec.os?.name === 'windows') return rejected(osMismatch);
   const failure = checkPodNames(pod) ?? checkSysctls(pod.spec);
   return failure && rejected(failure);
 }

@@ -9,6 +9,11 @@ import type { Node } from '../../api/types/node.ts';
 import type { PodSpec } from '../../api/types/pod.ts';
 import type { PodFailure } from './status.ts';
 
+export const osMismatch: PodFailure = {
+  reason: 'PodOSNotSupported',
+  message: "Failed to admit pod as the OS field doesn't match node OS",
+};
+
 /**
  * Returns why a pod cannot run on `node` alongside `others`, or undefined if it can. The messages are
  * upstream's (lifecycle/predicate.go). The scheduler checks the same, but a pod can set `nodeName` itself,
@@ -16,10 +21,7 @@ import type { PodFailure } from './status.ts';
  */
 export function checkPodFit(spec: PodSpec, node: Node, others: readonly PodSpec[]): PodFailure | undefined {
   const identity = { name: node.metadata.name, labels: node.metadata.labels ?? {} };
-  if (spec.os !== undefined && spec.os.name !== node.status?.nodeInfo?.['operatingSystem']) {
-    const message = "Failed to admit pod as the OS field doesn't match node OS";
-    return { reason: 'PodOSNotSupported', message };
-  }
+  if (spec.os !== undefined && spec.os.name !== node.status?.nodeInfo?.['operatingSystem']) return osMismatch;
   const shortfall = checkResourceFit(spec, node, others);
   if (shortfall !== undefined) return shortfall;
   if (
