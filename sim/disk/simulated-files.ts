@@ -1,4 +1,5 @@
-import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files } from '../../src/platform/files.ts';
+import { DiskError } from '../../src/platform/errors.ts';
+import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, PinnedFile } from '../../src/platform/files.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
@@ -33,6 +34,18 @@ export class SimulatedFiles implements Files {
 
   setAccess(path: string, access: Partial<FileAccess>): Promise<void> {
     return this.#later('access', (fs) => fs.setAccess(path, access));
+  }
+
+  /** The path stands for the file, because simulated containers do not rename files. */
+  async withPinned<T>(path: string, work: (file: PinnedFile) => Promise<T>): Promise<T> {
+    const info = await this.#later('describe', (fs) => {
+      const parent = path.slice(0, path.lastIndexOf('/'));
+      const inode = fs.lookUp(path, 'shown');
+      if (inode === undefined || (parent !== '' && fs.resolve(parent) !== parent))
+        throw new DiskError('ENOENT', path, `no such resolved path: ${path}`);
+      return { type: inode.type, ...inode.access };
+    });
+    return await work({ ...info, path, identity: path, setAccess: (access) => this.setAccess(path, access) });
   }
 
   removeDirectory(path: string): Promise<void> {

@@ -20,6 +20,12 @@ export interface Files {
    * the owner (EACCES).
    */
   setAccess(path: string, access: Partial<FileAccess>): Promise<void>;
+  /**
+   * Calls `work` with the file at `path`, which must be resolved. Fails with ENOENT if a parent is a symbolic
+   * link, and does not follow a final one. Use it in directories that an untrusted process can change: on Linux,
+   * the file stays the same even if its path is replaced.
+   */
+  withPinned<T>(path: string, work: (file: PinnedFile) => Promise<T>): Promise<T>;
   /** Removes an empty directory. */
   removeDirectory(path: string): Promise<void>;
   /**
@@ -40,6 +46,15 @@ export interface FileAccess {
 
 export interface FileInfo extends FileAccess {
   readonly type: FileType;
+}
+
+export interface PinnedFile extends FileInfo {
+  /** A path to this file for this process and its children, valid while the file is pinned. */
+  readonly path: string;
+  /** `DEVICE:INODE` on a real host. */
+  readonly identity: string;
+  /** Like `Files.setAccess`. */
+  setAccess(access: Partial<FileAccess>): Promise<void>;
 }
 
 export type FileType =

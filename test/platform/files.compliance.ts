@@ -37,6 +37,19 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         expect(await files.describe(`${directory}/none`)).toBeUndefined();
       }));
 
+    it('pins a file, but never through a symbolic link', () =>
+      inWorld(async ({ disk, files, directory }) => {
+        const root = await files.resolve(directory);
+        await disk.makeDirectory(`${root}/a/b`);
+        await files.makeLink(`${root}/link`, 'a');
+        const open = (path: string) => files.withPinned(`${root}/${path}`, (file) => file.setAccess({ mode: 0o777 }));
+        await expect(open('link/b')).rejects.toMatchObject({ code: 'ENOENT' });
+        await open('link');
+        await open('a/b');
+        expect(await files.describe(`${root}/a`)).toMatchObject({ mode: 0o700 });
+        expect(await files.describe(`${root}/a/b`)).toMatchObject({ mode: 0o777 });
+      }));
+
     it('atomically replaces a link to a directory', () =>
       inWorld(async ({ disk, files, directory }) => {
         for (const each of ['one', 'two']) {

@@ -203,7 +203,7 @@ export class ContainerStarter {
     let mounts: ContainerConfig['mounts'];
     try {
       const own = await volumes.mountsOf(container, environment.value, imageRefs);
-      mounts = [...own, ...(await files.mountsFor(pod, container, attempt, podIPs))];
+      mounts = [...(await volumes.pin(own)), ...(await files.mountsFor(pod, container, attempt, podIPs))];
     } catch (error) {
       return `failed to prepare mounts for container "${container.name}": ${problemOf(error)}`;
     }

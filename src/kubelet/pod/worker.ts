@@ -418,7 +418,11 @@ export class PodWorker {
           podLevel === undefined
             ? this.#pod
             : { ...this.#pod, spec: { ...this.#pod.spec, resources: podLevel } };
-        await this.#starter.start(pod, container, attempt, placement, containers);
+        try {
+          await this.#starter.start(pod, container, attempt, placement, containers);
+        } finally {
+          await this.#volumes.unpin();
+        }
         return await this.#removeOldAttempts(
           containers.filter(({ name, attempt: old }) => name === container.name && old < attempt - 1),
         );

@@ -1,3 +1,4 @@
+import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 const readMode = 0o440;
@@ -16,16 +17,23 @@ export async function applyFsGroup(
   options: { readonly readOnly: boolean; readonly policy?: string | undefined },
 ): Promise<void> {
   const bits = options.readOnly ? readMode : writeMode;
-  const root = await files.describe(path, 'shown');
+  const resolved = await files.resolve(path);
+  const root = await files.describe(resolved);
   const rootMatches =
     root?.group === group && (root.mode & (bits | directoryMode)) === (bits | directoryMode);
   if (rootMatches && options.policy === 'OnRootMismatch') return;
-  const pending = [path];
-  for (let at = pending.pop(); at !== undefined; at = pending.pop()) {
-    const found = await files.describe(at, 'shown');
-    if (found === undefined || found.type === 'link') continue;
-    const isDirectory = found.type === 'directory';
-    if (isDirectory) for (const name of await disk.list(at)) pending.push(`${at}/${name}`);
-    await files.setAccess(at, { group, mode: found.mode | bits | (isDirectory ? directoryMode : 0) });
+  const pending = [resolved];
+  while (pending.length > 0) {
+    const at = pending.pop()!;
+    try {
+      // A running container can replace any directory with a link to the node's files (V4 in volume.ts).
+      await files.withPinned(at, async (file) => {
+        const isDirectory = file.type === 'directory';
+        if (isDirectory) for (const name of await disk.list(file.path)) pending.push(`${at}/${name}`);
+        await file.setAccess({ group, mode: file.mode | bits | (isDirectory ? directoryMode : 0) });
+      });
+    } catch (error) {
+      if (!(error instanceof DiskError) || error.code !== 'ENOENT') throw error;
+    }
   }
 }

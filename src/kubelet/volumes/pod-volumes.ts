@@ -14,6 +14,7 @@ import { isSamePayload, writePayload } from './payload-writer.ts';
 import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
 import { expandSubPath, resolveSubPath } from './sub-path.ts';
+import { SubPathPins } from './sub-path-pins.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeState, ImageSource, Payload, VolumeObjects } from './volume.ts';
 
@@ -58,10 +59,14 @@ export class PodVolumes {
   readonly #platform: Platform;
   readonly #options: PodVolumesOptions;
   readonly #ready = new Map<string, ReadyVolume>();
+  /** The results of `mountsOf` whose source a container could replace. */
+  readonly #replaceable = new WeakSet<Mount>();
+  readonly #pins: SubPathPins;
 
   constructor(platform: Platform, options: PodVolumesOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#pins = new SubPathPins(platform, options.directory);
   }
 
   /**
@@ -136,8 +141,20 @@ export class PodVolumes {
         ...((propagation === 'HostToContainer' || propagation === 'Bidirectional') && { propagation }),
         ...(isToken && { fallbackVariable: tokenVariable }),
       });
+      if (subPath !== '' && volume.payload === undefined) this.#replaceable.add(mounts.at(-1)!);
     }
     return mounts;
+  }
+
+  /** Protects the subPaths among the results of `mountsOf` against replacement, until `unpin` is called. */
+  async pin(mounts: readonly Mount[]): Promise<readonly Mount[]> {
+    const pinned: Mount[] = [];
+    for (const mount of mounts) pinned.push(this.#replaceable.has(mount) ? await this.#pins.pin(mount) : mount);
+    return pinned;
+  }
+
+  unpin(): Promise<void> {
+    return this.#pins.release();
   }
 
   /** Returns the pod's emptyDir volumes that have been set up. */

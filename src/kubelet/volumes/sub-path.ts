@@ -38,15 +38,23 @@ export async function resolveSubPath(
   let at = root;
   for (const name of subPath.split('/')) {
     if (name === '' || name === '.') continue;
-    const next = `${at}/${name}`;
+    const next = `${asPrefix(at)}${name}`;
     if ((await files.describe(next, 'shown')) === undefined) {
-      await disk.makeDirectory(next);
+      await files.withPinned(at, async (parent) => {
+        if (parent.type !== 'directory')
+          throw new VolumeError(`subPath ${JSON.stringify(subPath)} has a parent that is not a directory`);
+        await disk.makeDirectory(`${parent.path}/${name}`);
+      });
       // Give the new directory the same permissions as the volume.
-      if (volume !== undefined) await files.setAccess(next, { mode: volume.mode });
+      if (volume !== undefined) await files.withPinned(next, (created) => created.setAccess({ mode: volume.mode }));
     }
     at = await files.resolve(next);
-    if (at !== root && !at.startsWith(`${root}/`))
+    if (at !== root && !at.startsWith(asPrefix(root)))
       throw new VolumeError(`subPath ${JSON.stringify(subPath)} leads outside its volume`);
   }
   return at;
+}
+
+function asPrefix(directory: string): string {
+  return directory === '/' ? directory : `${directory}/`;
 }

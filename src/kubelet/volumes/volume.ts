@@ -16,7 +16,7 @@ import type { Platform } from '../../platform/platform.ts';
  * - V2: The files of a ConfigMap, Secret or downward API volume change atomically: a reader sees either all
  *   old or all new files.
  * - V3: Data that the pod does not own (hostPath and persistent volumes) is never removed.
- * - V4: A subPath never resolves outside its volume.
+ * - V4: Neither a subPath nor fsGroup reaches outside its volume, even while a container changes the volume.
  * - V5: A type that is not in the registry is rejected by name.
  */
 export interface VolumeKind {

@@ -6,6 +6,7 @@ import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/t
 import type { Volume, VolumeMount } from '../../../src/api/types/volumes.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { readFileIfExists } from '../../../src/kubelet/runtime/files.ts';
+import { applyFsGroup } from '../../../src/kubelet/volumes/ownership.ts';
 import { PodVolumes } from '../../../src/kubelet/volumes/pod-volumes.ts';
 import type { VolumeObjects } from '../../../src/kubelet/volumes/volume.ts';
 import { podOf } from '../objects.ts';
@@ -255,6 +256,37 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
           const { containers } = pod({ emptyDir: {} }, { mount: { subPath } }).spec;
           await expect(volumes.mountsOf(containers[0]!, {})).rejects.toThrow('leads outside its volume');
         }
+      }));
+
+    it('rejects a subPath that became a link after it was resolved', () =>
+      inWorld(async ({ world, volumes, pod, hostPathOf }) => {
+        const { disk, files } = world.platform;
+        const root = await hostPathOf(pod({ emptyDir: {} }));
+        await disk.makeDirectory(`${world.directory}/outside/c`);
+        for (const subPath of ['a', 'b/c']) {
+          const { containers } = pod({ emptyDir: {} }, { mount: { subPath } }).spec;
+          const mounts = await volumes.mountsOf(containers[0]!, {});
+          await disk.removeTree(`${root}/${subPath[0]}`);
+          await files.makeLink(`${root}/${subPath[0]}`, `${world.directory}/outside`);
+          await expect(volumes.pin(mounts)).rejects.toThrow(/symbolic link|no such resolved path/);
+        }
+      }));
+
+    it('does not apply fsGroup through a directory that becomes a link meanwhile', () =>
+      inWorld(async ({ world: { platform, directory } }) => {
+        const { disk, files } = platform;
+        for (const path of ['volume/a/key', 'outside/key']) await disk.makeDirectory(`${directory}/${path}`);
+        const list = async (path: string) => {
+          const names = await disk.list(path);
+          if (!names.includes('key')) return names;
+          await disk.removeTree(`${directory}/volume/a`);
+          await files.makeLink(`${directory}/volume/a`, `${directory}/outside`);
+          return names;
+        };
+        const { group } = (await files.describe(directory))!;
+        await applyFsGroup({ files, disk: { list } }, `${directory}/volume`, group, { readOnly: false });
+        for (const path of ['outside', 'outside/key'])
+          expect(await files.describe(`${directory}/${path}`)).toMatchObject({ mode: 0o700 });
       }));
 
     it('passes on mount propagation, and keeps the mount path below the root', () =>

@@ -1,19 +1,24 @@
-import { chmod, lchown, lstat, readdir, realpath, rmdir, stat, statfs, symlink } from 'node:fs/promises';
-import type { Stats } from 'node:fs';
+import { chmod, chown, lchown, lstat, open, readdir, readlink, realpath, rmdir, stat, statfs, symlink } from 'node:fs/promises';
+import { constants } from 'node:fs';
+import type { BigIntStats, Stats } from 'node:fs';
+import { dirname } from 'node:path';
 
-import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, FileType } from '../../files.ts';
+import { DiskError } from '../../errors.ts';
+import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, FileType, PinnedFile } from '../../files.ts';
 import { diskError, systemCode } from '../system-errors.ts';
 
 /** The unit of `st_blocks`, regardless of the file system's block size. */
 const blockBytes = 512;
 const modeBits = 0o7777;
+/** Linux's O_PATH, which refers to a file of any type without opening it. */
+const pathOnly = 0o10000000;
 
 /** File metadata, links and disk space on this host. */
 export class OsFiles implements Files {
   async describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileInfo | undefined> {
     try {
       const found = await (links === 'shown' ? lstat(path) : stat(path));
-      return { type: typeOf(found), mode: found.mode & modeBits, user: found.uid, group: found.gid };
+      return infoOf(found);
     } catch (error) {
       if (systemCode(error) === 'ENOENT') return undefined;
       throw diskError(error, 'stat', path);
@@ -35,6 +40,26 @@ export class OsFiles implements Files {
       if (user !== undefined || group !== undefined) await lchown(path, user ?? -1, group ?? -1);
       if (mode !== undefined) await chmod(path, mode);
     });
+  }
+
+  async withPinned<T>(path: string, work: (file: PinnedFile) => Promise<T>): Promise<T> {
+    const moved = (): DiskError =>
+      new DiskError('ENOENT', path, `cannot open ${path}: it was moved, or a parent is a symbolic link`);
+    if (process.platform !== 'linux') {
+      if ((await this.resolve(dirname(path))) !== dirname(path)) throw moved();
+      return await work(pinnedFile(path, await attempt('stat', path, () => lstat(path, { bigint: true }))));
+    }
+    const handle = await attempt('open', path, () => open(path, pathOnly | constants.O_NOFOLLOW));
+    try {
+      const link = `/proc/${process.pid}/fd/${handle.fd}`;
+      const [actual, found] = await attempt('stat', path, () =>
+        Promise.all([readlink(link), handle.stat({ bigint: true })]),
+      );
+      if (actual !== path) throw moved();
+      return await work(pinnedFile(path, found, link));
+    } finally {
+      await handle.close();
+    }
   }
 
   removeDirectory(path: string): Promise<void> {
@@ -81,7 +106,26 @@ async function attempt<T>(action: string, path: string, work: () => Promise<T>):
   }
 }
 
-function typeOf(found: Stats): FileType {
+function pinnedFile(name: string, found: BigIntStats, path = name): PinnedFile {
+  return {
+    ...infoOf(found),
+    path,
+    identity: `${found.dev}:${found.ino}`,
+    setAccess: ({ mode, user, group }) =>
+      attempt('change permissions of', name, async () => {
+        if (found.isSymbolicLink()) return;
+        if (user !== undefined || group !== undefined) await chown(path, user ?? -1, group ?? -1);
+        if (mode !== undefined) await chmod(path, mode);
+      }),
+  };
+}
+
+function infoOf(found: Stats | BigIntStats): FileInfo {
+  const { mode, uid, gid } = found;
+  return { type: typeOf(found), mode: Number(mode) & modeBits, user: Number(uid), group: Number(gid) };
+}
+
+function typeOf(found: Stats | BigIntStats): FileType {
   if (found.isDirectory()) return 'directory';
   if (found.isSymbolicLink()) return 'link';
   if (found.isSocket()) return 'socket';
