@@ -1,5 +1,12 @@
 import { DiskError } from '../../src/platform/errors.ts';
-import type { DiskSpace, DiskUsage, FileAccess, FileInfo, Files, PinnedFile } from '../../src/platform/files.ts';
+import type {
+  DiskSpace,
+  DiskUsage,
+  FileAccess,
+  FileInfo,
+  Files,
+  PinnedFile,
+} from '../../src/platform/files.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { FileSystem } from './file-system.ts';
 import type { HostDisk } from './host-disk.ts';
@@ -38,7 +45,7 @@ export class SimulatedFiles implements Files {
 
   /** The path stands for the file, because simulated containers do not rename files. */
   async withPinned<T>(path: string, work: (file: PinnedFile) => Promise<T>): Promise<T> {
-    const info = await this.#later('describe', (fs) => {
+    const info = await this.#later<FileInfo>('describe', (fs) => {
       const parent = path.slice(0, path.lastIndexOf('/'));
       const inode = fs.lookUp(path, 'shown');
       if (inode === undefined || (parent !== '' && fs.resolve(parent) !== parent))

@@ -67,6 +67,17 @@ export function adapt({ object, resource }: Manifest, siblings: readonly NewObje
         `provisions volumes that are local to one node, because no container runs the code of ${provisioner}`,
       );
     }
+    case 'PersistentVolumeClaim':
+      if (!needsDriver(fields)) break;
+      return changed(withoutDriverFields(fields), driverNotice);
+    case 'StatefulSet': {
+      const claims = listOf(spec['volumeClaimTemplates']).map(mapOf);
+      if (!claims.some(needsDriver)) break;
+      return changed(
+        { spec: { ...spec, volumeClaimTemplates: claims.map(withoutDriverFields) } },
+        driverNotice,
+      );
+    }
     case 'NetworkPolicy':
       return { object, notice: 'is stored, but not enforced in simulation' };
     case 'Ingress':
@@ -77,12 +88,25 @@ export function adapt({ object, resource }: Manifest, siblings: readonly NewObje
         : { object };
     case 'Node':
       return { object };
-    default:
-      // Generators write a status of zeros, which loses nothing.
-      return hasContent(fields['status'])
-        ? { object, notice: 'has a status, which the API server ignores' }
-        : { object };
   }
+  // Generators write a status of zeros, which loses nothing.
+  return hasContent(fields['status'])
+    ? { object, notice: 'has a status, which the API server ignores' }
+    : { object };
+}
+
+/** The fields of a claim's spec with which the local-path provisioner would leave it Pending. */
+const driverFields = ['dataSource', 'dataSourceRef', 'volumeAttributesClassName'];
+const driverNotice =
+  'gets empty volumes without attributes, because no container runs the code of a storage driver';
+
+function needsDriver(claim: JsonMap): boolean {
+  return driverFields.some((field) => hasContent(mapOf(claim['spec'])[field]));
+}
+
+function withoutDriverFields(claim: JsonMap): JsonMap {
+  const kept = Object.entries(mapOf(claim['spec'])).filter(([field]) => !driverFields.includes(field));
+  return { ...claim, spec: Object.fromEntries(kept) };
 }
 
 function hasContent(value: unknown): boolean {

@@ -42,7 +42,8 @@ export function filesCompliance(name: string, make: () => Promise<DiskWorld>): v
         const root = await files.resolve(directory);
         await disk.makeDirectory(`${root}/a/b`);
         await files.makeLink(`${root}/link`, 'a');
-        const open = (path: string) => files.withPinned(`${root}/${path}`, (file) => file.setAccess({ mode: 0o777 }));
+        const open = (path: string) =>
+          files.withPinned(`${root}/${path}`, (file) => file.setAccess({ mode: 0o777 }));
         await expect(open('link/b')).rejects.toMatchObject({ code: 'ENOENT' });
         await open('link');
         await open('a/b');

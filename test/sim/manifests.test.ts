@@ -63,6 +63,18 @@ describe('manifests', () => {
     ]);
   });
 
+  it('lose the data sources of their claims, with a notice', () => {
+    const loaded = load(`apiVersion: v1
+kind: PersistentVolumeClaim
+metadata: {name: copy}
+spec:
+  accessModes: [ReadWriteOnce]
+  resources: {requests: {storage: 1Gi}}
+  dataSource: {kind: PersistentVolumeClaim, name: original}`);
+    expect(loaded.notices).toEqual([expect.stringContaining('copy gets empty volumes')]);
+    expect(loaded.manifests[0].object.spec).not.toHaveProperty('dataSource');
+  });
+
   it('put an owner before its dependent', () => {
     const owned = configMap('name: c, ownerReferences: [{apiVersion: v1, kind: Pod, name: p}]');
     expect(titles(owned, pod('name: p'))).toEqual(['Pod p', 'ConfigMap c']);

@@ -102,11 +102,19 @@ export function bestVolume(
   for (const volume of volumes) {
     if (!satisfiesClaim(volume, claim)) continue;
     if (isVolumeBoundToClaim(volume, claim)) return volume;
+    // An arbitrary volume has neither the data nor the attributes that the claim requests.
+    const { dataSource, dataSourceRef, volumeAttributesClassName = '' } = claim.spec;
+    if ((dataSourceRef ?? dataSource) !== undefined) continue;
+    if ((volume.spec.volumeAttributesClassName ?? '') !== volumeAttributesClassName) continue;
     if (volume.spec.claimRef !== undefined || volume.status?.phase !== 'Available' || !isFree(volume))
       continue;
     if (best === undefined || isSmaller(volume, best)) best = volume;
   }
   return best;
+}
+
+export function exceedsCapacity({ spec }: PersistentVolumeClaim, volume: PersistentVolume): boolean {
+  return compareQuantities(storageOf(spec.resources?.requests), storageOf(volume.spec.capacity)) > 0;
 }
 
 /** Breaks ties by name, so that every caller selects the same volume. */

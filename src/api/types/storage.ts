@@ -14,6 +14,8 @@ export interface PersistentVolumeClaim extends ApiObject {
     readonly storageClassName?: string;
     readonly volumeAttributesClassName?: string;
     readonly volumeMode?: 'Filesystem' | 'Block';
+    readonly dataSource?: DataSource;
+    readonly dataSourceRef?: DataSource;
   };
   readonly status?: {
     readonly phase?: 'Pending' | 'Bound' | 'Lost';
@@ -22,6 +24,12 @@ export interface PersistentVolumeClaim extends ApiObject {
     readonly currentVolumeAttributesClassName?: string;
     readonly modifyVolumeStatus?: { readonly targetVolumeAttributesClassName?: string };
   };
+}
+
+/** The object whose data a new volume starts with. */
+interface DataSource {
+  readonly kind: string;
+  readonly name: string;
 }
 
 export interface PersistentVolume extends ApiObject {

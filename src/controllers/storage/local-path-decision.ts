@@ -3,6 +3,8 @@ import {
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
+import { hostImage } from '../../api/pods/host-image.ts';
+import { cleanerCommand, cleanerNamespace } from '../../api/storage/cleaner-pod.ts';
 import type { NewObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -10,13 +12,7 @@ import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../.
 import { controllerReference } from '../ownership.ts';
 
 const hostnameLabel = 'kubernetes.io/hostname';
-export const cleanerNamespace = 'kube-system';
 const directoryDefault = '/var/lib/drydock/volumes';
-/**
- * The `host` image uses the node's own programs. For runtimes without it, set the class parameter
- * `cleanerImage`.
- */
-const cleanerImageDefault = 'host';
 const cleanerImageAnnotation = 'drydock.dev/cleaner-image';
 /**
  * Node label. With the value `process`, the node's containers see the host's files and cannot have mounts.
@@ -35,6 +31,11 @@ export function validateLocalClaim(
   if (shared !== undefined)
     return `local volumes exist on one node: ${shared} is not supported, use ReadWriteOnce`;
   if (spec.selector !== undefined) return 'a claim with a selector can only bind to an existing volume';
+  const source = spec.dataSourceRef ?? spec.dataSource;
+  if (source !== undefined)
+    return `local volumes start empty: the data source ${source.kind} "${source.name}" is not supported, copy the data with a pod`;
+  if ((spec.volumeAttributesClassName ?? '') !== '')
+    return 'local volumes have no attributes: remove volumeAttributesClassName';
   return undefined;
 }
 
@@ -85,7 +86,7 @@ export function cleanerFor(volume: PersistentVolume, name: string, node: Node): 
   const path = volume.spec.hostPath?.path ?? '';
   const directory = path.slice(0, path.lastIndexOf('/'));
   const mounts = node.metadata.labels?.[isolationLabel] !== 'process';
-  const image = volume.metadata.annotations?.[cleanerImageAnnotation] ?? cleanerImageDefault;
+  const image = volume.metadata.annotations?.[cleanerImageAnnotation] ?? hostImage;
   return {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -93,13 +94,15 @@ export function cleanerFor(volume: PersistentVolume, name: string, node: Node): 
     spec: {
       nodeName: node.metadata.name,
       restartPolicy: 'OnFailure',
+      // A node that is full or short of disk space admits only critical pods.
+      priorityClassName: 'system-node-critical',
       automountServiceAccountToken: false,
       tolerations: [{ operator: 'Exists' }],
       containers: [
         {
           name: 'remove',
           image,
-          command: ['rm', '-rf', '--', path],
+          command: cleanerCommand(path),
           ...(mounts && { volumeMounts: [{ name: 'volumes', mountPath: directory }] }),
         },
       ],

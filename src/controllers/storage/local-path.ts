@@ -5,6 +5,8 @@ import {
   provisionedByAnnotation,
   selectedNodeAnnotation,
 } from '../../api/storage/binding.ts';
+import { cleanerNamespace } from '../../api/storage/cleaner-pod.ts';
+import { parseTime } from '../../api/formats/time.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { isPodActive } from '../../api/pods/state.ts';
 import type { Node } from '../../api/types/node.ts';
@@ -23,7 +25,7 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom, recheckCreation } from '../triggers.ts';
-import { cleanerFor, cleanerNamespace, validateLocalClaim, volumeFor } from './local-path-decision.ts';
+import { cleanerFor, validateLocalClaim, volumeFor } from './local-path-decision.ts';
 
 const workers = 5;
 /** Retry delay after a cleaner pod fails, which may need an operator's attention. */
@@ -140,11 +142,11 @@ class LocalPathProvisioner {
       }
       return;
     }
-    if (phase === 'Failed') {
-      const message = `pod ${podName} in ${cleanerNamespace} failed to remove ${volume.spec.hostPath?.path ?? ''}: see its log`;
+    if (cleaner !== undefined && phase === 'Failed') {
+      const message = `pod ${podName} in ${cleanerNamespace} failed to remove ${volume.spec.hostPath?.path ?? ''}: ${cleaner.status?.message ?? 'see its log'}`;
       recorder.record(volume, 'Warning', 'VolumeFailedDelete', message);
       this.#queue.addAfter(name, retryMillis);
-      return;
+      return this.#deleteFailedCleaner(cleaner);
     }
     if (cleaner !== undefined) return;
     recheckCreation(this.#queue, name);
@@ -152,6 +154,19 @@ class LocalPathProvisioner {
       await client.resource(podResource).create(cleanerFor(volume, podName, node));
     } catch (error) {
       if (!isApiError(error, 'AlreadyExists')) throw error;
+    }
+  }
+
+  /** Deletes a failed cleaner once it is `retryMillis` old, so that a new one is created. */
+  async #deleteFailedCleaner({ metadata: { name, uid, creationTimestamp } }: Pod): Promise<void> {
+    const { client, platform } = this.#context;
+    if (platform.clock.wallMillis() - (parseTime(creationTimestamp ?? '') ?? 0) < retryMillis) return;
+    try {
+      await client
+        .resource(podResource)
+        .delete(name, { namespace: cleanerNamespace, uid, gracePeriodSeconds: 0 });
+    } catch (error) {
+      if (!isApiError(error, 'NotFound')) throw error;
     }
   }
 

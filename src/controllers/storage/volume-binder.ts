@@ -3,6 +3,7 @@ import {
   bindCompletedAnnotation,
   boundByControllerAnnotation,
   bindVolumeToClaim,
+  exceedsCapacity,
   isBound,
   isVolumeBoundToClaim,
   noProvisioner,
@@ -22,7 +23,7 @@ import { persistentVolumeClaims, persistentVolumes, storageClasses } from '../..
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { writeStatus } from '../status.ts';
 
 /** One worker, so that two claims cannot be bound to the same volume. */
@@ -109,6 +110,10 @@ class VolumeBinder {
       if (volume.spec.claimRef !== undefined && !isVolumeBoundToClaim(volume, claim)) {
         const message = 'Two claims are bound to the same volume, this one is bound incorrectly';
         return this.#markLost(claim, 'ClaimMisbound', message);
+      }
+      if (volume.spec.csi === undefined && exceedsCapacity(claim, volume)) {
+        const message = `cannot expand volume "${volumeName}": it has no driver that supports resizing`;
+        this.#recordEvent(claim, 'Warning', 'VolumeResizeFailed', message);
       }
       return this.#bind(volume, claim);
     }
@@ -223,7 +228,10 @@ class VolumeBinder {
     if (current !== undefined && isVolumeBoundToClaim(volume, current)) return current;
     try {
       const claim = await this.#claimClient.get(name, namespace);
-      return isVolumeBoundToClaim(volume, claim) ? claim : undefined;
+      if (!isVolumeBoundToClaim(volume, claim)) return undefined;
+      // The informer reports no deletion of a claim that it never saw.
+      recheckCreation(this.#queue, volume.metadata.name);
+      return claim;
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
       return undefined;

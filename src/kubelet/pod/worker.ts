@@ -1,5 +1,6 @@
 import { parseTime } from '../../api/formats/time.ts';
 import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
+import { directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
 import { must } from '../../base/assert.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
@@ -28,6 +29,7 @@ import type { PodFailure } from './status.ts';
 import { PodStatusWriter } from './status-writer.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 import { messagesDirectoryOf, TerminationMessages } from '../container/termination-messages.ts';
+import { removeLocalPath } from '../volumes/local-path.ts';
 import { PodVolumes } from '../volumes/pod-volumes.ts';
 import { VolumeImages } from '../volumes/volume-images.ts';
 import type { PodWorkerContext } from './worker-context.ts';
@@ -191,6 +193,10 @@ export class PodWorker {
     return this.#context.admission.allocationOf(this) ?? this.#pod.spec;
   }
 
+  get #isEmbedded(): boolean {
+    return this.#context.runtimeName === 'drydock';
+  }
+
   get #isDeleted(): boolean {
     return this.#pod.metadata.deletionTimestamp !== undefined;
   }
@@ -332,9 +338,18 @@ export class PodWorker {
     const { admission } = this.#context;
     const unsafe = checkPodSafety(this.#pod);
     if (unsafe !== undefined) return this.fail(unsafe, 0);
+    const released = this.#isEmbedded ? undefined : directoryCleanedBy(this.#pod);
+    if (released !== undefined) return await this.#runCleaner(released);
     if (sandbox !== undefined) return admission.readmit(this);
     const rejection = await admission.admit(this);
     if (rejection !== undefined) this.fail(rejection, 0);
+  }
+
+  /** Does the work of a volume's cleaner pod, because only the embedded runtime has the image `host`. */
+  async #runCleaner(directory: string): Promise<void> {
+    const message = await removeLocalPath(this.#context.platform, directory);
+    if (message !== undefined) return this.fail({ reason: 'VolumeFailedDelete', message }, 0);
+    if (!this.isTerminating) this.#status = { ...this.#status, phase: 'Succeeded' };
   }
 
   /** Returns the time left until `activeDeadlineSeconds`, or Infinity if the pod has no deadline. */

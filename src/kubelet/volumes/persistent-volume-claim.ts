@@ -1,4 +1,6 @@
+import { localPathProvisioner, provisionedByAnnotation } from '../../api/storage/binding.ts';
 import { prepareHostPath } from './host-path.ts';
+import { createLocalPath } from './local-path.ts';
 import { VolumeError } from './volume.ts';
 import type { VolumeContent, VolumeKind, VolumeContext } from './volume.ts';
 
@@ -36,7 +38,11 @@ export async function resolveClaim(
   const source = local === undefined ? hostPath : { path: local.path, type: 'Directory' };
   if (source === undefined)
     throw new VolumeError(
-      `persistentvolume "${volumeName}" is neither local nor hostPath: this kubelet cannot mount it`,
+      `persistentvolume "${volumeName}" is neither local nor hostPath: this kubelet does not support CSI, NFS or other network volumes`,
     );
-  return { path: await prepareHostPath(platform, source), readOnly, appliesFsGroup: true };
+  const isProvisioned = volume.metadata.annotations?.[provisionedByAnnotation] === localPathProvisioner;
+  if (isProvisioned && source.type === 'DirectoryOrCreate') await createLocalPath(platform, source.path);
+  // Any other hostPath volume holds the node's own files, whose owners a pod must not change.
+  const appliesFsGroup = isProvisioned || local !== undefined;
+  return { path: await prepareHostPath(platform, source), readOnly, appliesFsGroup };
 }

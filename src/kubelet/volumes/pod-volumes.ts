@@ -149,7 +149,8 @@ export class PodVolumes {
   /** Protects the subPaths among the results of `mountsOf` against replacement, until `unpin` is called. */
   async pin(mounts: readonly Mount[]): Promise<readonly Mount[]> {
     const pinned: Mount[] = [];
-    for (const mount of mounts) pinned.push(this.#replaceable.has(mount) ? await this.#pins.pin(mount) : mount);
+    for (const mount of mounts)
+      pinned.push(this.#replaceable.has(mount) ? await this.#pins.pin(mount) : mount);
     return pinned;
   }
 

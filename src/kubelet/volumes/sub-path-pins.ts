@@ -42,7 +42,14 @@ export class SubPathPins {
       if (mountPoint.isDirectory) await disk.makeDirectory(path);
       else await (await disk.open(path, 'create')).close();
       this.#mountPoints.push(mountPoint);
-      const problem = await runTool(this.#platform, ['mount', '-n', '--no-canonicalize', '--bind', file.path, path]);
+      const problem = await runTool(this.#platform, [
+        'mount',
+        '-n',
+        '--no-canonicalize',
+        '--bind',
+        file.path,
+        path,
+      ]);
       if (problem !== undefined) throw new VolumeError(`cannot mount ${subject}: ${problem}`);
       return { ...mount, hostPath: path };
     });
@@ -57,7 +64,9 @@ export class SubPathPins {
       try {
         await (isDirectory ? files.removeDirectory(path) : disk.remove(path));
       } catch (error) {
-        logger.warn('failed to unmount subPath, leaving it until the pod ends', { problem: problemOf(error) });
+        logger.warn('failed to unmount subPath, leaving it until the pod ends', {
+          problem: problemOf(error),
+        });
       }
     }
   }

@@ -46,7 +46,8 @@ export async function resolveSubPath(
         await disk.makeDirectory(`${parent.path}/${name}`);
       });
       // Give the new directory the same permissions as the volume.
-      if (volume !== undefined) await files.withPinned(next, (created) => created.setAccess({ mode: volume.mode }));
+      if (volume !== undefined)
+        await files.withPinned(next, (created) => created.setAccess({ mode: volume.mode }));
     }
     at = await files.resolve(next);
     if (at !== root && !at.startsWith(asPrefix(root)))

@@ -12,7 +12,12 @@ const securityContext = {
   runAsNonRoot: true,
   seccompProfile: { type: 'RuntimeDefault' },
 };
-const container = (name: string, image: string) => ({ name, image, securityContext });
+const container = (name: string, image: string) => ({
+  name,
+  image,
+  imagePullPolicy: 'Never',
+  securityContext,
+});
 const ordinary = { containers: [container('c', 'box:1')] };
 const onHost = { containers: [container('c', 'host')] };
 
@@ -45,7 +50,11 @@ describe.each([
 
   it('cannot be added to an admitted pod', async () => {
     const h = await start(labels);
-    await h.must('POST', pods, pod('p', { spec: { ...ordinary, initContainers: [container('i', 'box:1')] } }));
+    await h.must(
+      'POST',
+      pods,
+      pod('p', { spec: { ...ordinary, initContainers: [container('i', 'box:1')] } }),
+    );
     for (const [path, list, name] of [
       ['p', 'containers', 'c'],
       ['p', 'initContainers', 'i'],
@@ -61,7 +70,10 @@ describe.each([
 
   it('causes a warning in a template', async () => {
     const h = await start(labels);
-    const job = { metadata: { name: 'j' }, spec: { template: { spec: { ...onHost, restartPolicy: 'Never' } } } };
+    const job = {
+      metadata: { name: 'j' },
+      spec: { template: { spec: { ...onHost, restartPolicy: 'Never' } } },
+    };
     const { status, headers } = await h.call('POST', '/apis/batch/v1/namespaces/n/jobs', job);
     expect(status).toBe(201);
     expect(JSON.parse(headers['warning']!.slice('299 - '.length))).toContain(violation('container "c"'));
@@ -80,7 +92,15 @@ it('runs no other spelling of the image on a node that cannot confine containers
   await world.run(async () => {
     const runtime = await openEmbedded(world);
     const sandbox = await runtime.runPodSandbox({ namespace: 'n', name: 'p', uid: 'u' });
-    for (const image of ['host:latest', 'library/host', 'docker.io/library/host', 'HOST', ' host', '', 'box:1']) {
+    for (const image of [
+      'host:latest',
+      'library/host',
+      'docker.io/library/host',
+      'HOST',
+      ' host',
+      '',
+      'box:1',
+    ]) {
       const config = { name: 'c', attempt: 0, image, command: ['run'], environment: {} };
       await expect(runtime.createContainer(sandbox, config)).rejects.toMatchObject({ code: 'ImagePull' });
     }

@@ -1,8 +1,11 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
+import { formatTime } from '../../../src/api/formats/time.ts';
+import { directoryCleanedBy } from '../../../src/api/storage/cleaner-pod.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { localPath } from '../../../src/controllers/storage/local-path.ts';
+import { cleanerFor } from '../../../src/controllers/storage/local-path-decision.ts';
 import { volumeBinder } from '../../../src/controllers/storage/volume-binder.ts';
 import { meta, node } from '../builders.ts';
 import { ControllerHarness } from '../controller-harness.ts';
@@ -14,17 +17,20 @@ const selected = 'volume.kubernetes.io/selected-node';
 const claimPath = '/api/v1/namespaces/default/persistentvolumeclaims/data';
 const claim = () => lab.server.get<PersistentVolumeClaim>(claimPath);
 const volumes = () => lab.server.objects<PersistentVolume>('/api/v1/persistentvolumes');
+const eventOf = (wanted: string) =>
+  lab.server.objects('/api/v1/events').find(({ reason }) => reason === wanted)?.message;
 const cleaners = () => lab.pods().filter(({ metadata }) => metadata.namespace === 'kube-system');
 
-function createClaim(nodeName: string | undefined, accessMode = 'ReadWriteOnce'): void {
+function createClaim(nodeName: string | undefined, spec = {}): void {
   lab.server.put('/api/v1/persistentvolumeclaims', {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: meta('data', nodeName === undefined ? {} : { annotations: { [selected]: nodeName } }),
     spec: {
-      accessModes: [accessMode],
+      accessModes: ['ReadWriteOnce'],
       storageClassName: 'local-path',
       resources: { requests: { storage: '1Gi' } },
+      ...spec,
     },
   });
 }
@@ -78,12 +84,71 @@ it('lets the pod be rescheduled when its node is deleted', async () => {
   expect(volumes()).toEqual([]);
 });
 
-it('rejects claims that a local directory cannot satisfy', async () => {
-  createClaim('n1', 'ReadWriteMany');
+const snapshot = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'monday' };
+
+it.each([
+  [{ accessModes: ['ReadWriteMany'] }, /^local volumes exist on one node/],
+  [{ volumeMode: 'Block' }, /not block devices/],
+  [{ selector: { matchLabels: { a: 'b' } } }, /selector/],
+  [{ dataSource: snapshot }, /VolumeSnapshot "monday" is not supported/],
+  [{ dataSource: { kind: 'PersistentVolumeClaim', name: 'old' } }, /PersistentVolumeClaim "old"/],
+  [{ dataSourceRef: { apiGroup: 'example.com', kind: 'Seed', name: 's' } }, /Seed "s"/],
+  [{ volumeAttributesClassName: 'fast' }, /volumeAttributesClassName/],
+])('leaves a claim with %j Pending, even if an empty volume is available', async (spec, message) => {
+  lab.server.put('/api/v1/persistentvolumes', {
+    apiVersion: 'v1',
+    kind: 'PersistentVolume',
+    metadata: { name: 'spare' },
+    spec: { accessModes: ['ReadWriteOnce'], storageClassName: 'local-path', capacity: { storage: '1Gi' } },
+  });
+  createClaim('n1', spec);
   await lab.advanceSeconds(3);
-  expect(volumes()).toEqual([]);
-  const events = lab.server.objects('/api/v1/events') as unknown as { reason: string; message: string }[];
-  expect(events.find(({ reason }) => reason === 'ProvisioningFailed')?.message).toMatch(
-    /^local volumes exist on one node/,
-  );
+  expect(volumes()).toMatchObject([{ metadata: { name: 'spare' }, status: { phase: 'Available' } }]);
+  expect(claim()?.status?.phase).toBe('Pending');
+  expect(eventOf('ProvisioningFailed')).toMatch(message);
+});
+
+it('reports that a volume cannot be expanded', async () => {
+  createClaim('n1');
+  await lab.advanceSeconds(3);
+  expect(eventOf('VolumeResizeFailed')).toBeUndefined();
+  const spec = { ...claim()!.spec, resources: { requests: { storage: '2Gi' } } };
+  lab.server.put('/api/v1/persistentvolumeclaims', { ...claim(), spec });
+  await lab.advanceSeconds(3);
+  expect(eventOf('VolumeResizeFailed')).toMatch(/^cannot expand volume/);
+});
+
+it('replaces a failed cleaner pod after a minute', async () => {
+  createClaim('n1');
+  await lab.advanceSeconds(3);
+  lab.isHealthy = () => false;
+  lab.server.remove(claimPath);
+  await lab.advanceSeconds(2);
+  const [first] = cleaners() as [Pod];
+  const metadata = { ...first.metadata, creationTimestamp: formatTime(lab.platform.clock.wallMillis()) };
+  lab.server.put('/api/v1/pods', { ...first, metadata, status: { phase: 'Failed', message: 'device busy' } });
+  await lab.advanceSeconds(30);
+  expect(eventOf('VolumeFailedDelete')).toMatch(/device busy$/);
+  expect(cleaners()[0]!.metadata.uid).toBe(first.metadata.uid);
+  await lab.advanceSeconds(70);
+  expect(cleaners()[0]!.metadata.uid).not.toBe(first.metadata.uid);
+});
+
+it('creates a cleaner that the kubelet can distinguish from other pods', () => {
+  const cleanerOf = (name: string) =>
+    cleanerFor(
+      { kind: 'PersistentVolume', metadata: { name }, spec: { hostPath: { path: `/srv/${name}` } } },
+      'remove',
+      node('n1'),
+    );
+  const { metadata, spec } = cleanerOf('pvc-1');
+  expect(directoryCleanedBy({ metadata, spec })).toBe('/srv/pvc-1');
+  for (const other of [
+    cleanerOf('..'),
+    { metadata: { ...metadata, namespace: 'team' }, spec },
+    { metadata, spec: { ...spec, volumes: [] } },
+    { metadata, spec: { ...spec, containers: [{ ...spec.containers[0], image: 'box:1' }] } },
+    { metadata, spec: { ...spec, containers: [{ ...spec.containers[0], command: ['true'] }] } },
+  ])
+    expect(directoryCleanedBy(other)).toBeUndefined();
 });

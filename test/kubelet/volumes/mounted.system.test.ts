@@ -3,11 +3,12 @@ import { mkdir, mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import type { ConfigMap, Secret } from '../../../src/api/types/core.ts';
 import type { NewObject } from '../../../src/api/types/meta.ts';
 import type { Container, Pod, PodSpec } from '../../../src/api/types/pod.ts';
+import { cleanerFor } from '../../../src/controllers/storage/local-path-decision.ts';
 import { cgroupParentOf } from '../../../src/kubelet/container/resources.ts';
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
@@ -119,6 +120,7 @@ describe('what a container sees', requires('containerd'), () => {
       { name: 'settings', mountPath: '/etc/size', subPath: 'size' },
       { name: 'key', mountPath: '/key' },
       { name: 'scratch', mountPath: '/scratch' },
+      { name: 'scratch', mountPath: '/one-file', subPath: 'f' },
       { name: 'host', mountPath: '/host', readOnly: true },
     ];
     const scratch = [{ name: 'scratch', mountPath: '/scratch' }];
@@ -130,7 +132,7 @@ describe('what a container sees', requires('containerd'), () => {
       volumeMounts: scratch,
     };
     const script = `exec >/dev/termination-log 2>&1
-      id -u; id -g; cat /settings/color /etc/size; echo; cat /key/key; echo; cat /scratch/f
+      id -u; id -g; cat /settings/color /etc/size; echo; cat /key/key; echo; cat /scratch/f /one-file
       touch /host/f && echo written; touch /scratch/g && echo mine; grep -c '1.2.3.4.*ship' /etc/hosts`;
     const message = await terminationMessageOf(
       'web',
@@ -149,11 +151,22 @@ describe('what a container sees', requires('containerd'), () => {
       'blueL',
       'hidden',
       'from init',
+      'from init',
       expect.stringContaining('Read-only file system'),
       'mine',
       '1',
       '',
     ]);
+  }, 60_000);
+
+  it('no container for the cleaner of a volume, whose work the kubelet does', async () => {
+    const [path, other] = [join(directory, 'claims/pvc-1'), join(directory, 'claims/pvc-2')];
+    for (const each of [path, other]) await mkdir(`${each}/data`, { recursive: true });
+    const volume = { kind: 'PersistentVolume', metadata: { name: 'pvc-1' }, spec: { hostPath: { path } } };
+    api.put<Pod>('pods', cleanerFor(volume, 'remove', { metadata: { name: 'node-1' } }));
+    const phase = () => api.get<Pod>('pods', 'remove', 'kube-system')?.status?.phase;
+    await vi.waitFor(() => expect(phase()).toBe('Succeeded'), 50_000);
+    expect([existsSync(path), existsSync(other)]).toEqual([false, true]);
   }, 60_000);
 
   it('a file that its preStop hook writes', async () => {

@@ -18,6 +18,7 @@ interface Objects {
   secret?: Secret['data'];
   claim?: Partial<PersistentVolumeClaim['spec']>;
   persistentVolume?: PersistentVolume['spec'];
+  annotations?: Record<string, string>;
   token?: string;
 }
 
@@ -34,7 +35,11 @@ interface Fixture {
 
 function objectsOf(objects: Objects): VolumeObjects {
   const objectOf = <T>(name: string, part: object | undefined): T | undefined =>
-    part && ({ ...part, metadata: { name, namespace: 'default', uid: `uid-of-${name}` } } as T);
+    part &&
+    ({
+      ...part,
+      metadata: { name, namespace: 'default', uid: `uid-of-${name}`, annotations: objects.annotations },
+    } as T);
   return {
     configMap: async (name) => objectOf(name, objects.configMap && { data: objects.configMap }),
     secret: async (name) => objectOf(name, objects.secret && { data: objects.secret }),
@@ -234,6 +239,52 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         objects.persistentVolume = { claimRef: { ...claimRef, uid: 'other' }, local: { path } };
         expect(await volumes.setUp(web)).toContain('belongs to another claim');
       }));
+
+    const provisioned = { 'pv.kubernetes.io/provisioned-by': 'drydock.dev/local-path' };
+    const bind = (objects: Objects, source: object, annotations = {}) => {
+      const persistentVolume = { claimRef: { uid: 'uid-of-data' }, ...source };
+      Object.assign(objects, { claim: { volumeName: 'disk' }, persistentVolume, annotations });
+      return { persistentVolumeClaim: { claimName: 'data' } };
+    };
+
+    it('opens a new provisioned volume to every user, below a closed parent', () =>
+      inWorld(async ({ world, objects, volumes, pod, hostPathOf }) => {
+        const { disk, files } = world.platform;
+        const path = `${world.directory}/claims/disk`;
+        const web = pod(bind(objects, { hostPath: { path, type: 'DirectoryOrCreate' } }, provisioned));
+        expect(await files.describe(await hostPathOf(web))).toMatchObject({ mode: 0o777 });
+        expect(await files.describe(`${world.directory}/claims`)).toMatchObject({ mode: 0o700 });
+        await disk.makeDirectory(`${path}/data`);
+        await files.setAccess(path, { mode: 0o700 });
+        await volumes.tearDown();
+        expect(await files.describe(await hostPathOf(web))).toMatchObject({ mode: 0o700 });
+      }));
+
+    it.each([
+      ['hostPath', {}, '700'],
+      ['hostPath', provisioned, '2770'],
+      ['local', {}, '2770'],
+    ])(
+      'with fsGroup, leaves directories of a %s volume with annotations %j at mode %s',
+      (type, annotations, mode) =>
+        inWorld(async ({ world, objects, pod, hostPathOf }) => {
+          const { disk, files } = world.platform;
+          const path = `${world.directory}/disk`;
+          await disk.makeDirectory(`${path}/private`);
+          const securityContext = { fsGroup: (await files.describe(path))!.group };
+          await hostPathOf(pod(bind(objects, { [type]: { path } }, annotations), { securityContext }));
+          for (const each of [path, `${path}/private`])
+            expect((await files.describe(each))!.mode.toString(8)).toBe(mode);
+        }),
+    );
+
+    it.each(['csi', 'nfs'])('rejects a claim on a %s volume', (type) =>
+      inWorld(async ({ objects, volumes, pod }) => {
+        expect(await volumes.setUp(pod(bind(objects, { [type]: {} })))).toContain(
+          'does not support CSI, NFS',
+        );
+      }),
+    );
 
     it('mounts a subPath, and never one outside the volume', () =>
       inWorld(async ({ world, volumes, pod, hostPathOf }) => {

@@ -47,7 +47,13 @@ function* claimDiscrepancies(claim: PersistentVolumeClaim, snapshot: Snapshot): 
   else if (spec.volumeName === undefined) {
     const node = metadata.annotations?.[selectedNodeAnnotation];
     const mode = state.get(storageClasses, undefined, spec.storageClassName ?? '')?.volumeBindingMode;
-    const free = volumes.find((one) => one.spec.claimRef === undefined && satisfiesClaim(one, claim));
+    const free = volumes.find(
+      (one) =>
+        one.spec.claimRef === undefined &&
+        satisfiesClaim(one, claim) &&
+        spec.dataSourceRef === undefined &&
+        one.spec.volumeAttributesClassName === spec.volumeAttributesClassName,
+    );
     if (node !== undefined && snapshot.nodes.has(node) && isProvisionable(claim, snapshot))
       yield discrepancy(claim, `has not been provisioned on ${node}`);
     else if (mode !== 'WaitForFirstConsumer' && free !== undefined)
@@ -82,7 +88,8 @@ export function isProvisionable({ spec }: PersistentVolumeClaim, { state }: Snap
   return (
     storageClass?.provisioner === localPathProvisioner &&
     storageClass.volumeBindingMode === 'WaitForFirstConsumer' &&
-    (storageClass.allowedTopologies ?? spec.selector) === undefined &&
+    (storageClass.allowedTopologies ?? spec.selector ?? spec.dataSourceRef) === undefined &&
+    (spec.volumeAttributesClassName ?? '') === '' &&
     spec.volumeMode !== 'Block' &&
     (spec.accessModes ?? []).every((mode) => mode.startsWith('ReadWriteOnce'))
   );

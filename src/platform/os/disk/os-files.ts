@@ -1,4 +1,17 @@
-import { chmod, chown, lchown, lstat, open, readdir, readlink, realpath, rmdir, stat, statfs, symlink } from 'node:fs/promises';
+import {
+  chmod,
+  chown,
+  lchown,
+  lstat,
+  open,
+  readdir,
+  readlink,
+  realpath,
+  rmdir,
+  stat,
+  statfs,
+  symlink,
+} from 'node:fs/promises';
 import { constants } from 'node:fs';
 import type { BigIntStats, Stats } from 'node:fs';
 import { dirname } from 'node:path';

@@ -1,0 +1,29 @@
+/** The node's part of the local-path provisioner. */
+
+import { cleanerCommand } from '../../api/storage/cleaner-pod.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { runTool } from './host-tools.ts';
+
+/** World-writable, because a pod may run as any user. */
+const mode = 0o777;
+/** The modes of a directory that was just created, and of one that an earlier release created. */
+const initialModes = new Set([0o700, 0o755]);
+
+/**
+ * Creates the directory of a volume. Missing parents get mode 0700, which keeps the node's other users out. A
+ * volume that has files or another owner keeps its mode.
+ */
+export async function createLocalPath({ disk, files }: Platform, path: string): Promise<void> {
+  const found = await files.describe(path);
+  if (found === undefined) await disk.makeDirectory(path);
+  else if (found.user !== 0 || !initialModes.has(found.mode) || (await disk.list(path)).length > 0) return;
+  await files.setAccess(path, { mode });
+}
+
+/**
+ * Removes the directory of a volume. Returns the error message, or undefined. It runs `rm`, which unlike
+ * `Disk.removeTree` does not follow a link that a container creates in the meantime.
+ */
+export function removeLocalPath(platform: Platform, path: string): Promise<string | undefined> {
+  return runTool(platform, cleanerCommand(path));
+}
