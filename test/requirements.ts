@@ -59,6 +59,12 @@ export const requirements = {
     description: 'permission to create namespaces',
     remedy: 'run the tests on a Linux host or in a privileged container',
   },
+  oci: {
+    after: ['namespaces'],
+    probe: () => areOnPath('runc'),
+    description: 'runc',
+    remedy: 'run .ci/fetch-host-tools',
+  },
   'user-namespaces': {
     probe: () =>
       succeeds('unshare', '--user', '--map-root-user', '--mount', '--pid', '--fork', '--mount-proc', 'true'),

@@ -8,5 +8,5 @@ import { requires } from '../requirements.ts';
 it("isolates containers with the PATH of Debian's non-root users", requires('user-namespaces'), async () => {
   const path = `PATH=${dirname(process.execPath)}:/usr/local/bin:/usr/bin:/bin`;
   const { stdout } = await runCommand('env', [path, process.execPath, drydock, 'check'], tmpdir());
-  expect(stdout).toMatch(/isolation: (user-)?namespaces: /);
+  expect(stdout).toMatch(/isolation: (oci|(user-)?namespaces): /);
 });

@@ -25,7 +25,7 @@ import { DirectoryInUseError } from '../component.ts';
 import { defaultDataDirectory, type HostRole } from '../data-directory.ts';
 import { requireStopped } from '../server/server-files.ts';
 import { tryBind } from '../ports.ts';
-import { hostToolPath } from '../runtime/node-runtime.ts';
+import { bundledRuntime, hostToolPath } from '../runtime/node-runtime.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 import type { CheckStatus, Finding } from './finding.ts';
@@ -84,6 +84,8 @@ function checkKernel(): readonly Finding[] {
     : existsSync('/sys/fs/cgroup/memory')
       ? 'version 1'
       : '';
+  // With version 1, systemd mounts the writable hierarchies on a read-only tmpfs.
+  const isWritable = canWrite(cgroups === 'version 1' ? '/sys/fs/cgroup/memory' : '/sys/fs/cgroup');
   const namespaces = ['pid', 'mnt', 'net', 'ipc', 'uts'].filter(
     (name) => !existsSync(`/proc/self/ns/${name}`),
   );
@@ -104,8 +106,8 @@ function checkKernel(): readonly Finding[] {
     ),
     finding(
       'cgroups',
-      cgroups !== '' && canWrite('/sys/fs/cgroup') ? 'good' : 'lacking',
-      cgroups === '' ? 'none' : `${cgroups}${canWrite('/sys/fs/cgroup') ? '' : ', read-only'}`,
+      cgroups !== '' && isWritable ? 'good' : 'lacking',
+      cgroups === '' ? 'none' : `${cgroups}${isWritable ? '' : ', read-only'}`,
       'pod limits will not be enforced: mount /sys/fs/cgroup writable for root',
     ),
     checkTool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
@@ -129,11 +131,11 @@ async function checkIsolation(): Promise<readonly Finding[]> {
       isolation: found,
       rejections,
       problems,
-    } = await chooseIsolation(platform, { directory, toolPath });
+    } = await chooseIsolation(platform, { directory, toolPath, bundledRuntime });
     return [
       finding(
         'isolation',
-        found.level === 'namespaces' ? 'good' : 'lacking',
+        found.level === 'oci' ? 'good' : 'lacking',
         `${found.level}: ${found.description}`,
         rejections.join('; '),
       ),

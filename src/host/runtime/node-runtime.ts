@@ -6,7 +6,7 @@ import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
 import type { Registries } from '../../kubelet/runtime/images/registries.ts';
 import type { CgroupDriver } from '../../kubelet/runtime/isolation/cgroups.ts';
 import { chooseIsolation } from '../../kubelet/runtime/isolation/choose-isolation.ts';
-import { isolationLevels } from '../../kubelet/runtime/isolation/isolation.ts';
+import { isolationLevels, requiresRoot } from '../../kubelet/runtime/isolation/isolation.ts';
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
@@ -46,6 +46,9 @@ export function hostToolPath(): string {
   return [process.env['PATH'] ?? '', '/usr/sbin', '/sbin'].join(delimiter);
 }
 
+/** Where the release archive has its OCI runtime, relative to its Node.js. */
+export const bundledRuntime = join(dirname(process.execPath), '../libexec/runc');
+
 /** Opens the embedded runtime in an agent's data directory. */
 export async function openNodeRuntime(
   platform: Platform,
@@ -70,6 +73,7 @@ export async function openNodeRuntime(
     const { isolation, rejections, problems } = await chooseIsolation(platform, {
       directory: join(directory, 'isolation'),
       toolPath: programPath,
+      bundledRuntime,
       ...(level !== undefined && { level }),
     });
     if (rejections.length > 0)
@@ -78,7 +82,7 @@ export async function openNodeRuntime(
       });
     for (const [feature, problem] of Object.entries(problems)) {
       // An agent without root is expected to have no limits, and its node reports that.
-      const severity = feature === 'limits' && isolation.level !== 'namespaces' ? 'info' : 'warn';
+      const severity = feature === 'limits' && !requiresRoot(isolation.level) ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
     const images = await openImages(platform, directory, programPath, options.registries);

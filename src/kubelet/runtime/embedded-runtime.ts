@@ -6,6 +6,7 @@ import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DetachedExit, DetachedProcess } from '../../platform/processes.ts';
 import { attachTo } from './attachment.ts';
+import { launchContainer } from './container-launch.ts';
 import { ContainerLog, defaultLogBounds } from './container-log.ts';
 import type { LogBounds } from './container-log.ts';
 import { commandOf, planContainer } from './container-plan.ts';
@@ -13,6 +14,7 @@ import { HostLogs, podLogName } from './host-logs.ts';
 import type { ImageStore, UnpackedImage } from './images/image-store.ts';
 import { LayerTools } from './images/layer-tools.ts';
 import { resolveImageSubPath } from './images/sub-path.ts';
+import { requiresRoot } from './isolation/isolation.ts';
 import type { ContainerPlan, ImageMount, Isolation } from './isolation/isolation.ts';
 import { listIfExists, readFileIfExists, writeFileAtomically } from './files.ts';
 import { removeLog } from './log-files.ts';
@@ -95,7 +97,7 @@ export class EmbeddedRuntime implements Runtime {
     const { isolation, programPath } = options;
     const tools = new LayerTools(platform, {
       toolPath: programPath,
-      isRoot: isolation.level === 'namespaces',
+      isRoot: requiresRoot(isolation.level),
     });
     this.#writableLayers = isolation.supportsImages ? new WritableLayers(platform, tools) : undefined;
   }
@@ -193,7 +195,7 @@ export class EmbeddedRuntime implements Runtime {
     const sandbox = this.#sandbox(sandboxId);
     if (sandbox.state !== 'Ready') throw new RuntimeError('NotFound', `sandbox ${sandboxId} is stopped`);
     const { isolation } = this.#options;
-    const unsupported = await isolation.unsupportedFeatures(config);
+    const unsupported = await isolation.unsupportedFeatures(config, sandbox.config);
     if (unsupported.length > 0) {
       const message = `this node does not support ${unsupported.join(', ')}: ${isolation.description}`;
       throw new RuntimeError('Unsupported', message);
@@ -234,7 +236,7 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   async #start(containerId: string): Promise<void> {
-    const { clock, disk, processes } = this.#platform;
+    const { clock, disk } = this.#platform;
     const container = this.#container(containerId);
     const { config, imageMounts = [] } = container;
     if (container.state !== 'Created' || config === undefined) {
@@ -255,7 +257,7 @@ export class EmbeddedRuntime implements Runtime {
       container.place = { ...handle, ...(input !== undefined && { input }), ...(terminal && { terminal }) };
       await this.#save(sandbox);
       if (container.logRoot !== undefined) await this.#publishLog(container);
-      program = await processes.launch({
+      program = await launchContainer(this.#platform, {
         directory: runDirectory,
         ...launch,
         // A terminal needs an open stdin, because end of file would close the session.

@@ -147,6 +147,10 @@ export interface PodSandboxConfig {
   readonly hostname?: string;
   /** The namespaces that the pod shares with the host. A host-network pod has the node's address. */
   readonly host?: { readonly network?: boolean; readonly pid?: boolean; readonly ipc?: boolean };
+  /** Whether the pod's containers share one PID namespace. */
+  readonly sharesProcesses?: boolean;
+  /** The handler of the pod's RuntimeClass. A runtime rejects one that it does not have. */
+  readonly runtimeHandler?: string;
   /** The content of the pod's resolv.conf. Defaults to the host's. */
   readonly dns?: {
     readonly servers: readonly string[];
@@ -230,6 +234,8 @@ export interface Mount {
    * unset, such a runtime rejects the container.
    */
   readonly fallbackVariable?: string;
+  /** `DEVICE:INODE` of a subPath that an agent without root cannot pin. The start fails if another file is mounted. */
+  readonly identity?: string;
 }
 
 /** The source of an image volume. */

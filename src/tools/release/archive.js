@@ -1,5 +1,5 @@
 /**
- * Builds the release: an archive with the program, Node.js and the runtime dependencies, its install script, and
+ * Builds the release: an archive with the program, Node.js, runc and the npm dependencies, its install script, and
  * their checksums. It needs no network, because it copies everything from this machine. The archive is therefore for
  * this machine's architecture.
  */
@@ -8,7 +8,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join, resolve } from 'node:path';
 
 const root = join(import.meta.dirname, '../../..');
 const program = 'dist/program/cli/drydock.js';
@@ -40,6 +40,7 @@ export function buildRelease(output, { gzipLevel = 6 } = {}) {
   try {
     const tree = join(scratch, name);
     copyNode(tree);
+    copyRunc(tree);
     for (const path of ['package.json', 'LICENSE', 'README.md', ...files.flatMap(expandPattern)])
       fs.cpSync(join(root, path), join(tree, path), { recursive: true });
     copyDependencies(tree);
@@ -93,9 +94,7 @@ function copyNode(tree) {
   const remedy = 'run `npm run release` with an official Linux build of Node.js from nodejs.org';
   const node = process.execPath;
   if (process.platform !== 'linux') throw new ReleaseError(`cannot include ${node}: ${remedy}`);
-  const libraries =
-    (spawnSync('ldd', [node], { encoding: 'utf8' }).stdout ?? '').match(/^\s*\S+\.so\S*/gm) ?? [];
-  const foreign = libraries.map((path) => basename(path.trim())).filter((each) => !systemLibrary.test(each));
+  const foreign = foreignLibraries(node);
   if (foreign.length > 0)
     throw new ReleaseError(`cannot include ${node}, because it needs ${foreign.join(', ')}: ${remedy}`);
   const licence = [
@@ -109,6 +108,51 @@ function copyNode(tree) {
   if (licence === undefined) throw new ReleaseError(`found no licence of ${node}: ${remedy}`);
   fs.cpSync(node, join(tree, 'bin/node'));
   fs.cpSync(licence, join(tree, 'LICENSE.node'), { dereference: true });
+}
+
+/**
+ * Copies the first runc on the PATH, and its licence. A distribution's build also needs libseccomp, which hosts
+ * have because systemd and apt depend on it.
+ *
+ * @param {string} tree
+ */
+function copyRunc(tree) {
+  const found = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
+    .map((directory) => join(directory, 'runc'))
+    .find((path) => fs.existsSync(path));
+  if (found === undefined) throw new ReleaseError('found no runc to include: install the package runc');
+  const runc = fs.realpathSync(found);
+  const foreign = foreignLibraries(runc).filter((name) => name !== 'libseccomp.so.2');
+  if (foreign.length > 0)
+    throw new ReleaseError(
+      `cannot include ${runc}, because it needs ${foreign.join(', ')}: put a static build first on the PATH`,
+    );
+  const read = (/** @type {string[]} */ ...paths) =>
+    paths
+      .map((path) => resolve(dirname(runc), path))
+      .filter((path) => fs.existsSync(path))
+      .map((path) => fs.readFileSync(path, 'utf8'));
+  const [licence] = read('LICENSE', '../share/licenses/runc/LICENSE', '../share/doc/runc/copyright');
+  if (licence === undefined)
+    throw new ReleaseError(`found no licence of ${runc}: put its LICENSE file in the same directory`);
+  // Debian's copyright files only refer to the text of common licences.
+  const referenced = new Set(licence.match(/\/usr\/share\/common-licenses\/[\w.-]*\w/g));
+  fs.cpSync(runc, join(tree, 'libexec/runc'));
+  fs.writeFileSync(
+    join(tree, 'LICENSE.runc'),
+    [licence, ...read('NOTICE', '../share/doc/runc/NOTICE', ...referenced)].join('\n'),
+  );
+}
+
+/**
+ * Returns the shared libraries that a program needs besides those of every distribution.
+ *
+ * @param {string} path
+ */
+function foreignLibraries(path) {
+  const libraries =
+    (spawnSync('ldd', [path], { encoding: 'utf8' }).stdout ?? '').match(/^\s*\S+\.so\S*/gm) ?? [];
+  return libraries.map((each) => basename(each.trim())).filter((each) => !systemLibrary.test(each));
 }
 
 /**

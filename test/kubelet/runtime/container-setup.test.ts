@@ -22,7 +22,12 @@ const busybox = '/bin/busybox';
 const platform = createOsPlatform({ hostname: 'local', logger: silent });
 const toolPath = process.env['PATH'] ?? '';
 
-describe('the setup of a container', { ...requires('namespaces', 'busybox'), timeout: 60_000 }, () => {
+for (const level of ['oci', 'namespaces'] as const)
+  describe(`the setup of a container: ${level}`, { ...requires(level, 'busybox'), timeout: 60_000 }, () =>
+    defineTests(level),
+  );
+
+function defineTests(level: 'oci' | 'namespaces') {
   let directory: string;
   let choice: IsolationChoice;
   let runtime: Runtime;
@@ -37,7 +42,7 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     choice = await chooseIsolation(platform, {
       directory: `${directory}/base`,
       toolPath,
-      level: 'namespaces',
+      level,
     });
     const { isolation } = choice;
     const prepare = isolation.prepare.bind(isolation);
@@ -290,11 +295,15 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     }
   });
 
-  it('lets volumes cover /dev and /sys', async () => {
-    const mounts = [volume(await tree({ mine: '' }), '/dev'), { ...volume('/sys', '/sys'), readOnly: true }];
-    const id = await start('exec sleep 600', { mounts });
-    expect(await exec(id, 'ls /dev; grep -c " /sys " /proc/self/mounts')).toBe('mine\n2\n');
-  });
+  if (level === 'namespaces')
+    it('lets volumes cover /dev and /sys', async () => {
+      const mounts = [
+        volume(await tree({ mine: '' }), '/dev'),
+        { ...volume('/sys', '/sys'), readOnly: true },
+      ];
+      const id = await start('exec sleep 600', { mounts });
+      expect(await exec(id, 'ls /dev; grep -c " /sys " /proc/self/mounts')).toBe('mine\n2\n');
+    });
 
   it('resolves the links of images and volumes inside the container', async () => {
     const outside = await tree({ passwd: 'web:x:1:1::/:\n' });
@@ -325,20 +334,21 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     expect(readdirSync(outside)).toEqual(['passwd']);
   });
 
-  it('rejects a link that puts a volume over the root or the tools', async () => {
-    const source = await tree({ file: '' });
-    for (const [target, hostPath] of [
-      ['/', source],
-      ['/proc', source],
-      ['/.drydock', source],
-      ['/.drydock/env', `${source}/file`],
-    ] as const) {
-      const plan = { layers: [await tree({}, { link: target }), baseLayer] };
-      await expect(start('', { mounts: [volume(hostPath, '/link')], plan }), target).rejects.toThrow(
-        /a symbolic link leads a volume to|mount: /,
-      );
-    }
-  });
+  if (level === 'namespaces')
+    it('rejects a link that puts a volume over the root or the tools', async () => {
+      const source = await tree({ file: '' });
+      for (const [target, hostPath] of [
+        ['/', source],
+        ['/proc', source],
+        ['/.drydock', source],
+        ['/.drydock/env', `${source}/file`],
+      ] as const) {
+        const plan = { layers: [await tree({}, { link: target }), baseLayer] };
+        await expect(start('', { mounts: [volume(hostPath, '/link')], plan }), target).rejects.toThrow(
+          /a symbolic link leads a volume to|mount: /,
+        );
+      }
+    });
 
   it('passes special characters in names, paths, arguments and variables unchanged', async () => {
     const word = `-a,b:c=d 'e"\\n\n\t$(f) \${E0} \`g\` *#`;
@@ -361,29 +371,30 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     }
   });
 
-  it('runs exec in a container of the first release, whose tools are in /dev/.tools', async () => {
-    const { isolation } = choice;
-    vi.spyOn(isolation, 'prepare').mockImplementationOnce(async (plan) => {
-      // This call reaches the original, because the mock applies only once.
-      const { launch, handle } = await isolation.prepare(plan);
-      const { toolsPath: _toolsPath, ...legacy } = handle;
-      // That release also left a shell between `script` and the container.
-      const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
-      return {
-        launch: { ...launch, command, workingDirectory: plan.runDirectory },
-        handle: { ...legacy, boundingSet: '-all,+kill' },
-      };
+  if (level === 'namespaces')
+    it('runs exec in a container of the first release, whose tools are in /dev/.tools', async () => {
+      const { isolation } = choice;
+      vi.spyOn(isolation, 'prepare').mockImplementationOnce(async (plan) => {
+        // This call reaches the original, because the mock applies only once.
+        const { launch, handle } = await isolation.prepare(plan);
+        const { toolsPath: _toolsPath, ...legacy } = handle;
+        // That release also left a shell between `script` and the container.
+        const command = ['script', '-qefc', 'sh outside.sh; exit', '/dev/null'] as const;
+        return {
+          launch: { ...launch, command, workingDirectory: plan.runDirectory },
+          handle: { ...legacy, boundingSet: '-all,+kill' },
+        };
+      });
+      const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
+        terminal: true,
+        mounts: [volume(`${directory}/base/v2/tools`, '/dev/.tools')],
+        security: { user: 101, noNewPrivileges: true, seccompProfile: 'RuntimeDefault' },
+      });
+      const result = await exec(id, 'grep -E "CapBnd|Seccomp:" /proc/self/status');
+      expect(result).toBe('CapBnd:\t0000000000000020\nSeccomp:\t2\n');
+      await runtime.stopContainer(id, 30_000);
+      expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5 });
     });
-    const id = await start('trap "exit 5" TERM; echo up; while :; do sleep 0.1; done', {
-      terminal: true,
-      mounts: [volume(`${directory}/base/v2/tools`, '/dev/.tools')],
-      security: { user: 101, noNewPrivileges: true, seccompProfile: 'RuntimeDefault' },
-    });
-    const result = await exec(id, 'grep -E "CapBnd|Seccomp:" /proc/self/status');
-    expect(result).toBe('CapBnd:\t0000000000000020\nSeccomp:\t2\n');
-    await runtime.stopContainer(id, 30_000);
-    expect(await runtime.containerStatus(id)).toMatchObject({ exitCode: 5 });
-  });
 
   it('rejects a user or group that the image does not define properly', async () => {
     const layers = [await tree({ 'etc/passwd': 'odd:x:--help:1::/:\nlast:x:5:6::/:' }), baseLayer];
@@ -393,4 +404,4 @@ describe('the setup of a container', { ...requires('namespaces', 'busybox'), tim
     await expect(runAs('odd')).rejects.toThrow('the image has an invalid id for user odd');
     expect(await runAs('last')).toBe('Gid:\t6\t6\t6\t6\n');
   });
-});
+}

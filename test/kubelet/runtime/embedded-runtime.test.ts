@@ -23,24 +23,25 @@ const plain = { survival: true, images: false, mounts: false, limits: false, sec
 runtimeCompliance('embedded, process, os', { ...plain, shell: true }, () => subjectIn(osWorld));
 runtimeCompliance('embedded, process, sim', { ...plain, shell: false }, () => subjectIn(simWorld));
 
-describe('with namespaces', requires('namespaces'), () => {
-  let base: string;
-  beforeAll(async () => {
-    base = await mkdtemp(join(tmpdir(), 'drydock-base-'));
+for (const level of ['oci', 'namespaces'] as const)
+  describe(`at the level ${level}`, requires(level), () => {
+    let base: string;
+    beforeAll(async () => {
+      base = await mkdtemp(join(tmpdir(), 'drydock-base-'));
+    });
+    const toolPath = process.env['PATH'] ?? '';
+    let isolation: Promise<Isolation> | undefined;
+    const choose = async (): Promise<Isolation> => {
+      const platform = createOsPlatform({ hostname: 'local', logger: silent });
+      const request = { directory: base, toolPath, level };
+      return (await chooseIsolation(platform, request)).isolation;
+    };
+    const all = { survival: true, shell: true, images: false, mounts: true, limits: true, security: true };
+    runtimeCompliance(`embedded, ${level}`, all, async () =>
+      subjectIn(osWorld, await (isolation ??= choose())),
+    );
+    afterAll(() => rm(base, { recursive: true, force: true }));
   });
-  const toolPath = process.env['PATH'] ?? '';
-  let isolation: Promise<Isolation> | undefined;
-  const choose = async (): Promise<Isolation> => {
-    const platform = createOsPlatform({ hostname: 'local', logger: silent });
-    const request = { directory: base, toolPath, level: 'namespaces' as const };
-    return (await chooseIsolation(platform, request)).isolation;
-  };
-  const all = { survival: true, shell: true, images: false, mounts: true, limits: true, security: true };
-  runtimeCompliance('embedded, namespaces', all, async () =>
-    subjectIn(osWorld, await (isolation ??= choose())),
-  );
-  afterAll(() => rm(base, { recursive: true, force: true }));
-});
 
 async function subjectIn(
   createWorld: () => Promise<RuntimeWorld>,

@@ -35,6 +35,8 @@ async function chooseWithBroken(program: string, condition: string, contents: Re
   const real = execFileSync('sh', ['-c', `command -v ${program}`], { encoding: 'utf8' }).trim();
   const platform = await platformWith(contents);
   const toolPath = `${directory}/bin:${process.env['PATH']}`;
+  for (const name of ['runc', 'crun'])
+    await writeFile(`${directory}/bin/${name}`, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   const spawn = platform.processes.spawn.bind(platform.processes);
   // The wrapper is installed after the first script, which copies the real programs for use in containers.
   vi.spyOn(platform.processes, 'spawn').mockImplementationOnce(async (spec) => {
@@ -65,7 +67,7 @@ it('names the AppArmor setting that forbids user namespaces', { timeout: 90_000 
     '/proc/sys/kernel/apparmor_restrict_unprivileged_userns': '1\n',
   });
   expect(isolation.level).toBe('process');
-  expect(refusals[1]).toContain('sysctl -w kernel.apparmor_restrict_unprivileged_userns=0');
+  expect(refusals[2]).toContain('sysctl -w kernel.apparmor_restrict_unprivileged_userns=0');
 });
 
 describe('cgroup v2', () => {

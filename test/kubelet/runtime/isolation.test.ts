@@ -14,10 +14,8 @@ import { silent } from '../worlds.ts';
 
 const toolPath = process.env['PATH'] ?? '';
 
-describe.each(['namespaces', 'user-namespaces'] as const)(
-  'isolation: %s',
-  requires('namespaces'),
-  (level) => {
+for (const level of ['oci', 'namespaces', 'user-namespaces'] as const)
+  describe(`isolation: ${level}`, requires(level === 'oci' ? level : 'namespaces'), () => {
     const platform = createOsPlatform({ hostname: 'local', logger: silent });
     let directory: string;
     let runtime: Runtime;
@@ -70,9 +68,9 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
 
     it('shows a container only its own processes and hostname', async () => {
       const { log } = await run(
-        'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage | wc -l',
+        'echo $$; hostname; ls /proc | grep -c "^[0-9]"; ls -a /.drydock/stage 2>/dev/null | wc -l',
       );
-      expect(log).toMatch(/^1\nweb-0\n[2-5]\n2\n$/);
+      expect(log).toMatch(level === 'oci' ? /^1\nweb-0\n[2-5]\n0\n$/ : /^1\nweb-0\n[2-5]\n2\n$/);
     });
 
     it("keeps a container's writes out of the host's file system", async () => {
@@ -155,7 +153,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
     it('runs a container as the requested user, or rejects it', async () => {
       const security = { user: 1234, group: 99, supplementalGroups: [7, 8] };
       const container = run('id -u; id -G', { security });
-      if (level === 'namespaces') expect((await container).log).toBe('1234\n99 7 8\n');
+      if (level !== 'user-namespaces') expect((await container).log).toBe('1234\n99 7 8\n');
       else
         await expect(container).rejects.toThrow(
           'this node does not support users and groups other than root',
@@ -164,7 +162,9 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
 
     it('names the program that it cannot start', async () => {
       await expect(start('', { command: ['no-such-program'] })).rejects.toThrow(
-        'cannot start no-such-program: no such program on PATH',
+        level === 'oci'
+          ? /no-such-program.* not found in \$PATH/
+          : 'cannot start no-such-program: no such program on PATH',
       );
     });
 
@@ -222,7 +222,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect(await execScript(id, 'echo $LANGCHAIN_KEY')).toBe('hush');
       const args = spawn.mock.calls.flatMap(([{ command }]) => command);
       spawn.mockRestore();
-      expect(args.join(' ')).toContain('nsenter');
+      expect(args.join(' ')).toContain(level === 'oci' ? '--process' : 'nsenter');
       expect(args.join(' ')).not.toContain('hush');
       await runtime.stopContainer(id, 0);
     });
@@ -233,7 +233,7 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       await runtime.stopContainer(id, 0);
     });
 
-    if (level === 'namespaces')
+    if (level !== 'user-namespaces')
       it('loads no library named by the container while it has host privileges', async () => {
         const id = await start('sleep 60');
         await execScript(id, 'echo /own.so >/etc/ld.so.preload');
@@ -265,11 +265,10 @@ describe.each(['namespaces', 'user-namespaces'] as const)(
       expect(new Set(await Promise.all(attempts))).toEqual(new Set(['RuntimeError']));
     });
 
-    if (level === 'namespaces')
+    if (level !== 'user-namespaces')
       it('reports OOMKilled for a container that exceeds its memory limit', async () => {
         const resources = { memoryLimitBytes: 32 << 20, cpuShares: 512, cpuQuotaMicros: 50_000 };
         const { exitCode, reason } = await run('word=a; while :; do word=$word$word; done', { resources });
         expect({ exitCode, reason }).toEqual({ exitCode: 137, reason: 'OOMKilled' });
       });
-  },
-);
+  });

@@ -52,21 +52,39 @@ function differencesFor(user: string, reference: Record<string, string>) {
       ),
     ],
   );
+  const withNodev = [
+    '/',
+    '/volume',
+    '/read-only',
+    '/run/secrets',
+    '/etc/hosts',
+    '/etc/hostname',
+    '/etc/resolv.conf',
+  ]
+    .map((path) => `mount ${path}`)
+    .filter((name) => !reference[name]!.includes('nodev'))
+    .map((name) => [name, `${reference[name]};nodev`]);
   return {
     'session leader': '',
-    ...('cgroup memory.swap.max' in reference && { 'cgroup memory.swap.max': '0' }),
-    'variable POD_IP': '192.0.2.2',
+    ...commonDifferences(user, reference),
     'file /.drydock': 'directory 755 0:0 0,0',
     'mount /.drydock': expect.stringMatching(/^\S+ ro/),
-    ...(user === 'privileged'
-      ? { 'mount /sys': 'sysfs rw;nosuid;nodev;noexec' }
-      : Object.fromEntries(withoutMknod)),
+    ...(user !== 'privileged' && Object.fromEntries([...withoutMknod, ...withNodev])),
+  };
+}
+
+/** Returns the differences that the level `oci` has too. */
+function commonDifferences(user: string, reference: Record<string, string>) {
+  return {
+    ...('cgroup memory.swap.max' in reference && { 'cgroup memory.swap.max': '0' }),
+    'variable POD_IP': '192.0.2.2',
+    ...(user === 'privileged' && { 'mount /sys': 'sysfs rw;nosuid;nodev;noexec' }),
   };
 }
 
 describe(
   'the embedded runtime and containerd with runc',
-  { ...requires('containerd', 'setcap'), timeout: 120_000 },
+  { ...requires('containerd', 'oci', 'setcap'), timeout: 120_000 },
   () => {
     let containerd: Containerd;
     let namespacePath: string;
@@ -92,18 +110,25 @@ describe(
       const network = {
         attach: async () => address,
         detach: async () => {},
-        list: async () => new Map([['embedded', address]]),
+        list: async () => new Map([]),
       };
-      const request = { directory: join(own, 'isolation'), toolPath, level: 'namespaces' } as const;
-      const { isolation } = await chooseIsolation(platform, request);
-      const opened = {
-        embedded: await EmbeddedRuntime.open(platform, {
-          directory: own,
+      const open = async (level: 'oci' | 'namespaces') => {
+        const { isolation } = await chooseIsolation(platform, {
+          directory: join(own, 'isolation'),
+          toolPath,
+          level,
+        });
+        return await EmbeddedRuntime.open(platform, {
+          directory: join(own, level),
           network,
           isolation,
           images,
           programPath: '',
-        }),
+        });
+      };
+      const opened = {
+        embedded: await open('namespaces'),
+        oci: await open('oci'),
         runc: await CriRuntime.open(platform, {
           socket,
           nodeName: 'node',
@@ -180,11 +205,12 @@ describe(
     it.each(Object.keys(users))(
       'show a %s container and its exec processes the same things',
       async (user) => {
-        const [embedded, runc] = await Promise.all(runtimes.map((each) => observe(each, user)));
+        const [embedded, oci, runc] = await Promise.all(runtimes.map((each) => observe(each, user)));
         for (const kind of ['main', 'exec'] as const) {
           const reference = runc![kind];
           expect(reference).toMatchObject({ 'reopen 1': 'ok', 'sysctl kernel/shm_rmid_forced': '1' });
           expect(embedded![kind], kind).toEqual({ ...reference, ...differencesFor(user, reference) });
+          expect(oci![kind], kind).toEqual({ ...reference, ...commonDifferences(user, reference) });
         }
       },
     );

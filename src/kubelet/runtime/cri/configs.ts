@@ -204,11 +204,11 @@ function seccompOf(profile: string | undefined) {
   };
 }
 
-function namespacesOf({ host }: PodSandboxConfig) {
+function namespacesOf({ host, sharesProcesses }: PodSandboxConfig) {
   const { NODE, POD, CONTAINER } = namespaceMode.values;
   return {
     network: host?.network === true ? NODE : POD,
-    pid: host?.pid === true ? NODE : CONTAINER,
+    pid: host?.pid === true ? NODE : sharesProcesses === true ? POD : CONTAINER,
     ipc: host?.ipc === true ? NODE : POD,
   };
 }

@@ -163,7 +163,8 @@ export class CriRuntime implements Runtime {
     const logDirectory = this.#logDirectoryOf(config);
     await this.#platform.disk.makeDirectory(this.#ownDirectoryOf(config));
     const own = { node: this.#options.nodeName, logDirectory, cgroupDriver: this.#cgroupDriver };
-    return (await this.#client.call('RunPodSandbox', { config: sandboxMessage(config, own) })).podSandboxId;
+    const request = { config: sandboxMessage(config, own), runtimeHandler: config.runtimeHandler };
+    return (await this.#client.call('RunPodSandbox', request)).podSandboxId;
   }
 
   async stopPodSandbox(sandboxId: string): Promise<void> {

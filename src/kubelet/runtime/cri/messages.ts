@@ -292,7 +292,7 @@ export const runtimeService = {
     }),
   ],
   RunPodSandbox: [
-    message('RunPodSandboxRequest', { config: part(1, SandboxConfig) }),
+    message('RunPodSandboxRequest', { config: part(1, SandboxConfig), runtime_handler: string(2) }),
     message('RunPodSandboxResponse', { pod_sandbox_id: string(1) }),
   ],
   StopPodSandbox: [SandboxRequest, Empty],

@@ -9,8 +9,8 @@ const known = `CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETU
 );
 
 /**
- * The default capabilities of containerd, without MKNOD. containerd can grant MKNOD because it blocks access
- * to devices with a BPF program, which a shell cannot load.
+ * The default capabilities of containerd, without MKNOD. Only an OCI runtime grants that by default, because it
+ * blocks access to devices with the devices controller.
  */
 const defaults =
   `AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL NET_BIND_SERVICE NET_RAW SETFCAP SETGID SETPCAP
@@ -23,7 +23,7 @@ const defaults =
  */
 export function boundingSet(security: ContainerSecurity, hostMask: bigint): string {
   const granted = known.flatMap((name, number) =>
-    hasCapability(security, name) && ((hostMask >> BigInt(number)) & 1n) === 1n ? [`+cap_${number}`] : [],
+    hasCapability(security, name) && isInMask(hostMask, name) ? [`+cap_${number}`] : [],
   );
   return ['-all', ...granted].join();
 }
@@ -32,13 +32,24 @@ export function boundingSet(security: ContainerSecurity, hostMask: bigint): stri
  * Returns whether the container is granted a capability, named without `CAP_`. The precedence is
  * containerd's.
  */
-export function hasCapability(security: ContainerSecurity, name: string): boolean {
+export function hasCapability(security: ContainerSecurity, name: string, byDefault = defaults): boolean {
   if (security.privileged === true) return true;
   const added = new Set((security.addCapabilities ?? []).map(normalize));
   const dropped = new Set((security.dropCapabilities ?? []).map(normalize));
   if (dropped.has(name)) return false;
   if (added.has(name)) return true;
-  return !dropped.has('ALL') && (added.has('ALL') || defaults.includes(name));
+  return !dropped.has('ALL') && (added.has('ALL') || byDefault.includes(name));
+}
+
+/** Returns the container's capabilities by their names in an OCI configuration. */
+export function ociCapabilities(security: ContainerSecurity, hostMask: bigint): readonly string[] {
+  return known
+    .filter((name) => hasCapability(security, name, [...defaults, 'MKNOD']) && isInMask(hostMask, name))
+    .map((name) => `CAP_${name}`);
+}
+
+export function isInMask(mask: bigint, name: string): boolean {
+  return ((mask >> BigInt(known.indexOf(name))) & 1n) === 1n;
 }
 
 function normalize(capability: string): string {

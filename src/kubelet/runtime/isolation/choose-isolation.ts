@@ -1,13 +1,14 @@
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { findOciPrograms } from '../oci/oci-program.ts';
 import { Seccomp } from '../seccomp/seccomp.ts';
 import { Cgroups } from './cgroups.ts';
 import { readKernelFile } from './host-access.ts';
 import { prepareBase } from './isolation-base.ts';
-import type { IsolationBase } from './isolation-base.ts';
 import { probeIsolation, probeLayerCount } from './isolation-probe.ts';
 import type { Isolation, IsolationLevel } from './isolation.ts';
 import { NamespaceIsolation } from './namespace-isolation.ts';
+import type { NamespaceIsolationOptions } from './namespace-isolation.ts';
 import { ProcessIsolation } from './process-isolation.ts';
 
 /** The features that do not work at the chosen level, with the cause of each. */
@@ -25,6 +26,8 @@ export interface IsolationRequest {
   readonly directory: string;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
+  /** The path of the release's OCI runtime, which is used if the host has none that works. It need not exist. */
+  readonly bundledRuntime?: string;
   /** Defaults to the strongest level that works. */
   readonly level?: IsolationLevel;
   /** The directory of `Localhost` seccomp profiles. Defaults to that of the upstream kubelet. */
@@ -46,11 +49,16 @@ export async function chooseIsolation(
   request: IsolationRequest,
 ): Promise<IsolationChoice> {
   const rejections: string[] = [];
-  for (const level of ['namespaces', 'user-namespaces'] as const) {
+  let host: Host | undefined;
+  for (const level of ['oci', 'namespaces', 'user-namespaces'] as const) {
     if (request.level !== undefined && request.level !== level) continue;
     try {
-      const base = await prepareBase(platform, request.directory, request.toolPath);
-      return { ...(await probeLevel(platform, request, base, level === 'user-namespaces')), rejections };
+      host ??= await inspectHost(platform, request);
+      const probed =
+        level === 'oci'
+          ? probeOciPrograms(platform, request, host)
+          : probeLevel(platform, request, host, level);
+      return { ...(await probed), rejections };
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
       const remedies = level === 'user-namespaces' ? await findUserNamespaceRemedies(platform) : [];
@@ -64,21 +72,56 @@ export async function chooseIsolation(
   return { isolation: new ProcessIsolation(platform), rejections, problems: {} };
 }
 
+/** What the probes of all levels need to know about the host. */
+interface Host extends Pick<NamespaceIsolationOptions, 'base' | 'programs' | 'seccomp'> {
+  readonly seccompProblem: string | undefined;
+}
+
+type ProbedLevel = Pick<IsolationChoice, 'isolation' | 'problems'>;
+
+async function inspectHost(platform: Platform, request: IsolationRequest): Promise<Host> {
+  const { directory, toolPath, profileDirectory, bundledRuntime } = request;
+  const base = await prepareBase(platform, directory, toolPath);
+  let seccompProblem: string | undefined;
+  const report = (problem: string): void => void (seccompProblem = problem);
+  const seccomp = await Seccomp.detect(platform, toolPath, report, profileDirectory);
+  const programs = base.isRoot ? await findOciPrograms(platform, toolPath, bundledRuntime) : [];
+  return { base, programs, seccomp, seccompProblem };
+}
+
+/** Returns the level `oci` with the first runtime that works. Some versions of crun reject hybrid cgroups. */
+async function probeOciPrograms(
+  platform: Platform,
+  request: IsolationRequest,
+  host: Host,
+): Promise<ProbedLevel> {
+  if (!host.base.isRoot) throw new ProcessError('EOTHER', 'the agent does not run as root');
+  const failures: string[] = [];
+  for (const [i, { path }] of host.programs.entries()) {
+    try {
+      return await probeLevel(platform, request, { ...host, programs: host.programs.slice(i) }, 'oci');
+    } catch (error) {
+      if (!(error instanceof ProcessError)) throw error;
+      failures.push(`${path}: ${error.message}`);
+    }
+  }
+  throw new ProcessError('EOTHER', failures.join('; ') || 'no OCI runtime found: install runc or crun');
+}
+
 /**
  * Probes one isolation level. A healthy host needs one probe. If that fails, further probes find the feature
  * that causes it.
  */
 async function probeLevel(
   platform: Platform,
-  { directory, toolPath, profileDirectory }: IsolationRequest,
-  base: IsolationBase,
-  hasUserNamespace: boolean,
-): Promise<Pick<IsolationChoice, 'isolation' | 'problems'>> {
+  { directory, toolPath }: IsolationRequest,
+  { seccompProblem, ...host }: Host,
+  level: NamespaceIsolationOptions['level'],
+): Promise<ProbedLevel> {
   const problems: IsolationProblems = {};
-  const report = (problem: string): void => void (problems.seccomp = problem);
-  const seccomp = await Seccomp.detect(platform, toolPath, report, profileDirectory);
+  const hasUserNamespace = level === 'user-namespaces';
   const create = (cgroups: Cgroups | undefined): Isolation =>
-    new NamespaceIsolation(platform, { base, hasUserNamespace, seccomp, cgroups, toolPath });
+    new NamespaceIsolation(platform, { ...host, level, cgroups, toolPath });
   const probe = (isolation: Isolation, layerCount: number) =>
     probeIsolation(platform, isolation, { directory: `${directory}/probe`, toolPath, layerCount });
 
@@ -92,9 +135,15 @@ async function probeLevel(
     const remedy = missing.includes('memory') ? '; boot the kernel with cgroup_enable=memory' : '';
     problems.limits = `missing cgroup controllers: ${missing.join(', ')}${remedy}`;
   }
+  if (level === 'oci' && cgroups === undefined) throw new ProcessError('EOTHER', 'the host has no cgroups');
   let isolation = create(cgroups);
+  if (!isolation.supportsSeccomp && seccompProblem !== undefined) problems.seccomp = seccompProblem;
   let result = await probe(isolation, probeLayerCount);
-  if (result.start !== undefined) {
+  if (level === 'oci') {
+    // An OCI runtime is used only if everything works, because the next level may do better.
+    const failure = result.start ?? result.exec;
+    if (failure !== undefined) throw new ProcessError('EOTHER', failure);
+  } else if (result.start !== undefined) {
     const unlimited = create(undefined);
     result = await probe(unlimited, 0);
     if (result.start !== undefined) throw new ProcessError('EOTHER', result.start);

@@ -6,19 +6,22 @@
  *   so the options of 127 layers take 400 bytes, and a comma or colon in a path has no effect.
  * - M2: Before `pivot_root`, no mount target depends on the content of the image. Volumes wait in the stage.
  * - M3: No mount is shared with the host, except Bidirectional volumes.
+ * - M4: Without an OCI runtime there is no devices controller. So every mount of an unprivileged container that
+ *   has, or can get, a device other than the standard ones is `nodev`.
  */
 
 import { cgroupRoot } from './cgroups.ts';
 import { isFileVolume, stagePath, toolsPath } from './container-spec.ts';
-import type { ContainerSpec, Volume } from './container-spec.ts';
+import type { ContainerSpec, HostVolume, Volume } from './container-spec.ts';
 import { devices } from './isolation-base.ts';
+import type { ImageMount } from './isolation.ts';
 
 export interface MountTables {
   /** The targets of the links `layers/0`, `layers/1`, ... The system table is mounted from that directory. */
   readonly layerLinks: readonly string[];
   /** The root, the kernel's file systems and the staged volumes. */
   readonly system: string;
-  /** Bind mounts of the host's devices, by their names in /dev. */
+  /** Bind mounts of the standard devices, and the names in /dev of those that need a mount point. */
   readonly devices: { readonly names: readonly string[]; readonly table: string };
   /**
    * The tables that bind the staged volumes to their final paths after `pivot_root`. Files come last, because
@@ -28,18 +31,13 @@ export interface MountTables {
   readonly files: string;
 }
 
-const restricted = ['nosuid', 'nodev', 'noexec'];
-const propagationOptions = { None: 'rprivate', HostToContainer: 'rslave', Bidirectional: 'rshared' };
+export const restricted = ['nosuid', 'nodev', 'noexec'];
+export const propagationOptions = { None: 'rprivate', HostToContainer: 'rslave', Bidirectional: 'rshared' };
 
 export function buildMountTables(spec: ContainerSpec): MountTables {
-  const layerLinks: string[] = [];
-  const lowerOption: LowerOption = (layers) => {
-    // overlayfs rejects a directory that occurs twice. The upper occurrence hides the lower one anyway.
-    const numbers = [...new Set(layers)].map((layer) => layerLinks.push(layer) - 1);
-    return [`lowerdir=${numbers.join(':')}`, ...(spec.privileges.hasUserNamespace ? ['userxattr'] : [])];
-  };
+  const { layerLinks, lowerOption } = numberLayers(spec);
   const system = [
-    ...rootEntries(spec, lowerOption),
+    ...rootEntries(spec, lowerOption, spec.isPrivileged ? [] : ['nodev']),
     ...stageEntries(spec, lowerOption),
     ...deviceEntries(spec),
     ...kernelEntries(spec),
@@ -56,15 +54,63 @@ export function buildMountTables(spec: ContainerSpec): MountTables {
   };
 }
 
+/** Returns the mounts that an OCI bundle refers to: the root and the image volumes. */
+export function buildBundleMountTable(spec: ContainerSpec): Pick<MountTables, 'layerLinks' | 'system'> {
+  const { layerLinks, lowerOption } = numberLayers(spec);
+  const volumes = spec.volumes.map((volume, i) =>
+    'layers' in volume ? imageEntry(spec, volume, imageVolumeMountPoint(spec, i), lowerOption) : '',
+  );
+  return { layerLinks, system: [...rootEntries(spec, lowerOption, []), ...volumes].join('') };
+}
+
+/** Returns where an image volume of an OCI bundle is mounted: beside the root, on the same private mount. */
+export function imageVolumeMountPoint({ root }: ContainerSpec, index: number): string {
+  return `${root}.volumes/${index}`;
+}
+
+/** Returns whether invariant M4 requires adding `nodev` to a volume. */
+export function needsNodev({ isPrivileged }: ContainerSpec, { hostPath, flags }: HostVolume): boolean {
+  const isStandardDevice = Object.keys(devices).some((name) => hostPath === `/dev/${name}`);
+  return !isPrivileged && !isStandardDevice && !flags.includes('nodev');
+}
+
 type LowerOption = (layers: readonly string[]) => readonly string[];
 
-function rootEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly string[] {
+function numberLayers(spec: ContainerSpec): { layerLinks: readonly string[]; lowerOption: LowerOption } {
+  const layerLinks: string[] = [];
+  const lowerOption: LowerOption = (layers) => {
+    // overlayfs rejects a directory that occurs twice. The upper occurrence hides the lower one anyway.
+    const numbers = [...new Set(layers)].map((layer) => layerLinks.push(layer) - 1);
+    return [`lowerdir=${numbers.join(':')}`, ...(spec.privileges.hasUserNamespace ? ['userxattr'] : [])];
+  };
+  return { layerLinks, lowerOption };
+}
+
+function imageEntry(
+  { base }: ContainerSpec,
+  volume: ImageMount,
+  target: string,
+  lowerOption: LowerOption,
+): string {
+  const options = ['ro', 'nosuid', 'nodev', 'X-mount.mkdir'];
+  if (volume.layers.length === 0) return entry('tmpfs', target, 'tmpfs', ...options, 'mode=755');
+  // An overlay without an upper directory needs at least two lower ones.
+  const lower = lowerOption([...volume.layers, base.emptyLayer]);
+  return entry('overlay', target, 'overlay', ...options, ...lower);
+}
+
+function rootEntries(
+  spec: ContainerSpec,
+  lowerOption: LowerOption,
+  flags: readonly string[],
+): readonly string[] {
   const { base, root, layers, privileges } = spec;
   const overlay = (target: string, lower: readonly string[], upper: string): string =>
     entry(
       'overlay',
       target,
       'overlay',
+      ...flags,
       ...lowerOption(lower),
       `upperdir=../${upper}`,
       `workdir=../${upper}.work`,
@@ -90,7 +136,15 @@ function deviceEntries(spec: ContainerSpec): readonly string[] {
     filesystem(spec, '/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals, 'X-mount.mkdir'),
     shm === undefined
       ? entry('shm', `${root}/dev/shm`, 'tmpfs', ...restricted, 'mode=1777', 'size=65536k', 'X-mount.mkdir')
-      : entry(shm, `${root}/dev/shm`, 'none', 'rbind', 'rprivate', 'X-mount.mkdir'),
+      : entry(
+          shm,
+          `${root}/dev/shm`,
+          'none',
+          'rbind',
+          'rprivate',
+          ...(shares.ipc && pod !== undefined ? ['nosuid', 'nodev'] : []),
+          'X-mount.mkdir',
+        ),
     // Only the user namespace that owns an IPC namespace can mount its queues.
     base.hasMessageQueues && (pod !== undefined || !shares.ipc)
       ? filesystem(spec, '/dev/mqueue', 'mqueue', ...restricted, 'X-mount.mkdir')
@@ -98,9 +152,17 @@ function deviceEntries(spec: ContainerSpec): readonly string[] {
   ];
 }
 
-function hostDeviceMounts({ base, root, privileges }: ContainerSpec): MountTables['devices'] {
-  const names = base.deviceNodes === undefined || privileges.hasUserNamespace ? Object.keys(devices) : [];
-  return { names, table: names.map((name) => bind(`/dev/${name}`, `${root}/dev/${name}`)).join('') };
+function hostDeviceMounts(spec: ContainerSpec): MountTables['devices'] {
+  const { base, root, privileges } = spec;
+  const isFromHost = base.deviceNodes === undefined || privileges.hasUserNamespace;
+  // A device that is mounted on itself stays usable when /dev becomes `nodev`.
+  const mounted = isFromHost || (spec.canCreateDevices && !spec.isPrivileged) ? Object.keys(devices) : [];
+  return {
+    names: isFromHost ? mounted : [],
+    table: mounted
+      .map((name) => bind(`${isFromHost ? '' : root}/dev/${name}`, `${root}/dev/${name}`))
+      .join(''),
+  };
 }
 
 function kernelEntries(spec: ContainerSpec): readonly string[] {
@@ -153,13 +215,8 @@ function stageEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly s
     bind(`${runDirectory}/stage`, `${root}${stagePath}`, ...readOnly),
     ...volumes.map((volume, i) => {
       const target = `${root}${stagePath}/${i}`;
-      if ('layers' in volume) {
-        const options = ['ro', 'nosuid', 'nodev'];
-        if (volume.layers.length === 0) return entry('tmpfs', target, 'tmpfs', ...options, 'mode=755');
-        // An overlay without an upper directory needs at least two lower ones.
-        const lower = lowerOption([...volume.layers, base.emptyLayer]);
-        return entry('overlay', target, 'overlay', ...options, ...lower);
-      }
+      if ('layers' in volume) return imageEntry(spec, volume, target, lowerOption);
+      const added = [...(volume.readOnly ? ['ro'] : []), ...(needsNodev(spec, volume) ? ['nodev'] : [])];
       const propagation = propagationOptions[volume.propagation ?? 'None'];
       return entry(
         volume.hostPath,
@@ -167,7 +224,7 @@ function stageEntries(spec: ContainerSpec, lowerOption: LowerOption): readonly s
         'none',
         'rbind',
         propagation,
-        ...(volume.readOnly ? readOnly : []),
+        ...(privileges.hasUserNamespace || added.length === 0 ? [] : [...added, ...volume.flags]),
       );
     }),
   ];

@@ -12,6 +12,7 @@
 
 import { quote, quoteAll } from '../shell.ts';
 import { cgroupRoot } from './cgroups.ts';
+import { needsNodev } from './container-mounts.ts';
 import type { MountTables } from './container-mounts.ts';
 import { hasBidirectionalVolume, isFileVolume, stagePath, toolsPath } from './container-spec.ts';
 import type { ContainerSpec } from './container-spec.ts';
@@ -20,7 +21,7 @@ import { findProgramScript, findUserScript } from './lookup-scripts.ts';
 
 type Line = string | false;
 
-const helpers = `set -f
+export const scriptHelpers = `set -f
 fail() { printf '%s\\n' "failed $*" >&3; exit 125; }
 attempt() { output=$("$@" 2>&1) || fail $output; }`;
 
@@ -71,11 +72,12 @@ export function outsideScript(spec: ContainerSpec): string {
   ];
   const enter = [...(joined.length === 0 ? [] : ['nsenter', ...joined]), 'unshare', ...created];
   return join(
-    helpers,
+    scriptHelpers,
     'umask 022',
     `cd ${quote(runDirectory)} || fail cannot enter the run directory`,
     `attempt mkdir -p ${quoteAll([...(cgroup?.directories ?? []), ...runSubdirectories(spec)])}`,
     ...spec.volumes.map((volume, i) => isFileVolume(volume) && `: >stage/${i}`),
+    ...createCgroup(spec),
     ...joinCgroup(spec),
     // The kernel rejects a value below the agent's own without CAP_SYS_RESOURCE.
     spec.oomScoreAdjust !== undefined && `echo ${spec.oomScoreAdjust} 2>/dev/null >/proc/self/oom_score_adj`,
@@ -83,25 +85,34 @@ export function outsideScript(spec: ContainerSpec): string {
   );
 }
 
-function runSubdirectories({ base, layers, volumes }: ContainerSpec): readonly string[] {
+/** Returns the upper and work directories of the root's overlays, relative to the run directory. */
+export function upperDirectories({ base, layers }: ContainerSpec): readonly string[] {
   return [
-    'root',
     'up.work',
     // A directory in the upper layer hides a symbolic link of the same name in the image.
-    ...['/dev', '/proc', '/sys', toolsPath].map((path) => `up${path}`),
+    ...['/dev', '/proc', '/sys'].map((path) => `up${path}`),
     ...(layers === undefined ? base.hostDirectories : []).flatMap((_each, i) => [
       `host/${i}`,
       `host/${i}.work`,
     ]),
-    'stage/host',
-    'stage/sys',
-    ...volumes.flatMap((volume, i) => (isFileVolume(volume) ? [] : [`stage/${i}`])),
   ];
 }
 
-function joinCgroup({ cgroup }: ContainerSpec): readonly Line[] {
+function runSubdirectories(spec: ContainerSpec): readonly string[] {
+  return [
+    ...upperDirectories(spec),
+    `up${toolsPath}`,
+    'root',
+    'stage/host',
+    'stage/sys',
+    ...spec.volumes.flatMap((volume, i) => (isFileVolume(volume) ? [] : [`stage/${i}`])),
+  ];
+}
+
+/** Enables the controllers of the container's cgroup directories, and writes all limits but the CPU quota. */
+export function createCgroup({ cgroup }: ContainerSpec): readonly Line[] {
   if (cgroup === undefined) return [];
-  const { directories, delegation, limits, cpuQuota } = cgroup;
+  const { delegation, limits } = cgroup;
   return [
     `put() { echo "$1" 2>/dev/null >"$2" || fail cannot write "$1" to "$2"; }`,
     // A parent may have enabled a controller already and forbid this write. The limits show whether it is
@@ -111,6 +122,13 @@ function joinCgroup({ cgroup }: ContainerSpec): readonly Line[] {
       ({ file, value, isOptional }) =>
         `${isOptional === true ? `! [ -e ${quote(file)} ] || ` : ''}put ${quoteAll([value, file])}`,
     ),
+  ];
+}
+
+function joinCgroup({ cgroup }: ContainerSpec): readonly Line[] {
+  if (cgroup === undefined) return [];
+  const { directories, cpuQuota } = cgroup;
+  return [
     ...directories.map((directory) => `put $$ ${quote(`${directory}/cgroup.procs`)}`),
     // The quota is written last, so that a small one does not slow down the setup.
     cpuQuota !== undefined &&
@@ -124,14 +142,14 @@ export function insideScript(spec: ContainerSpec, tables: MountTables): string {
   // The script fills in the first variable, which is the default of HOME.
   const variables = Object.entries(encodeEnvironment([['HOME', ''], ...Object.entries(environment)]));
   return join(
-    helpers,
+    scriptHelpers,
     `printf '%s\\n' ${quote(spec.hostname)} 2>/dev/null >/proc/sys/kernel/hostname || hostname -- ${quote(spec.hostname)} 2>/dev/null`,
     ...assembleRoot(spec, tables),
     `exec 6>${quote(identityFile(spec.runDirectory))}`,
     ...enterRoot(spec),
-    findUserScript(spec.user, spec.supplementalGroups),
+    'userFile=/etc/passwd groupFile=/etc/group',
+    findUserScript(spec),
     `printf '%s\\n' "$uid $gid $groups" "$home" >&6`,
-    spec.mustNotBeRoot && '[ "$uid" != 0 ] || fail container has runAsNonRoot and image will run as root',
     handOverStreams(spec),
     createPathFunctions,
     ...mountVolumes(spec),
@@ -150,6 +168,14 @@ export function insideScript(spec: ContainerSpec, tables: MountTables): string {
   );
 }
 
+/** Mounts the table `fstab` of the run directory, and ends in its subdirectory `layers`. */
+export const mountLayers = [
+  // From util-linux 2.39, mount uses fsconfig(2), which limits an option to 256 bytes.
+  'export LIBMOUNT_FORCE_MOUNT2=always',
+  'cd layers || fail cannot enter the layer directory',
+  'attempt mount -i -n -a -T ../fstab',
+];
+
 function assembleRoot(spec: ContainerSpec, { devices }: MountTables): readonly Line[] {
   const { base, root, cgroup, isPrivileged, privileges } = spec;
   const dev = quote(`${root}/dev`);
@@ -163,21 +189,46 @@ function assembleRoot(spec: ContainerSpec, { devices }: MountTables): readonly L
     .filter(({ name }) => name.includes(','))
     .flatMap(({ name }) => name.split(',').map((alias) => [name, `${root}${cgroupRoot}/${alias}`]));
   return [
-    // From util-linux 2.39, mount uses fsconfig(2), which limits an option to 256 bytes.
-    'export LIBMOUNT_FORCE_MOUNT2=always',
-    'cd layers || fail cannot enter the layer directory',
-    'attempt mount -i -n -a -T ../fstab',
+    ...mountLayers,
+    ...spec.volumes.map(
+      (volume, i) =>
+        'identity' in volume &&
+        `[ "$(stat -c %d:%i ${quote(`${root}${stagePath}/${i}`)})" = ${quote(volume.identity)} ] || fail a subPath was replaced while the container started`,
+    ),
     `attempt cp -RPp ${quoteAll([base.deviceLinks, ...(nodes === undefined ? [] : [nodes])].map((each) => `${each}/.`))} ${dev}`,
     // Devices may vanish while they are copied, so a failure is ignored.
     isPrivileged &&
       nodes !== undefined &&
       `(cd /dev && find . -xdev \\( -type b -o -type c \\) ! -path ./console -exec cp -RPpn --parents -t ${dev} {} +) 2>/dev/null`,
     ...devices.names.map((name) => `: >${dev}/${name}`),
-    devices.names.length > 0 && 'attempt mount -i -n -a -T ../fstab.devices',
+    devices.table !== '' && 'attempt mount -i -n -a -T ../fstab.devices',
     spec.hasTerminal &&
       `: >${dev}/console; attempt mount -i -n --bind --make-private "$(tty)" ${dev}/console`,
+    ...forbidDevices(spec),
     ...aliases.map((link) => `attempt ln -s ${quoteAll(link)}`),
     ...readOnly.map((path) => `attempt mount -i -n ${remountReadOnly} ${quote(`${root}${path}`)}`),
+  ];
+}
+
+/** Adds `nodev` to the mounts that cannot get it from the mount table (M4 in container-mounts.ts). */
+function forbidDevices(spec: ContainerSpec): readonly Line[] {
+  if (spec.isPrivileged) return [];
+  const remount = (path: string): string =>
+    `attempt mount -i -n --options-source mtab -o remount,bind,nodev ${quote(`${spec.root}${path}`)}`;
+  return [
+    spec.canCreateDevices && remount('/dev'),
+    ...spec.volumes.flatMap((volume, i) => {
+      if ('layers' in volume) return [];
+      const staged = `${stagePath}/${i}`;
+      return [
+        spec.privileges.hasUserNamespace && needsNodev(spec, volume) && remount(staged),
+        // A submount may be covered, or may have been unmounted since the agent listed it.
+        ...volume.deviceSubmounts.map(
+          (path) =>
+            `! mountpoint -q ${quote(`${spec.root}${staged}${path}`)} || ${remount(`${staged}${path}`)}`,
+        ),
+      ];
+    }),
   ];
 }
 
@@ -262,6 +313,6 @@ function mountVolumes({ volumes }: ContainerSpec): readonly Line[] {
   ];
 }
 
-function join(...lines: readonly Line[]): string {
+export function join(...lines: readonly Line[]): string {
   return `${lines.filter((line) => line !== false).join('\n')}\n`;
 }

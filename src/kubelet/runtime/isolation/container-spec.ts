@@ -6,8 +6,8 @@ import type { PodResources } from './pod-namespaces.ts';
 import type { Privileges } from './privileges.ts';
 
 /**
- * The inputs from which the mount tables (container-mounts.ts) and scripts (container-script.ts) are
- * generated.
+ * The inputs from which the mount tables (container-mounts.ts) and scripts (container-script.ts), or the
+ * OCI bundle, are generated.
  */
 export interface ContainerSpec {
   readonly base: IsolationBase;
@@ -29,6 +29,8 @@ export interface ContainerSpec {
   readonly volumes: readonly Volume[];
   readonly hasTerminal: boolean;
   readonly isPrivileged: boolean;
+  /** Whether the container requests CAP_MKNOD. */
+  readonly canCreateDevices: boolean;
   readonly readOnlyRoot: boolean;
   readonly mustNotBeRoot: boolean;
   readonly privileges: Privileges;
@@ -42,6 +44,10 @@ export interface ContainerSpec {
 }
 
 interface ContainerCgroup {
+  /** The name of the cgroup below the root. */
+  readonly path: string;
+  /** Whether the kernel offers the memory controller. */
+  readonly hasMemory: boolean;
   readonly isUnified: boolean;
   readonly directories: readonly string[];
   readonly views: readonly CgroupView[];
@@ -50,8 +56,15 @@ interface ContainerCgroup {
   readonly cpuQuota: CgroupWrite | undefined;
 }
 
-export interface HostVolume extends Pick<Mount, 'hostPath' | 'containerPath' | 'readOnly' | 'propagation'> {
+export interface HostVolume extends Pick<
+  Mount,
+  'hostPath' | 'containerPath' | 'readOnly' | 'propagation' | 'identity'
+> {
   readonly isDirectory: boolean;
+  /** The restrictions of the host's mount, such as `nosuid`. A mount that adds a flag must repeat them. */
+  readonly flags: readonly string[];
+  /** The mounts below `hostPath` on which devices can be opened, as suffixes of that path. */
+  readonly deviceSubmounts: readonly string[];
 }
 
 export type Volume = HostVolume | ImageMount;

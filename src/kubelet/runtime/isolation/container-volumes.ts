@@ -8,6 +8,9 @@ import type { HostVolume, Volume } from './container-spec.ts';
 import { writeText } from './host-access.ts';
 import type { ContainerPlan } from './isolation.ts';
 import { findMountOf, readMountTable } from './mount-table.ts';
+import type { HostMount } from './mount-table.ts';
+
+const restrictingFlags = new Set(['ro', 'nosuid', 'nodev', 'noexec']);
 
 /**
  * Returns an absolute path without `.`, `..` and empty segments. Like containerd, it does not consider links.
@@ -43,25 +46,38 @@ export async function prepareVolumes(
     ...(await writeNetworkFiles(platform, plan, runDirectory)),
     ...(config.mounts ?? []),
   ];
-  const volumes = [...(await Promise.all(mounts.map((mount) => inspect(platform, mount)))), ...imageMounts];
+  const table = await readMountTable(platform.disk);
+  const volumes = [
+    ...(await Promise.all(mounts.map((mount) => inspect(platform, table, mount)))),
+    ...imageMounts,
+  ];
   return volumes
     .map((volume) => ({ ...volume, containerPath: cleanPath(volume.containerPath) }))
     .toSorted((a, b) => a.containerPath.split('/').length - b.containerPath.split('/').length);
 }
 
-async function inspect({ files, disk }: Platform, mount: Mount): Promise<HostVolume> {
-  const { hostPath, containerPath, readOnly, propagation } = mount;
+async function inspect({ files }: Platform, table: readonly HostMount[], mount: Mount): Promise<HostVolume> {
+  const { hostPath, containerPath, readOnly, propagation, identity } = mount;
   const facts = await files.describe(hostPath);
   if (facts === undefined)
     throw new RuntimeError('StartFailed', `cannot mount ${hostPath}: it does not exist`);
+  const resolved = await files.resolve(hostPath);
+  const source = findMountOf(table, resolved);
+  const prefix = resolved.replace(/\/?$/, '/');
   const volume = {
-    hostPath: await files.resolve(hostPath),
+    hostPath: resolved,
+    flags: source?.flags.filter((flag) => restrictingFlags.has(flag)) ?? [],
+    deviceSubmounts: table
+      .filter(
+        ({ path, flags, type }) => path.startsWith(prefix) && !flags.includes('nodev') && type !== 'nsfs',
+      )
+      .map(({ path }) => path.slice(prefix.length - 1)),
     containerPath,
     readOnly,
+    ...(identity !== undefined && { identity }),
     isDirectory: facts.type === 'directory',
   };
   if (propagation === undefined) return volume;
-  const source = findMountOf(await readMountTable(disk), volume.hostPath);
   if (source !== undefined && !source.isShared && !(source.isSlave && propagation === 'HostToContainer')) {
     throw new RuntimeError(
       'StartFailed',

@@ -22,7 +22,7 @@ export interface ExecTarget {
  * relays, because a background process of the command may keep a pipe open. Its own messages, such as
  * "Killed", are discarded.
  */
-const withPipes = `exec 3<&0 7>&2 2>/dev/null
+export const withPipes = `exec 3<&0 7>&2 2>/dev/null
 { cat <&3 3<&- 7>&- & } | {
   exec 3<&0
   : | {

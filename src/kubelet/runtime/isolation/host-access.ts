@@ -60,16 +60,20 @@ export async function runScript(
  * validated.
  */
 export async function writeText(disk: Disk, path: string, text: string): Promise<void> {
-  if (text.includes('\0')) {
-    throw new RuntimeError(
-      'StartFailed',
-      'a command, environment variable or path of the container contains a NUL character',
-    );
-  }
+  rejectNul(text);
   const file = await openEmpty(disk, path);
   try {
     await file.write(0, encodeUtf8(text));
   } finally {
     await file.close();
+  }
+}
+
+export function rejectNul(text: string): void {
+  if (text.includes('\0')) {
+    throw new RuntimeError(
+      'StartFailed',
+      'a command, environment variable or path of the container contains a NUL character',
+    );
   }
 }

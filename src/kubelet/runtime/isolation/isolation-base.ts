@@ -1,6 +1,7 @@
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { lastStepProgram } from '../seccomp/loader.ts';
+import { isInMask } from './capabilities.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
 
@@ -27,6 +28,9 @@ export interface IsolationBase {
   readonly hasMessageQueues: boolean;
   /** The agent's capability bounding set, as a bit mask. */
   readonly capabilityMask: bigint;
+  /** The lowest OOM score adjustment that the agent may give to a process. */
+  readonly oomScoreAdjustMin: number;
+  readonly isRoot: boolean;
 }
 
 /** The character devices of every container, with their major and minor numbers. */
@@ -50,14 +54,17 @@ keep() {
   ldd "$(readlink -f "$path")" | while read -r name arrow file rest; do
     case $name:$arrow in
       */ld-*) [ -e tools/ld.so ] || cp -L "$name" tools/ld.so ;;
-      *:'=>') case $file in /*) [ -e "tools/$name" ] || cp -L "$file" "tools/$name" ;; esac ;;
+      *:'=>') case $file in /*) [ -s "tools/$name" ] || cp -L "$file" "tools/$name" ;; esac ;;
     esac
   done
-  cp -L "$path" tools/
-  chmod 755 "tools/$1"
+  cp -L "$path" tools/draft
+  chmod 755 tools/draft
+  ! [ -e ready ] || sync tools/*
+  mv tools/draft "tools/$1"
 }
-if ! [ -e ready ]; then
-  rm -rf tools bottom empty links nodes host
+# Earlier releases did not sync the tools, so a power cut may have left them empty.
+if ! [ -e ready ] || ! [ -s tools/env ]; then
+  rm -rf ready tools bottom empty links nodes host
   mkdir -p tools/stage bottom/etc bottom/tmp empty links nodes host
   printf '%s\\n' "$2" >tools/last-step.pl
   for tool in mount umount mkdir chown realpath setpriv env; do keep "$tool"; done
@@ -80,10 +87,13 @@ if ! [ -e ready ]; then
   done
   mkdir -p host/tmp
   chmod 1777 bottom/tmp host/tmp
+  find . \\( -type f -o -type d \\) -exec sync {} +
   : >ready
 fi
+# Earlier releases did not keep sleep.
+[ -s tools/sleep ] || keep sleep
 # perl is optional (seccomp/seccomp.ts), and may be installed later.
-if ! [ -e tools/perl ] && command -v perl >/dev/null; then keep perl; fi
+if ! [ -s tools/perl ] && command -v perl >/dev/null; then keep perl; fi
 mounts=$(cat /proc/self/mountinfo)
 for entry in host/*; do
   name=\${entry#host/}
@@ -118,6 +128,10 @@ export async function prepareBase(
     );
   };
   const status = (await readKernelFile(disk, '/proc/self/status')) ?? '';
+  const capabilityMask = BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(status)?.[1] ?? '0'}`);
+  const isInitialUserNamespace =
+    (await readKernelFile(disk, '/proc/self/uid_map'))?.includes('4294967295') ?? true;
+  const ownScore = Number((await readKernelFile(disk, '/proc/self/oom_score_adj')) ?? 0);
   return {
     toolsDirectory: `${directory}/tools`,
     bottomLayer: `${directory}/bottom`,
@@ -132,6 +146,8 @@ export async function prepareBase(
     readOnlyPaths: (await findExisting(kernelPaths.readonlyPaths)).map(({ path }) => path),
     maskedPaths: await findExisting(kernelPaths.maskedPaths),
     hasMessageQueues: /\bmqueue$/m.test((await readKernelFile(disk, '/proc/filesystems')) ?? ''),
-    capabilityMask: BigInt(`0x${/^CapBnd:\s*(\w+)/m.exec(status)?.[1] ?? '0'}`),
+    capabilityMask,
+    oomScoreAdjustMin: isInMask(capabilityMask, 'SYS_RESOURCE') && isInitialUserNamespace ? -1000 : ownScore,
+    isRoot: /^Uid:\s+\d+\s+0\s/m.test(status),
   };
 }

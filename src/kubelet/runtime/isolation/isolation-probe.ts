@@ -3,6 +3,7 @@ import { fnv1a64 } from '../../../base/hash.ts';
 import { ProcessError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { DetachedProcess } from '../../../platform/processes.ts';
+import { launchContainer } from '../container-launch.ts';
 import { RuntimeError } from '../runtime.ts';
 import { writeText } from './host-access.ts';
 import type { ContainerHandle, ContainerPlan, Isolation } from './isolation.ts';
@@ -29,7 +30,7 @@ export async function probeIsolation(
   isolation: Isolation,
   options: { readonly directory: string; readonly toolPath: string; readonly layerCount: number },
 ): Promise<ProbeResult> {
-  const { disk, processes } = platform;
+  const { disk } = platform;
   const { directory, toolPath, layerCount } = options;
   await disk.removeTree(directory);
   const layers = Array.from({ length: layerCount }, (_unused, i) => `${directory}/image/${i}`);
@@ -56,7 +57,7 @@ export async function probeIsolation(
   try {
     const prepared = await isolation.prepare(plan);
     handle = prepared.handle;
-    const program = await processes.launch({ directory, ...prepared.launch });
+    const program = await launchContainer(platform, { directory, ...prepared.launch });
     try {
       const output = await readMarker(isolation, handle, program).catch(messageOf);
       return output === marker ? {} : { exec: output };

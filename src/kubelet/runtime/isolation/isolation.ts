@@ -2,6 +2,8 @@
  * Isolation determines how the embedded runtime separates a container from the host and from other
  * containers. The agent probes for the strongest level that the host supports, and publishes it on the Node.
  *
+ * - `oci` requires root, and runc or crun. It provides what `namespaces` does, and also the devices controller,
+ *   shared PID namespaces and RuntimeClasses.
  * - `namespaces` requires root. It provides a private file system, PIDs and hostname, images, cgroup limits,
  *   users and capabilities.
  * - `user-namespaces` requires unprivileged user namespaces. It provides a private file system, PIDs and
@@ -15,6 +17,7 @@
  */
 
 import type { ChildProcess, DetachedProcess, LaunchSpec } from '../../../platform/processes.ts';
+import type { OciContainer } from '../oci/oci-program.ts';
 import type {
   ContainerConfig,
   ContainerResources,
@@ -25,8 +28,12 @@ import type {
 } from '../runtime.ts';
 import type { SeccompFilter } from '../seccomp/loader.ts';
 
-export const isolationLevels = ['namespaces', 'user-namespaces', 'process'] as const;
+export const isolationLevels = ['oci', 'namespaces', 'user-namespaces', 'process'] as const;
 export type IsolationLevel = (typeof isolationLevels)[number];
+
+export function requiresRoot(level: IsolationLevel): boolean {
+  return level === 'oci' || level === 'namespaces';
+}
 
 export interface Isolation {
   readonly level: IsolationLevel;
@@ -41,7 +48,7 @@ export interface Isolation {
    * Describes the features in `config` that this level cannot provide. Rejects if the configuration is
    * invalid.
    */
-  unsupportedFeatures(config: ContainerConfig): Promise<readonly string[]>;
+  unsupportedFeatures(config: ContainerConfig, pod: PodSandboxConfig): Promise<readonly string[]>;
   /**
    * Prepares the container and returns how to launch it. With a terminal, the process runs under script(1).
    */
@@ -111,6 +118,8 @@ export interface ContainerHandle {
   readonly stopSignal: string;
   /** The name of the container's cgroup, if it has one. */
   readonly cgroup?: string;
+  /** Present if an OCI runtime started the container. Its privileges are then in its bundle. */
+  readonly oci?: OciContainer;
   /** The capability bounding set, in the syntax of setpriv. */
   readonly boundingSet?: string;
   readonly noNewPrivileges?: boolean;

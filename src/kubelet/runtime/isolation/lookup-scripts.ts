@@ -4,33 +4,39 @@
  */
 
 import { quote } from '../shell.ts';
+import type { ContainerSpec } from './container-spec.ts';
+
+/** The largest valid UID. The next one is -1, with which setresuid(2) leaves a process as root. */
+const idMax = 2 ** 32 - 2;
 
 /**
  * Returns a script that sets uid, gid, groups and home from `user` or `user:group` and the image's
- * /etc/passwd and /etc/group.
+ * /etc/passwd and /etc/group, whose paths are in `$userFile` and `$groupFile`.
  */
-export function findUserScript(user: string, supplementalGroups: readonly number[]): string {
-  const [name = '', group = ''] = user.split(':', 2);
+export function findUserScript({ user, supplementalGroups, mustNotBeRoot }: ContainerSpec): string {
+  const [name = '', group = ''] = user.split(':', 2).map((part) => part.replace(/^0+(?=\d+$)/, ''));
   return `user=${quote(name === '' ? '0' : name)} group=${quote(group)} uid= gid=0 home=/ login= groups=
 case $user in *[!0-9]*) ;; *) uid=$user ;; esac
-[ -f /etc/passwd ] && while IFS=: read -r name _ id main _ directory _ || [ -n "$name" ]; do
+[ -f "$userFile" ] && while IFS=: read -r name _ id main _ directory _ || [ -n "$name" ]; do
   if [ "\${uid:+$id}" = "$uid" ] && { [ -n "$uid" ] || [ "$name" = "$user" ]; }; then
     login=$name uid=$id gid=$main home=\${directory:-/}
     break
   fi
-done </etc/passwd
+done <"$userFile"
 [ -n "$uid" ] || fail "the image has no user $user"
 case $group in '') ;; *[!0-9]*) gid= ;; *) gid=$group ;; esac
-[ -f /etc/group ] && while IFS=: read -r name _ id members || [ -n "$name" ]; do
+[ -f "$groupFile" ] && while IFS=: read -r name _ id members || [ -n "$name" ]; do
   if [ -z "$gid" ] && [ "$name" = "$group" ]; then gid=$id; fi
   [ -z "$login" ] || case ,$members, in *,"$login",*) groups=$groups,$id ;; esac
-done </etc/group
+done <"$groupFile"
 [ -n "$gid" ] || fail "the image has no group $group"
 listed=$groups${quote(supplementalGroups.map((id) => `,${id}`).join(''))} groups=$gid IFS=,
 for id in $listed; do case ,$groups, in *,"\${id:-$gid}",*) ;; *) groups=$groups,$id ;; esac; done
 unset IFS
 case $uid$gid in *[!0-9]*) fail "the image has an invalid id for user $user" ;; esac
-case $groups in *[!0-9,]*) fail "the image has an invalid group id for user $user" ;; esac`;
+case $groups in *[!0-9,]*) fail "the image has an invalid group id for user $user" ;; esac
+[ "$uid" -le ${idMax} ] 2>/dev/null || fail "the image has an invalid id for user $user"
+${mustNotBeRoot ? '[ "$uid" -ne 0 ] || fail container has runAsNonRoot and image will run as root' : ''}`;
 }
 
 /**

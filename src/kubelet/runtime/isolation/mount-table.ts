@@ -9,6 +9,8 @@ export interface HostMount {
   readonly type: string;
   /** The options of the file system, such as the controllers of a cgroup v1 hierarchy. */
   readonly options: readonly string[];
+  /** The flags of this mount, such as `ro` and `nodev`. */
+  readonly flags: readonly string[];
   readonly isShared: boolean;
   readonly isSlave: boolean;
 }
@@ -20,13 +22,14 @@ export async function readMountTable(disk: Disk): Promise<readonly HostMount[]> 
     .filter((line) => line !== '')
     .map((line) => {
       const [mount = '', filesystem = ''] = line.split(' - ');
-      const [root = '', path = '', , ...tags] = mount.split(' ').slice(3);
+      const [root = '', path = '', flags = '', ...tags] = mount.split(' ').slice(3);
       const [type = '', , options = ''] = filesystem.split(' ');
       return {
         root: unescapePath(root),
         path: unescapePath(path),
         type,
         options: options.split(','),
+        flags: flags.split(','),
         isShared: tags.some((tag) => tag.startsWith('shared:')),
         isSlave: tags.some((tag) => tag.startsWith('master:')),
       };

@@ -1,8 +1,7 @@
-import { must } from '../../../base/assert.ts';
-import { decodeUtf8 } from '../../../base/bytes.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
-import { readFileIfExists } from '../files.ts';
+import { OciDriver } from '../oci/oci-driver.ts';
+import type { OciDriverOptions } from '../oci/oci-driver.ts';
 import { RuntimeError } from '../runtime.ts';
 import type {
   ContainerConfig,
@@ -11,48 +10,35 @@ import type {
   ExecOptions,
   PodSandboxConfig,
 } from '../runtime.ts';
-import type { Seccomp } from '../seccomp/seccomp.ts';
 import { inTerminal, quoteAll, signalWord } from '../shell.ts';
-import { boundingSet } from './capabilities.ts';
-import type { Cgroups } from './cgroups.ts';
-import { buildMountTables } from './container-mounts.ts';
-import { identityFile, insideScript, outsideScript, supervisorName } from './container-script.ts';
-import { toolsPath } from './container-spec.ts';
+import { boundingSet, hasCapability } from './capabilities.ts';
+import type { ContainerDriver, StartFiles } from './container-driver.ts';
 import type { ContainerSpec } from './container-spec.ts';
 import { cleanPath, isReservedPath, prepareVolumes } from './container-volumes.ts';
-import { buildExecCommand } from './exec-command.ts';
-import { readKernelFile, runScript, writeText } from './host-access.ts';
-import type { IsolationBase } from './isolation-base.ts';
-import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
+import { runScript, writeText } from './host-access.ts';
+import type {
+  ContainerHandle,
+  ContainerPlan,
+  Isolation,
+  IsolationLevel,
+  PreparedContainer,
+} from './isolation.ts';
+import { unsupportedPodFeatures } from './pod-features.ts';
 import { PodNamespaces } from './pod-namespaces.ts';
-import type { Privileges } from './privileges.ts';
 import { ProcessIsolation } from './process-isolation.ts';
+import { ScriptDriver } from './script-driver.ts';
+import type { ScriptDriverOptions } from './script-driver.ts';
 
-export interface NamespaceIsolationOptions {
-  readonly base: IsolationBase;
-  /** Maps the container's root to the agent's user, so that the agent does not need root. */
-  readonly hasUserNamespace: boolean;
-  /** If undefined, resources are not limited. */
-  readonly cgroups: Cgroups | undefined;
-  /** If undefined, system calls are not filtered. */
-  readonly seccomp: Seccomp | undefined;
-  /** The PATH of the host's tools. */
-  readonly toolPath: string;
+export interface NamespaceIsolationOptions extends OciDriverOptions, Pick<ScriptDriverOptions, 'cgroups'> {
+  readonly level: Exclude<IsolationLevel, 'process'>;
 }
 
 /**
- * The maximum depth of the supervisor below the launched process. With a terminal, script(1) is its parent.
- * In containers of older releases, a shell is between the two.
+ * Runs a container as a process tree with its own root and cgroups. A running container stays with the driver that
+ * started it, so it survives an upgrade or a change of the level.
  */
-const supervisorDepthMax = 2;
-/** How much of the output of `exec` is searched for `notStarted`. */
-const startErrorLength = 200;
-/** Matches the error that setpriv, env or perl prints when the program does not exist. */
-const notStarted = /^\S*(setpriv: failed to execute|env: .*: No such file|cannot execute )/;
-
-/** Runs a container as a process tree with its own root, built with the host's util-linux and coreutils. */
 export class NamespaceIsolation implements Isolation {
-  readonly level: 'namespaces' | 'user-namespaces';
+  readonly level: NamespaceIsolationOptions['level'];
   readonly description: string;
   readonly unenforced: readonly 'resources'[];
   readonly supportsSeccomp: boolean;
@@ -61,14 +47,19 @@ export class NamespaceIsolation implements Isolation {
   readonly #options: NamespaceIsolationOptions;
   readonly #processIsolation: ProcessIsolation;
   readonly #pods: PodNamespaces | undefined;
+  readonly #oci: OciDriver;
+  readonly #scripts: ScriptDriver;
 
   constructor(platform: Platform, options: NamespaceIsolationOptions) {
-    const { base, cgroups, hasUserNamespace, seccomp, toolPath } = options;
+    const { base, cgroups, level, programs, seccomp, toolPath } = options;
+    const hasUserNamespace = level === 'user-namespaces';
     this.#platform = platform;
     this.#options = options;
     this.#processIsolation = new ProcessIsolation(platform);
     this.#pods = hasUserNamespace ? undefined : new PodNamespaces(platform, toolPath, base.toolsDirectory);
-    this.level = hasUserNamespace ? 'user-namespaces' : 'namespaces';
+    this.#oci = new OciDriver(platform, options);
+    this.#scripts = new ScriptDriver(platform, { ...options, hasUserNamespace });
+    this.level = level;
     const limited = ['CPU', 'memory'].filter(
       (name) => cgroups !== undefined && !cgroups.missingControllers.includes(name.toLowerCase()),
     );
@@ -78,24 +69,31 @@ export class NamespaceIsolation implements Isolation {
         ? 'no limits on CPU and memory'
         : `limits on ${limited.join(' and ')}${limited.length === 1 ? ' only' : ''}`;
     const users = hasUserNamespace ? 'one user' : 'users and capabilities';
-    const calls = seccomp === undefined ? 'no seccomp' : 'seccomp';
-    this.supportsSeccomp = seccomp !== undefined;
-    this.description = `containers have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
+    this.supportsSeccomp = (level === 'oci' ? seccomp : seccomp?.perlCalls) !== undefined;
+    const calls = this.supportsSeccomp ? 'seccomp' : 'no seccomp';
+    const runtime = level === 'oci' ? `run through ${programs[0]?.name} ${programs[0]?.version} and ` : '';
+    this.description = `containers ${runtime}have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
   }
 
-  async unsupportedFeatures({ security = {}, mounts = [] }: ContainerConfig): Promise<readonly string[]> {
-    const { seccomp, hasUserNamespace } = this.#options;
+  async unsupportedFeatures(
+    { security = {}, mounts = [] }: ContainerConfig,
+    pod: PodSandboxConfig,
+  ): Promise<readonly string[]> {
+    const { seccomp, level, programs } = this.#options;
+    const hasUserNamespace = level === 'user-namespaces';
+    const handlers = level === 'oci' ? [...new Set(programs.map(({ name }) => name))] : [];
     const { user, group, supplementalGroups = [], seccompProfile } = security;
-    await seccomp?.filterFor(security);
+    await (level === 'oci' ? seccomp?.profileFor(security) : seccomp?.filterFor(security));
     const others = [user, group, ...supplementalGroups].filter(
       (id) => ![undefined, '', 0, 'root'].includes(id),
     );
     return [
+      ...unsupportedPodFeatures(pod, handlers),
       hasUserNamespace && others.length > 0 && 'users and groups other than root',
       hasUserNamespace &&
         mounts.some(({ propagation }) => propagation === 'Bidirectional') &&
         'Bidirectional mount propagation',
-      seccomp === undefined &&
+      !this.supportsSeccomp &&
         seccompProfile !== undefined &&
         `the seccomp profile ${seccompProfile} (is perl installed?)`,
       ...mounts.map(({ containerPath }) => isReservedPath(containerPath) && `a mount at ${containerPath}`),
@@ -104,11 +102,11 @@ export class NamespaceIsolation implements Isolation {
 
   async prepare(plan: ContainerPlan): Promise<PreparedContainer> {
     const spec = await this.#buildSpec(plan);
-    const { runDirectory, workingDirectory, environment, privileges } = spec;
-    const { filter } = privileges;
+    const { runDirectory, workingDirectory, environment } = spec;
+    const start = await (this.level === 'oci' ? this.#oci : this.#scripts).prepare(spec, plan);
     return {
       launch: {
-        command: await this.#writeFiles(spec),
+        command: await this.#writeFiles(spec, start),
         environment: { PATH: this.#options.toolPath },
         workingDirectory: '/',
         prepares: true,
@@ -117,55 +115,20 @@ export class NamespaceIsolation implements Isolation {
         environment,
         workingDirectory,
         stopSignal: plan.stopSignal,
-        boundingSet: privileges.boundingSet,
-        noNewPrivileges: privileges.noNewPrivileges,
-        ...(filter !== undefined && { filter }),
         runFolder: runDirectory,
-        toolsPath,
+        ...start.handle,
         ...(spec.cgroup !== undefined && { cgroup: cgroupOf(plan) }),
       },
     };
   }
 
-  async exec(handle: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
-    const { disk, processes } = this.#platform;
-    const { cgroups, toolPath } = this.#options;
-    const pid = await this.#firstProcess(program);
-    const identity = await readFileIfExists(disk, identityFile(must(handle.runFolder)));
-    if (pid === undefined || identity === undefined || identity.length === 0) {
-      throw new RuntimeError('NotFound', 'the container has exited');
-    }
-    const target = {
-      handle,
-      pid,
-      identity: decodeUtf8(identity),
-      cgroupDirectories: handle.cgroup === undefined ? [] : (cgroups?.directories(handle.cgroup) ?? []),
-      privileges: this.#privileges(must(handle.boundingSet), handle.noNewPrivileges, handle.filter),
-    };
-    const { command, environment } = buildExecCommand(target, options);
-    let firstOutput = '';
-    const child = await processes.spawn({
-      command,
-      environment: { ...environment, PATH: toolPath },
-      workingDirectory: '/',
-      output: (stream, bytes) => {
-        if (firstOutput.length < startErrorLength)
-          firstOutput += decodeUtf8(bytes.subarray(0, startErrorLength));
-        options.output(stream, bytes);
-      },
-      interactive: options.interactive,
-    });
-    const exited = child.exited.then((status) => {
-      if (status.exitCode < 126 || !notStarted.test(firstOutput)) return status;
-      const message = `cannot start ${options.command[0]}: no such program in the container`;
-      throw new RuntimeError('StartFailed', message);
-    });
-    return { ...child, signal: (signal) => child.signal(signal), exited };
+  exec(handle: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
+    return this.#driverOf(handle).exec(handle, program, options);
   }
 
   async signal(handle: ContainerHandle, program: DetachedProcess, action: 'stop' | 'kill'): Promise<void> {
     const { processes } = this.#platform;
-    const first = await this.#firstProcess(program);
+    const first = await this.#driverOf(handle).firstProcess(program, handle);
     if (first === undefined) {
       // The container is still being prepared, or has exited.
       await processes.signal(program.pid, program.startId, 'SIGKILL');
@@ -198,15 +161,16 @@ export class NamespaceIsolation implements Isolation {
     if (cgroup !== undefined) await this.#options.cgroups?.update(cgroup, resources);
   }
 
-  async finish({ cgroup }: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }> {
+  async finish({ cgroup, oci }: ContainerHandle): Promise<{ readonly isOutOfMemory: boolean }> {
     const { cgroups } = this.#options;
-    if (cgroups === undefined || cgroup === undefined) return { isOutOfMemory: false };
-    const isOutOfMemory = await cgroups.isOutOfMemory(cgroup);
-    await cgroups.remove(cgroup);
+    const isOutOfMemory = cgroup !== undefined && (await cgroups?.isOutOfMemory(cgroup)) === true;
+    if (oci !== undefined) await this.#oci.delete(oci, cgroup && cgroups?.directories(cgroup)[0]);
+    if (cgroup !== undefined) await cgroups?.remove(cgroup);
     return { isOutOfMemory };
   }
 
   async removePod(pod: PodSandboxConfig): Promise<void> {
+    await this.#oci.removePod(pod, podCgroupOf(pod));
     await Promise.all([this.#pods?.remove(pod), this.#options.cgroups?.remove(podCgroupOf(pod))]);
   }
 
@@ -231,6 +195,8 @@ export class NamespaceIsolation implements Isolation {
       networkPath,
       pod: shared,
       cgroup: cgroups && {
+        path: cgroup,
+        hasMemory: !cgroups.missingControllers.includes('memory'),
         isUnified: cgroups.isUnified,
         directories: cgroups.directories(cgroup),
         views: cgroups.views(cgroup),
@@ -242,12 +208,13 @@ export class NamespaceIsolation implements Isolation {
       volumes: await prepareVolumes(this.#platform, plan, runDirectory),
       hasTerminal: config.terminal === true,
       isPrivileged: security.privileged === true,
+      canCreateDevices: hasCapability(security, 'MKNOD'),
       readOnlyRoot: security.readOnlyRoot === true,
       mustNotBeRoot: security.mustNotBeRoot === true,
-      privileges: this.#privileges(
+      privileges: this.#scripts.privileges(
         boundingSet(security, base.capabilityMask),
         security.noNewPrivileges,
-        await seccomp?.filterFor(security),
+        this.level === 'oci' ? undefined : await seccomp?.filterFor(security),
       ),
       user: plan.user,
       supplementalGroups: security.supplementalGroups ?? [],
@@ -257,57 +224,24 @@ export class NamespaceIsolation implements Isolation {
     };
   }
 
-  #privileges(
-    bounding: string,
-    noNewPrivileges: boolean | undefined,
-    filter: Privileges['filter'],
-  ): Privileges {
-    const { hasUserNamespace, seccomp } = this.#options;
-    return {
-      hasUserNamespace,
-      boundingSet: bounding,
-      noNewPrivileges: noNewPrivileges === true,
-      filter,
-      capset: seccomp?.capset,
-    };
-  }
-
   /** Writes the mount tables and scripts to the run directory, and returns the command that starts them. */
-  async #writeFiles(spec: ContainerSpec): Promise<readonly [string, ...string[]]> {
+  async #writeFiles(spec: ContainerSpec, start: StartFiles): Promise<readonly [string, ...string[]]> {
     const { disk, files } = this.#platform;
     const directory = spec.runDirectory;
-    const tables = buildMountTables(spec);
     const outside = ['sh', `${directory}/outside.sh`] as const;
     const contents = {
-      fstab: tables.system,
-      'stage/directories': tables.directories,
-      'stage/files': tables.files,
-      'inside.sh': insideScript(spec, tables),
-      'outside.sh': outsideScript(spec),
-      ...(tables.devices.table !== '' && { 'fstab.devices': tables.devices.table }),
+      ...start.files,
+      'outside.sh': start.script,
       ...(spec.hasTerminal && { 'terminal.sh': `exec ${quoteAll(inTerminal(outside))}\n` }),
     };
-    await Promise.all(['layers', 'stage'].map((name) => disk.makeDirectory(`${directory}/${name}`)));
-    await Promise.all(tables.layerLinks.map((layer, i) => files.makeLink(`${directory}/layers/${i}`, layer)));
+    await disk.makeDirectory(`${directory}/layers`);
+    await Promise.all(start.layerLinks.map((layer, i) => files.makeLink(`${directory}/layers/${i}`, layer)));
     for (const [name, text] of Object.entries(contents)) await writeText(disk, `${directory}/${name}`, text);
     return spec.hasTerminal ? ['sh', `${directory}/terminal.sh`] : outside;
   }
 
-  /** Returns the host's PID of the container's first process, which is the child of its supervisor. */
-  async #firstProcess(program: DetachedProcess): Promise<number | undefined> {
-    let pid: number | undefined = program.pid;
-    for (let depth = 0; depth <= supervisorDepthMax && pid !== undefined; depth++) {
-      const command = await readKernelFile(this.#platform.disk, `/proc/${pid}/cmdline`);
-      pid = await this.#firstChild(pid);
-      if (command?.split('\0').includes(supervisorName) === true) return pid;
-    }
-    return undefined;
-  }
-
-  async #firstChild(pid: number): Promise<number | undefined> {
-    const text = await readKernelFile(this.#platform.disk, `/proc/${pid}/task/${pid}/children`);
-    const first = text?.split(' ')[0];
-    return first === undefined || first === '' ? undefined : Number(first);
+  #driverOf({ oci }: ContainerHandle): ContainerDriver {
+    return oci === undefined ? this.#scripts : this.#oci;
   }
 }
 

@@ -1,9 +1,10 @@
 import type { Platform } from '../../../platform/platform.ts';
 import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
 import { RuntimeError } from '../runtime.ts';
-import type { ContainerConfig, ContainerStats, ExecOptions } from '../runtime.ts';
+import type { ContainerConfig, ContainerStats, ExecOptions, PodSandboxConfig } from '../runtime.ts';
 import { inTerminal, signalWord } from '../shell.ts';
 import type { ContainerHandle, ContainerPlan, Isolation, PreparedContainer } from './isolation.ts';
+import { unsupportedPodFeatures } from './pod-features.ts';
 
 /** Runs a container as a process group of the agent's user, on the host's file system. */
 export class ProcessIsolation implements Isolation {
@@ -19,11 +20,15 @@ export class ProcessIsolation implements Isolation {
     this.#platform = platform;
   }
 
-  unsupportedFeatures({ mounts = [], security = {} }: ContainerConfig): Promise<readonly string[]> {
+  unsupportedFeatures(
+    { mounts = [], security = {} }: ContainerConfig,
+    pod: PodSandboxConfig,
+  ): Promise<readonly string[]> {
     const unsupportedMounts = mounts.filter(({ fallbackVariable }) => fallbackVariable === undefined);
     const paths = unsupportedMounts.map(({ containerPath }) => containerPath).join(', ');
     const { seccompProfile = '' } = security;
     return Promise.resolve([
+      ...unsupportedPodFeatures(pod, []),
       ...(unsupportedMounts.length === 0 ? [] : [`mounts (at ${paths})`]),
       // RuntimeDefault is common, so it is accepted but not enforced, like the rest of `security`. A custom
       // profile is a deliberate choice, so it is rejected.

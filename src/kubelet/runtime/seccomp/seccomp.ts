@@ -1,6 +1,7 @@
 /**
  * Restricts a container's system calls (`securityContext.seccompProfile`).
  *
+ * An OCI runtime receives the profile and installs it. The other isolation levels must do that themselves, but
  * Node.js cannot install a filter, and a filter applies only to the installing process and its descendants.
  * So the last step before a container's command is a short Perl program (loader.ts) that installs the filter
  * and then executes the command. Debian always includes Perl. profile.ts parses profiles, default-profile.ts
@@ -28,12 +29,15 @@ import type { Architecture } from './system-calls.ts';
 export const defaultProfileDirectory = '/var/lib/kubelet/seccomp';
 
 export class Seccomp {
+  /** The numbers of the system calls that perl makes. Undefined if perl is missing or cannot install filters. */
+  readonly perlCalls: { readonly capset: number; readonly prctl: number } | undefined;
   readonly #platform: Platform;
   readonly #architecture: Architecture;
   readonly #directory: string;
 
   /**
-   * Checks that filters can be installed. If not, passes the reason to `reportProblem` and returns undefined.
+   * Checks that perl can install filters, and passes the reason to `reportProblem` if not. Returns undefined on
+   * an unknown architecture.
    */
   static async detect(
     platform: Platform,
@@ -60,32 +64,35 @@ export class Seccomp {
     const filter = { program: allowAll, prctl: must(architecture.callNumbers.get('prctl')) };
     const perl = ['setpriv', '--no-new-privs', 'perl'] as const;
     const { exitCode, output } = await run(...perl, ...lastStepArguments({ filter }), 'true');
-    if (exitCode === 0) return new Seccomp(platform, architecture, directory);
-    reportProblem(exitCode === 127 ? 'perl, which installs the filters, is not installed' : output);
-    return undefined;
+    if (exitCode !== 0)
+      reportProblem(exitCode === 127 ? 'perl, which installs the filters, is not installed' : output);
+    return new Seccomp(platform, architecture, directory, exitCode === 0);
   }
 
-  private constructor(platform: Platform, architecture: Architecture, directory: string) {
+  private constructor(platform: Platform, architecture: Architecture, directory: string, hasPerl: boolean) {
+    const numberOf = (name: string): number => must(architecture.callNumbers.get(name));
+    this.perlCalls = hasPerl ? { capset: numberOf('capset'), prctl: numberOf('prctl') } : undefined;
     this.#platform = platform;
     this.#architecture = architecture;
     this.#directory = directory;
   }
 
-  /** The system call number of capset(2) on this machine. */
-  get capset(): number {
-    return must(this.#architecture.callNumbers.get('capset'));
-  }
-
   /**
-   * Returns the container's filter, or undefined if it is unconfined. Rejects with 'InvalidArgument' if its
+   * Returns the container's profile, or undefined if it is unconfined. Rejects with 'InvalidArgument' if its
    * profile is missing or invalid.
    */
-  async filterFor(security: ContainerSecurity = {}): Promise<SeccompFilter | undefined> {
+  async profileFor(security: ContainerSecurity): Promise<SeccompProfile | undefined> {
     const { seccompProfile, privileged } = security;
     if (seccompProfile === undefined || privileged === true) return undefined;
-    const profile = seccompProfile.startsWith('Localhost/')
+    return seccompProfile.startsWith('Localhost/')
       ? await this.#read(seccompProfile.slice('Localhost/'.length))
       : defaultProfile(security, this.#architecture);
+  }
+
+  /** Compiles the result of `profileFor`. */
+  async filterFor(security: ContainerSecurity = {}): Promise<SeccompFilter | undefined> {
+    const profile = await this.profileFor(security);
+    if (profile === undefined) return undefined;
     return {
       program: toHex(compileFilter(profile, this.#architecture)),
       prctl: must(this.#architecture.callNumbers.get('prctl')),

@@ -1,0 +1,122 @@
+/** Builds the config.json of an OCI bundle, with the settings that containerd gives to a pod's container. */
+
+import { ociCapabilities } from '../isolation/capabilities.ts';
+import { cgroupRoot } from '../isolation/cgroups.ts';
+import { imageVolumeMountPoint, propagationOptions, restricted } from '../isolation/container-mounts.ts';
+import { hasBidirectionalVolume } from '../isolation/container-spec.ts';
+import type { ContainerSpec } from '../isolation/container-spec.ts';
+import { kernelPaths } from '../isolation/kernel-paths.ts';
+import type { ContainerSecurity } from '../runtime.ts';
+import type { SeccompProfile } from '../seccomp/profile.ts';
+import type { HostDevice } from './host-devices.ts';
+
+export const ociVersion = '1.0.2';
+
+export interface BundleInputs {
+  readonly spec: ContainerSpec;
+  readonly security: ContainerSecurity;
+  readonly seccomp: SeccompProfile | undefined;
+  /** The host's devices, for a privileged container. */
+  readonly devices: readonly HostDevice[];
+  /** The PID namespace of a pod whose containers share one. */
+  readonly pidNamespacePath: string | undefined;
+  /** A shell script that the runtime runs on the host once the container has started. */
+  readonly startedHook: string;
+}
+
+/** Returns the configuration without `process.user`, which depends on files in the mounted image. */
+export function buildBundleConfig(inputs: BundleInputs) {
+  const { spec, security, seccomp, devices, startedHook } = inputs;
+  const { base, cgroup, isPrivileged, oomScoreAdjust } = spec;
+  const capabilities = ociCapabilities(security, base.capabilityMask);
+  return {
+    ociVersion,
+    root: { path: spec.root, readonly: spec.readOnlyRoot },
+    hostname: spec.hostname,
+    mounts: [...systemMounts(spec), ...volumeMounts(spec)],
+    hooks: { poststart: [{ path: '/bin/sh', args: ['sh', '-c', startedHook] }] },
+    linux: {
+      namespaces: namespacesOf(inputs),
+      cgroupsPath: cgroup?.path,
+      // The start script writes the limits, so that they are those that a resize writes.
+      resources: {
+        // The runtime adds the standard devices to this list.
+        devices: [{ allow: isPrivileged, access: 'rwm' }],
+        ...(cgroup?.isUnified === true && cgroup.hasMemory && { unified: { 'memory.oom.group': '1' } }),
+      },
+      devices,
+      rootfsPropagation: hasBidirectionalVolume(spec) ? 'rshared' : 'rslave',
+      seccomp,
+      ...(!isPrivileged && kernelPaths),
+    },
+    process: {
+      terminal: spec.hasTerminal,
+      args: spec.command,
+      env: environmentList(spec.environment),
+      cwd: spec.workingDirectory,
+      capabilities: { bounding: capabilities, effective: capabilities, permitted: capabilities },
+      noNewPrivileges: spec.privileges.noNewPrivileges,
+      oomScoreAdj:
+        oomScoreAdjust === undefined ? undefined : Math.max(oomScoreAdjust, base.oomScoreAdjustMin),
+    },
+  };
+}
+
+export function environmentList(environment: Readonly<Record<string, string>>): readonly string[] {
+  return Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+}
+
+export function filesystemMount(destination: string, type: string, ...options: readonly string[]) {
+  return { destination, type, source: type, options };
+}
+
+export function bindMount(destination: string, source: string, ...options: readonly string[]) {
+  return { destination, type: 'bind', source, options: ['rbind', ...options] };
+}
+
+function namespacesOf({ spec, pidNamespacePath }: BundleInputs) {
+  const { shares, networkPath, pod, cgroup, isPrivileged } = spec;
+  return [
+    { type: 'mount' },
+    { type: 'uts' },
+    !shares.pid && { type: 'pid', path: pidNamespacePath },
+    !shares.ipc && { type: 'ipc', path: pod?.ipcPath },
+    networkPath !== undefined && { type: 'network', path: networkPath },
+    cgroup?.isUnified === true && !isPrivileged && { type: 'cgroup' },
+  ].filter((namespace) => namespace !== false);
+}
+
+function systemMounts({ base, pod, shares, isPrivileged, volumes }: ContainerSpec) {
+  const access = isPrivileged ? 'rw' : 'ro';
+  const shm = shares.ipc ? '/dev/shm' : pod?.shmDirectory;
+  const covered = new Set(volumes.map(({ containerPath }) => containerPath));
+  const terminals = ['newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5'];
+  const dev = [
+    filesystemMount('/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
+    filesystemMount('/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals),
+    ...(base.hasMessageQueues ? [filesystemMount('/dev/mqueue', 'mqueue', ...restricted)] : []),
+    ...(shm === undefined ? [] : [bindMount('/dev/shm', shm, 'rprivate')]),
+  ];
+  return [
+    filesystemMount('/proc', 'proc', ...restricted),
+    ...(covered.has('/dev') ? [] : dev),
+    filesystemMount('/sys', 'sysfs', ...restricted, access),
+    filesystemMount(cgroupRoot, 'cgroup', ...restricted, 'relatime', access),
+  ].filter(({ destination }) => !covered.has(destination));
+}
+
+function volumeMounts(spec: ContainerSpec) {
+  return spec.volumes.map((volume, i) => {
+    const { containerPath } = volume;
+    // A bind mount inherits the flags of the image's mount, which is read-only.
+    if ('layers' in volume)
+      return bindMount(containerPath, `${imageVolumeMountPoint(spec, i)}/${volume.subPath}`, 'rprivate');
+    const flags = volume.readOnly ? ['ro', ...volume.flags] : [];
+    return bindMount(
+      containerPath,
+      volume.hostPath,
+      propagationOptions[volume.propagation ?? 'None'],
+      ...flags,
+    );
+  });
+}

@@ -1,0 +1,151 @@
+import { must } from '../../../base/assert.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import type { ChildProcess, DetachedProcess } from '../../../platform/processes.ts';
+import { cgroupRoot } from '../isolation/cgroups.ts';
+import type { ContainerDriver, StartFiles } from '../isolation/container-driver.ts';
+import { buildBundleMountTable } from '../isolation/container-mounts.ts';
+import type { ContainerSpec } from '../isolation/container-spec.ts';
+import { readKernelFile, rejectNul, runScript } from '../isolation/host-access.ts';
+import type { IsolationBase } from '../isolation/isolation-base.ts';
+import type { ContainerHandle, ContainerPlan } from '../isolation/isolation.ts';
+import { RuntimeError } from '../runtime.ts';
+import type { ExecOptions, PodSandboxConfig } from '../runtime.ts';
+import type { Seccomp } from '../seccomp/seccomp.ts';
+import { buildBundleConfig } from './bundle-config.ts';
+import { listHostDevices } from './host-devices.ts';
+import { execInContainer } from './oci-exec.ts';
+import { containerId, runtimeCommand, stateDirectoryOf, supervision } from './oci-program.ts';
+import type { OciContainer, OciProgram } from './oci-program.ts';
+import { ensurePauseContainer, pauseRecordName } from './pause-container.ts';
+import { bundleScript, openEndedConfig, startedFile, startedHook, startScript } from './start-scripts.ts';
+
+export interface OciDriverOptions {
+  readonly base: IsolationBase;
+  /** The host's OCI runtimes. The first one runs the pods that have no RuntimeClass. */
+  readonly programs: readonly OciProgram[];
+  readonly seccomp: Seccomp | undefined;
+  readonly toolPath: string;
+}
+
+/**
+ * Arguments: the state directory, a cgroup directory (may be empty), and the runtime's command. A runtime that was
+ * killed during the setup has not recorded its process, so that is found through the cgroup.
+ */
+const deleteScript = `state=$1 cgroup=$2
+shift 2
+if [ -e "$state/${containerId}" ]; then "$@" || exit; fi
+if [ -d "$cgroup" ]; then
+  while read -r pid; do [ "$pid" = 0 ] || kill -9 "$pid"; done <"$cgroup/cgroup.procs"
+fi
+rm -rf "$state"`;
+
+/** Starts containers with runc or crun. A container's run directory is its bundle. */
+export class OciDriver implements ContainerDriver {
+  readonly #platform: Platform;
+  readonly #options: OciDriverOptions;
+
+  constructor(platform: Platform, options: OciDriverOptions) {
+    this.#platform = platform;
+    this.#options = options;
+  }
+
+  async prepare(spec: ContainerSpec, { id, pod, config }: ContainerPlan): Promise<StartFiles> {
+    const { processes } = this.#platform;
+    const { programs, seccomp, toolPath } = this.#options;
+    const { security = {} } = config;
+    const paths = [spec.workingDirectory, ...spec.volumes.map(({ containerPath }) => containerPath)];
+    rejectNul([...spec.command, ...Object.entries(spec.environment).flat(), ...paths].join());
+    const { name, path, canKeep } = must(
+      programs.find((each) => each.name === (pod.runtimeHandler ?? each.name)),
+    );
+    const container = { name, path, stateDirectory: this.#stateDirectory(id) };
+    const pause = { name, path, stateDirectory: this.#pauseDirectory(pod) };
+    const bundle = buildBundleConfig({
+      spec,
+      security,
+      seccomp: await seccomp?.profileFor(security),
+      devices: spec.isPrivileged ? await listHostDevices(processes, toolPath) : [],
+      pidNamespacePath:
+        pod.sharesProcesses === true
+          ? await ensurePauseContainer(processes, toolPath, pause, spec)
+          : undefined,
+      startedHook: startedHook(spec, container),
+    });
+    const { prefix, flags } = supervision(
+      seccomp?.perlCalls?.prctl,
+      spec.hasTerminal,
+      `${container.stateDirectory}/pid`,
+    );
+    const { layerLinks, system } = buildBundleMountTable(spec);
+    return {
+      layerLinks,
+      script: startScript(spec, container, prefix),
+      files: {
+        fstab: system,
+        'config.json': openEndedConfig(bundle),
+        'bundle.sh': bundleScript(spec, container, canKeep ? [...flags, '--keep'] : flags),
+      },
+      handle: { oci: container },
+    };
+  }
+
+  async exec(handle: ContainerHandle, program: DetachedProcess, options: ExecOptions): Promise<ChildProcess> {
+    const { seccomp, toolPath } = this.#options;
+    if ((await this.firstProcess(program, handle)) === undefined)
+      throw new RuntimeError('NotFound', 'the container is not running');
+    const container = await this.#locate(must(handle.oci));
+    const target = { handle, container, toolPath, prctl: seccomp?.perlCalls?.prctl };
+    return await execInContainer(this.#platform, target, options);
+  }
+
+  async firstProcess(
+    { pid, startId }: DetachedProcess,
+    { oci }: ContainerHandle,
+  ): Promise<number | undefined> {
+    const { disk, processes } = this.#platform;
+    const first = /"pid":\s*([1-9]\d*)/.exec((await readKernelFile(disk, startedFile(must(oci)))) ?? '')?.[1];
+    // The launched script exits with the container. After that, the PID may belong to another process.
+    return first !== undefined && (await processes.isAlive(pid, startId)) ? Number(first) : undefined;
+  }
+
+  /** Kills the container's remaining processes, and removes its cgroups and its state. */
+  async delete(container: OciContainer, cgroupDirectory = ''): Promise<void> {
+    const { logger, processes } = this.#platform;
+    const { stateDirectory } = container;
+    const command = runtimeCommand(await this.#locate(container), 'delete', '--force', containerId);
+
+    const { exitCode, stderr } = await runScript(
+      processes,
+      this.#options.toolPath,
+      deleteScript,
+      stateDirectory,
+      cgroupDirectory,
+      ...command,
+    );
+    if (exitCode !== 0) logger.warn('failed to delete an OCI container', { stateDirectory, problem: stderr });
+  }
+
+  /** Removes the pause container, and the pod's cgroup from all v1 hierarchies, where the runtime created it. */
+  async removePod(pod: PodSandboxConfig, cgroup: string): Promise<void> {
+    const { disk, processes } = this.#platform;
+    const record = await readKernelFile(disk, `${this.#pauseDirectory(pod)}/${pauseRecordName}`);
+    if (record !== undefined) await this.delete(JSON.parse(record) as OciContainer);
+    if (await disk.exists(`${cgroupRoot}/devices${cgroup}`))
+      await runScript(processes, this.#options.toolPath, `rmdir ${cgroupRoot}/*"$1"`, cgroup);
+  }
+
+  /** Finds the container's runtime again if an upgrade has moved it. */
+  async #locate(container: OciContainer): Promise<OciContainer> {
+    if (await this.#platform.disk.exists(container.path)) return container;
+    const { path } = this.#options.programs.find(({ name }) => name === container.name) ?? container;
+    return { ...container, path };
+  }
+
+  #pauseDirectory({ uid }: PodSandboxConfig): string {
+    return this.#stateDirectory(`pod${uid}`);
+  }
+
+  #stateDirectory(id: string): string {
+    return stateDirectoryOf(this.#options.base.toolsDirectory, id);
+  }
+}

@@ -1,0 +1,85 @@
+/** Finds the OCI runtimes of a host, and builds their command lines. */
+
+import { fnv1a64 } from '../../../base/hash.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { runScript } from '../isolation/host-access.ts';
+
+export interface OciProgram {
+  /** `runc` or `crun`. It is also the RuntimeClass handler that selects the program. */
+  readonly name: string;
+  readonly path: string;
+  readonly version: string;
+  /** Whether `run --keep` exists. Without it, a foreground run deletes the cgroup that records an OOM kill. */
+  readonly canKeep: boolean;
+}
+
+/** A container that an OCI runtime started. It is persisted in state.json. */
+export interface OciContainer extends Pick<OciProgram, 'name' | 'path'> {
+  /** Holds the runtime's state and PID files. It is in /run, so it outlasts a full disk but not a reboot. */
+  readonly stateDirectory: string;
+}
+
+/** Each container has its own state directory, so all have the same ID for the runtime. */
+export const containerId = 'container';
+
+const findScript = `for path in "$(command -v runc)" "$(command -v crun)" "$1"; do
+  [ -x "$path" ] || continue
+  case $("$path" run --help 2>&1) in *--keep*) keep=true ;; *) keep=false ;; esac
+  "$path" --version | { read -r _ _ version _; printf '%s\\t%s\\t%s\\n' "$path" "$version" $keep; }
+done`;
+
+/** Lists the candidates. The host's come before `bundledPath`, because the host's packages get security updates. */
+export async function findOciPrograms(
+  { processes }: Platform,
+  toolPath: string,
+  bundledPath = '',
+): Promise<readonly OciProgram[]> {
+  const { stdout } = await runScript(processes, toolPath, findScript, bundledPath);
+  return stdout
+    .split('\n')
+    .filter((line) => line !== '')
+    .map((line) => {
+      const [path = '', version = '', canKeep] = line.split('\t');
+      return { name: path.slice(path.lastIndexOf('/') + 1), path, version, canKeep: canKeep === 'true' };
+    });
+}
+
+/** `agentPath` is a path of the agent, which distinguishes the agents of one host. */
+export function stateDirectoryOf(agentPath: string, id: string): string {
+  return `/run/drydock/oci/${fnv1a64(agentPath).toString(16)}-${encodeURIComponent(id)}`;
+}
+
+export function runtimeCommand({ path, stateDirectory }: OciContainer, ...args: readonly string[]): string[] {
+  return [path, '--root', stateDirectory, ...args];
+}
+
+/**
+ * Runs a detaching runtime as a child subreaper, so that it inherits the started process, and exits with that
+ * process's status. Arguments: the system call number of prctl, the PID file, and the command.
+ */
+const reaperProgram = `my ($prctl, $file) = splice @ARGV, 0, 2;
+$0 = "drydock-reaper";
+syscall($prctl, 36, 1, 0, 0, 0) == 0 or die "cannot become a subreaper: $!\\n";
+system { $ARGV[0] } @ARGV;
+$? == 0 and open my $input, "<", $file or exit 125;
+my $pid = <$input>;
+while ((my $ended = wait) > 0) { exit($? & 127 ? 128 + ($? & 127) : $? >> 8) if $ended == $pid }
+exit 125`;
+
+/**
+ * Returns the words before the runtime's command, and its flags, with which the command lasts as long as the
+ * process that it starts and has its exit code.
+ *
+ * The runtime detaches if possible, because runc in the foreground takes more memory, copies all output, and
+ * waits for background processes that hold the output open. It stays for a terminal, which it must relay, and on
+ * a host without perl, where `prctl` is undefined.
+ */
+export function supervision(
+  prctl: number | undefined,
+  hasTerminal: boolean,
+  pidFile: string,
+): { readonly prefix: readonly string[]; readonly flags: readonly string[] } {
+  const flags = ['--pid-file', pidFile];
+  if (prctl === undefined || hasTerminal) return { prefix: [], flags };
+  return { prefix: ['perl', '-e', reaperProgram, String(prctl), pidFile], flags: [...flags, '--detach'] };
+}

@@ -1,0 +1,89 @@
+/** The container that is PID 1 for a pod with `shareProcessNamespace`. It only reaps orphaned processes. */
+
+import type { Processes } from '../../../platform/processes.ts';
+import { restricted } from '../isolation/container-mounts.ts';
+import { toolsPath } from '../isolation/container-spec.ts';
+import type { ContainerSpec } from '../isolation/container-spec.ts';
+import { runScript } from '../isolation/host-access.ts';
+import { kernelPaths } from '../isolation/kernel-paths.ts';
+import { tool } from '../isolation/privileges.ts';
+import { RuntimeError } from '../runtime.ts';
+import { bindMount, filesystemMount, ociVersion } from './bundle-config.ts';
+import { containerId, runtimeCommand } from './oci-program.ts';
+import type { OciContainer } from './oci-program.ts';
+
+/** The user and the OOM score adjustment of Kubernetes' pause container. */
+const pauseUser = 65_535;
+const pauseOomScoreAdjust = -998;
+
+/** The file in the state directory that has the `OciContainer`, for its removal. */
+export const pauseRecordName = 'record.json';
+
+/**
+ * Prints the PID of the container, and starts it first unless it is running. Arguments: the state directory,
+ * config.json, the record, and the runtime's command. The lock serializes the starts of a pod's containers.
+ */
+const script = `set -e
+umask 022
+mkdir -p -m 700 "$1"
+cd "$1"
+config=$2 record=$3
+shift 3
+exec 9>lock
+flock 9
+case $("$@" state ${containerId} 2>&1) in *'"running"'*) exec cat pid ;; esac
+"$@" delete --force ${containerId} >/dev/null 2>&1 || :
+mkdir -p root
+printf %s "$config" >config.json
+printf %s "$record" >record.draft
+mv record.draft ${pauseRecordName}
+: >log
+"$@" --log log run --detach --pid-file pid ${containerId} >/dev/null 2>&1 9>&- || { cat log >&2; exit 1; }
+cat pid`;
+
+/** Returns the path of the pod's PID namespace. `spec` is that of any container of the pod. */
+export async function ensurePauseContainer(
+  processes: Processes,
+  toolPath: string,
+  pause: OciContainer,
+  spec: ContainerSpec,
+): Promise<string> {
+  const files = [pauseConfig(spec), pause].map((content) => JSON.stringify(content));
+  const args = [pause.stateDirectory, ...files, ...runtimeCommand(pause)];
+  const { exitCode, stdout, stderr } = await runScript(processes, toolPath, script, ...args);
+  if (exitCode !== 0)
+    throw new RuntimeError('StartFailed', `cannot create the pod's PID namespace: ${stderr}`);
+  return `/proc/${Number(stdout)}/ns/pid`;
+}
+
+/** The pod can inspect this process, so it has no privileges and none of the host's files except the tools. */
+function pauseConfig({ base, cgroup, networkPath }: ContainerSpec) {
+  // The kernel reaps the children of a process that ignores SIGCHLD.
+  const command = `${tool(toolsPath, 'env')} --ignore-signal=CHLD ${tool(toolsPath, 'sleep')} infinity`;
+  return {
+    ociVersion,
+    root: { path: 'root', readonly: true },
+    mounts: [
+      filesystemMount('/proc', 'proc', ...restricted),
+      filesystemMount('/dev', 'tmpfs', 'nosuid', 'mode=755', 'size=64k'),
+      bindMount(toolsPath, base.toolsDirectory, 'rprivate', 'ro'),
+    ],
+    linux: {
+      namespaces: [
+        ...['mount', 'pid', 'ipc', 'uts'].map((type) => ({ type })),
+        { type: 'network', path: networkPath },
+      ],
+      cgroupsPath: cgroup?.path.replace(/[^/]+$/, 'pause'),
+      resources: { devices: [{ allow: false, access: 'rwm' }] },
+      ...kernelPaths,
+    },
+    process: {
+      args: command.split(' '),
+      cwd: '/',
+      user: { uid: pauseUser, gid: pauseUser },
+      capabilities: { bounding: [], effective: [], permitted: [] },
+      noNewPrivileges: true,
+      oomScoreAdj: Math.max(pauseOomScoreAdjust, base.oomScoreAdjustMin),
+    },
+  };
+}
