@@ -9,7 +9,7 @@ import type {
   ServiceAccount,
 } from '../api/types/core.ts';
 import type { ApiObject } from '../api/types/meta.ts';
-import type { Node } from '../api/types/node.ts';
+import type { Node, RuntimeClass } from '../api/types/node.ts';
 import type { Pod } from '../api/types/pod.ts';
 import type { PodDisruptionBudget } from '../api/types/policy.ts';
 import type { ClusterRole } from '../api/types/rbac.ts';
@@ -26,6 +26,11 @@ import type { ResourceRef } from './api-client.ts';
 /** References to the resources that drydock's components use. */
 export const namespaces: ResourceRef<Namespace> = global('v1', 'namespaces', 'Namespace');
 export const nodes: ResourceRef<Node> = global('v1', 'nodes', 'Node');
+export const runtimeClasses: ResourceRef<RuntimeClass> = global(
+  'node.k8s.io/v1',
+  'runtimeclasses',
+  'RuntimeClass',
+);
 export const pods: ResourceRef<Pod> = namespaced('v1', 'pods', 'Pod');
 export const replicationControllers: ResourceRef<ReplicationController> = namespaced(
   'v1',

@@ -198,7 +198,9 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
       inWorld(async ({ apply, container, until }) => {
         apply('web', { does: 'run' }, { spec: { shareProcessNamespace: true } });
         const message = await until('waiting', () => container('web')?.state?.waiting?.message);
-        expect(message).toBe('this kubelet does not support shareProcessNamespace');
+        expect(message).toContain(
+          'this node does not support shareProcessNamespace (needs runc, crun or containerd)',
+        );
         const spec = { volumes: [{ name: 'data', emptyDir: {} }] };
         const volumeMounts = [{ name: 'data', mountPath: '/data' }];
         apply('data', { does: 'run' }, { spec, container: { volumeMounts } });

@@ -54,3 +54,12 @@ export interface NodeAffinity {
     readonly preference: NodeSelectorTerm;
   }[];
 }
+
+export interface RuntimeClass extends ApiObject {
+  readonly handler: string;
+  readonly overhead?: { readonly podFixed?: ResourceList };
+  readonly scheduling?: {
+    readonly nodeSelector?: Readonly<Record<string, string>>;
+    readonly tolerations?: readonly Toleration[];
+  };
+}

@@ -1,21 +1,12 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { mergeTolerations } from '../../api/nodes/toleration.ts';
-import type { ApiObject } from '../../api/types/meta.ts';
-import type { ResourceList, Toleration } from '../../api/types/node.ts';
+import type { ResourceList, RuntimeClass } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { AdmissionRequest } from './attributes.ts';
 import { createsPod, forbiddenRequest, specOf } from './requests.ts';
 
 const runtimeClasses = { group: 'node.k8s.io', version: 'v1', resource: 'runtimeclasses' } as const;
-
-interface RuntimeClass extends ApiObject {
-  readonly overhead?: { readonly podFixed?: ResourceList };
-  readonly scheduling?: {
-    readonly nodeSelector?: Readonly<Record<string, string>>;
-    readonly tolerations?: readonly Toleration[];
-  };
-}
 
 /** Applies the overhead and the scheduling constraints of a pod's RuntimeClass. */
 export function runtimeClass(context: AdmissionContext): AdmissionPlugin {

@@ -31,6 +31,10 @@ export function statusText({ servers, work, lostQuorum, snapshots = [] }: Cluste
     members,
     `${nodesReady} of ${nodeCount} nodes ready; pods: ${counts.length === 0 ? 'none' : counts.join(', ')}`,
   ];
+  const levels = Object.entries(work.isolation).map(
+    ([level, count]) => `${level} on ${count} ${count === 1 ? 'node' : 'nodes'}`,
+  );
+  if (levels.length > 0) parts.push(`Container isolation: ${levels.join(', ')}`);
   if (snapshots.length > 0) parts.push(snapshotsText(snapshots));
   if (tunnelled.length > 0) {
     const more = tunnelled.length - rowsMax;

@@ -62,6 +62,8 @@ export interface ClusterStatus {
 interface WorkloadSummary {
   readonly nodesReady: number;
   readonly nodeCount: number;
+  /** The number of nodes at each isolation level, or with containerd. */
+  readonly isolation: Readonly<Record<string, number>>;
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
   readonly tunnelled: readonly string[];
   readonly pods: Readonly<Record<PodState, number>>;
@@ -204,9 +206,15 @@ export async function queryWorkloads(
       ...statefulSets.map(statefulSetRollout),
       ...daemonSets.map(daemonSetRollout),
     ];
+    const levels = nodes.map(({ metadata }) => metadata.labels?.['drydock.dev/isolation'] ?? 'unknown');
     return {
       nodesReady: nodes.filter(isNodeReady).length,
       nodeCount: nodes.length,
+      isolation: Object.fromEntries(
+        [...new Set(levels)]
+          .toSorted()
+          .map((level) => [level, levels.filter((each) => each === level).length]),
+      ),
       tunnelled,
       pods: countPodStates(pods),
       rollouts: rollouts.filter(({ state }) => state !== 'done'),

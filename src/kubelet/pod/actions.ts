@@ -175,10 +175,7 @@ export function planPod(view: PodView): PodPlan {
     return atMillis > view.nowMillis ? plan([], { wakeAtMillis: atMillis }) : plan([{ type: 'runSandbox' }]);
   }
 
-  // Earlier releases created the sandbox without the pod's sysctls, and then started no container in it.
-  const lacksSysctls =
-    (pod.spec.securityContext?.sysctls ?? []).length > 0 && sandbox.config.sysctls === undefined;
-  if (sandbox.state === 'NotReady' || lacksSysctls) return plan([{ type: 'removeSandbox' }]);
+  if (sandbox.state === 'NotReady' || lacksSettings(sandbox, pod)) return plan([{ type: 'removeSandbox' }]);
   const actions: PodAction[] = [];
   let wakeAtMillis = Number.POSITIVE_INFINITY;
   // Ephemeral containers do not wait for init containers, because the user may be debugging those.
@@ -268,4 +265,13 @@ function stop(container: RuntimeContainer, graceMillis: number, reason: StopReas
 
 function plan(actions: readonly PodAction[], rest?: Partial<Omit<PodPlan, 'actions'>>): PodPlan {
   return { actions, wakeAtMillis: Number.POSITIVE_INFINITY, terminated: false, gone: false, ...rest };
+}
+
+/** Earlier releases created the sandbox without these settings of the pod, and then started no container in it. */
+function lacksSettings({ config }: PodSandbox, { spec }: Pod): boolean {
+  return (
+    ((spec.securityContext?.sysctls ?? []).length > 0 && config.sysctls === undefined) ||
+    (spec.shareProcessNamespace === true && config.sharesProcesses === undefined) ||
+    (spec.runtimeClassName !== undefined && config.runtimeHandler === undefined)
+  );
 }

@@ -147,6 +147,11 @@ export class PodObjects implements VolumeObjects {
     return this.#get(resources.persistentVolumes, name, undefined);
   }
 
+  /** Returns the handler of a RuntimeClass. Unlike the other methods, it rejects if the object does not exist. */
+  async runtimeHandler(name: string): Promise<string> {
+    return (await this.#client.resource(resources.runtimeClasses).get(name)).handler;
+  }
+
   token(request: TokenProjection): Promise<string> {
     return this.#tokens.get(request);
   }

@@ -46,6 +46,7 @@ export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxCon
     uid,
     ...(!network && { hostname: hostnameOf(pod, options.clusterDns?.domain) }),
     ...(Object.keys(host).length > 0 && { host }),
+    ...(spec.shareProcessNamespace === true && { sharesProcesses: true }),
     ...(dns !== undefined && { dns }),
     ...(hostPorts.length > 0 && { hostPorts }),
     cgroupParent: cgroupParentOf(pod),

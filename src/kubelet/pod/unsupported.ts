@@ -3,9 +3,7 @@ import type { Container, Pod } from '../../api/types/pod.ts';
 
 /** Detects the pod features that affect behavior and that this kubelet does not implement. */
 const podFeatures: Readonly<Record<string, (pod: Pod) => boolean>> = {
-  shareProcessNamespace: ({ spec }) => spec.shareProcessNamespace === true,
   'hostUsers: false': ({ spec }) => spec.hostUsers === false,
-  runtimeClassName: ({ spec }) => spec.runtimeClassName !== undefined,
   'securityContext.appArmorProfile': ({ spec }) => namesAppArmorProfile(spec.securityContext),
   resourceClaims: ({ spec }) =>
     ((spec as { resourceClaims?: readonly unknown[] }).resourceClaims ?? []).length > 0,

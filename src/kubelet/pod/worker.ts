@@ -452,7 +452,13 @@ export class PodWorker {
     try {
       const resolver = await readHostResolver(platform.disk);
       await this.#cgroup?.create(this.#granted);
-      await runtime.runPodSandbox(podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }));
+      const { runtimeClassName } = this.#pod.spec;
+      await runtime.runPodSandbox({
+        ...podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }),
+        ...(runtimeClassName !== undefined && {
+          runtimeHandler: await this.#objects.runtimeHandler(runtimeClassName),
+        }),
+      });
       this.#starts.release(sandboxHold);
     } catch (error) {
       const message = `Failed to create pod sandbox: ${problemOf(error)}`;

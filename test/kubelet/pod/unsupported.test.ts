@@ -11,7 +11,7 @@ it.each([
     { volumeMounts: [{ name: 'v' }], lifecycle: {} },
     undefined,
   ],
-  [{ shareProcessNamespace: true }, {}, 'this kubelet does not support shareProcessNamespace'],
+  [{ hostUsers: false }, {}, 'this kubelet does not support hostUsers: false'],
   [
     { securityContext: { sysctls: [{ name: 'a', value: 'b' }] } },
     { volumeDevices: [{ name: 'v' }], volumeMounts: [{ name: 'v', mountPropagation: 'Bidirectional' }] },

@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, open, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 
@@ -49,7 +49,7 @@ function defineTests(level: 'oci' | 'namespaces') {
     isolation.prepare = (plan) =>
       prepare({ ...plan, layers: [baseLayer], workingDirectory: '/', ...overrides });
     runtime = await openEmbedded({ platform, directory, programPath: '/bin' }, 1 << 20, isolation);
-    const applets = 'cat grep ls mkdir mount sh sleep stat'.split(' ');
+    const applets = 'cat grep ls mkdir mknod mount sh sleep stat'.split(' ');
     baseLayer = await tree({}, Object.fromEntries(applets.map((name) => [`bin/${name}`, 'busybox'])));
     await copyFile(busybox, `${baseLayer}/bin/busybox`);
   }, 60_000);
@@ -303,6 +303,77 @@ function defineTests(level: 'oci' | 'namespaces') {
       ];
       const id = await start('exec sleep 600', { mounts });
       expect(await exec(id, 'ls /dev; grep -c " /sys " /proc/self/mounts')).toBe('mine\n2\n');
+    });
+
+  it('opens no device of an image, of a volume or from mknod, unless it is privileged', async () => {
+    const [layer, source] = [await tree(), await tree({ 'below/x': '', backing: 'marker\n'.padEnd(4096) })];
+    const device = execFileSync('losetup', ['--find', '--show', `${source}/backing`], {
+      encoding: 'utf8',
+    }).trim();
+    try {
+      execFileSync('mount', ['-t', 'tmpfs', 'test', `${source}/below`]);
+      const numbers = readFileSync(`/sys/block/${basename(device)}/dev`, 'utf8')
+        .trim()
+        .split(':');
+      for (const parent of [layer, source, `${source}/below`])
+        execFileSync('mknod', ['-m', '666', `${parent}/disk`, 'b', ...numbers]);
+      const created = ['/new', '/dev/new', '/volume/new'];
+      const paths = ['/disk', '/volume/disk', '/volume/below/disk', '/single', ...created];
+      const script = `exec 2>/dev/null; for path in ${created.join(' ')} /dev/shm/new; do mknod $path b ${numbers.join(' ')}; done
+  for path in ${paths.join(' ')} /image/disk /dev/shm/new; do
+    [ -b $path ] || echo missing $path; read word <$path && echo $word $path
+  done; true </dev/zero && echo standard`;
+      const options = {
+        mounts: [volume(source, '/volume'), volume(`${source}/disk`, '/single')],
+        plan: {
+          layers: [layer, baseLayer],
+          imageMounts: [{ containerPath: '/image', layers: [layer], subPath: '' }],
+        },
+      };
+      expect(await run(script, { ...options, security: { addCapabilities: ['MKNOD'] } })).toBe('standard\n');
+      expect(await run(`${script}; ls ${device}`, { ...options, security: { privileged: true } })).toBe(
+        `${paths.map((path) => `marker ${path}\n`).join('')}standard\n${device}\n`,
+      );
+    } finally {
+      spawnSync('umount', ['-l', `${source}/below`]);
+      execFileSync('losetup', ['--detach', device]);
+    }
+  });
+
+  it('kills an exec process together with its children', async () => {
+    const id = await start('exec sleep 600');
+    const child = await runtime.exec(id, {
+      command: ['sh', '-c', 'sleep 777; true'],
+      terminal: false,
+      output() {},
+      interactive: { drained() {} },
+    });
+    const find = () => exec(id, 'grep -ls "7[7]7" /proc/[0-9]*/cmdline | grep -c .');
+    await vi.waitFor(async () => expect(await find()).toBe('2\n'), 30_000);
+    child.signal('SIGKILL');
+    expect(await child.exited).toMatchObject({ exitCode: 137 });
+    await vi.waitFor(async () => expect(await find()).toBe('0\n'), 30_000);
+  });
+
+  if (level === 'oci')
+    it('abandons a start that hangs, and leaves no cgroup', async () => {
+      const fifo = `${await tree()}/fifo`;
+      execFileSync('mkfifo', [fifo]);
+      const uid = `hanging-${process.pid}`;
+      const pod = await newPod({ uid });
+      const setTimer = vi.spyOn(platform.clock, 'setTimer');
+      const outcome = start('', { pod, mounts: [volume(fifo, '/etc/passwd')] }).catch(String);
+      // This returns once the runtime has opened the file, which it then reads forever.
+      const writer = await open(fifo, 'w');
+      setTimer.mock.calls.find(([millis]) => millis === 120_000)![1]();
+      setTimer.mockRestore();
+      expect(await outcome).toContain('did not start within 120 s');
+      await runtime.removePodSandbox(pod);
+      const cgroups = ['', ...readdirSync('/sys/fs/cgroup')].map(
+        (name) => `/sys/fs/cgroup/${name}/kubepods/pod${uid}`,
+      );
+      expect(cgroups.filter(existsSync)).toEqual([]);
+      await writer.close();
     });
 
   it('resolves the links of images and volumes inside the container', async () => {

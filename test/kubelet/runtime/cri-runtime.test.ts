@@ -21,7 +21,15 @@ import { logOf, runtimeCompliance } from './runtime.compliance.ts';
 import type { RuntimeSubject } from './runtime.compliance.ts';
 
 const image = 'drydock.test/shell:1';
-const abilities = { survival: true, shell: true, images: true, mounts: true, limits: true, security: true };
+const abilities = {
+  survival: true,
+  shell: true,
+  images: true,
+  mounts: true,
+  limits: true,
+  security: true,
+  oci: true,
+};
 
 const platform = createOsPlatform({ hostname: 'local', logger: silent });
 let containerd: Containerd | undefined;

@@ -37,7 +37,7 @@ for (const level of ['oci', 'namespaces'] as const)
       return (await chooseIsolation(platform, request)).isolation;
     };
     const all = { survival: true, shell: true, images: false, mounts: true, limits: true, security: true };
-    runtimeCompliance(`embedded, ${level}`, all, async () =>
+    runtimeCompliance(`embedded, ${level}`, { ...all, oci: level === 'oci' }, async () =>
       subjectIn(osWorld, await (isolation ??= choose())),
     );
     afterAll(() => rm(base, { recursive: true, force: true }));

@@ -1,4 +1,5 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -96,6 +97,19 @@ for (const level of ['oci', 'namespaces', 'user-namespaces'] as const)
       expect(log).toBe('ahoy\nahoy\nahoy\nro\n');
       expect(await readFile(join(directory, 'x'), 'utf8')).toBe('x\n');
     });
+
+    if (level === 'user-namespaces')
+      it('opens no device in a volume, and rejects a volume that was replaced', async () => {
+        const hostPath = await mkdtemp(`${directory}/devices-`);
+        execFileSync('mknod', ['-m', '666', `${hostPath}/null`, 'c', '1', '3']);
+        const { dev, ino } = await stat(hostPath);
+        const mount = { hostPath, containerPath: '/volume', readOnly: true, identity: `${dev}:${ino}` };
+        const config = { mounts: [mount], security: { addCapabilities: ['MKNOD'] } };
+        expect((await run('cat /dev/null /volume/null', config)).log).toBe(
+          'cat: /volume/null: Permission denied\n',
+        );
+        await expect(start('', { mounts: [{ ...mount, identity: '0:0' }] })).rejects.toThrow('was replaced');
+      });
 
     it('drops privileges', async () => {
       const security = { noNewPrivileges: true, readOnlyRoot: true, dropCapabilities: ['ALL'] };

@@ -53,6 +53,8 @@ export interface RuntimeAbilities {
   readonly limits: boolean;
   /** The runtime enforces ContainerConfig.security. */
   readonly security: boolean;
+  /** Containers run through runc, which provides shared PID namespaces and the handler `runc`. */
+  readonly oci?: boolean;
 }
 
 type Case = (subject: RuntimeSubject, runtime: Runtime) => Promise<void>;
@@ -532,6 +534,65 @@ export function runtimeCompliance(
           'Unsupported',
           'mounts',
         );
+      });
+    });
+
+    describe('pod settings', () => {
+      itIfSupported(
+        'oci',
+        'share a PID namespace that outlasts containers and agents',
+        async (subject, runtime) => {
+          const shared = { ...subject, pod: { ...subject.pod, sharesProcesses: true } };
+          const sandbox = await runtime.runPodSandbox(shared.pod);
+          const command = ['sh', '-c', 'sleep 777 & echo $!; wait'];
+          const first = await runtime.createContainer(
+            sandbox,
+            containerOf(subject, command, { name: 'first' }),
+          );
+          await runtime.startContainer(first);
+          await untilLogged(subject, runtime, first);
+          const pid = Number(await logOf(runtime, first, wholeLog));
+          await runtime.shutdown();
+          await afterRestart(subject, async (next) => {
+            const second = await start(shared, next, { does: 'run' });
+            expect((await exec(next, second, ['sh', '-c', `grep -c 777 /proc/${pid}/cmdline`])).stdout).toBe(
+              '1\n',
+            );
+            await next.stopContainer(first, 0);
+            await until(
+              subject,
+              'the orphan to be killed',
+              async () =>
+                (await exec(next, second, ['sh', '-c', `grep -q 777 /proc/${pid}/cmdline`])).exitCode !== 0,
+            );
+            expect(await next.containerStatus(second)).toMatchObject({ state: 'Running' });
+          });
+        },
+      );
+
+      itIfSupported('oci', 'select a runtime handler, which must exist', async (subject, runtime) => {
+        const run = (runtimeHandler: string) =>
+          outputOf(
+            {
+              ...subject,
+              pod: { ...subject.pod, uid: `${subject.pod.uid}-${runtimeHandler}`, runtimeHandler },
+            },
+            runtime,
+            'echo ran',
+            {},
+          );
+        expect(await run('runc')).toBe('ran\n');
+        await expect(run('missing')).rejects.toThrow('"missing"');
+      });
+
+      itIfUnsupported('oci', 'that need an OCI runtime are rejected', async (subject, runtime) => {
+        const pod = { ...subject.pod, sharesProcesses: true, runtimeHandler: 'runc' };
+        for (const field of ['shareProcessNamespace', 'runtimeClassName'])
+          await expectRuntimeError(
+            start({ ...subject, pod }, runtime, { does: 'run' }),
+            'Unsupported',
+            field,
+          );
       });
     });
 
