@@ -1,6 +1,6 @@
 import type { FieldError } from '../validation/field-error.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
-import { scheduleProblem } from '../jobs/schedule.ts';
+import { parseSchedule } from '../jobs/schedule.ts';
 import { checkJobSpec } from '../jobs/spec.ts';
 import { isTimeZone } from '../jobs/time-zones.ts';
 import { jobWarnings } from '../jobs/warnings.ts';
@@ -109,8 +109,8 @@ function checkSpec(spec: JsonMap, old: JsonMap | undefined, errors: FieldErrors)
 }
 
 function checkSchedule(schedule: string, zone: unknown, mayHaveZone: boolean, errors: FieldErrors): void {
-  const problem = scheduleProblem(schedule);
-  if (problem !== undefined) errors.invalid('spec.schedule', problem, schedule);
+  const parsed = parseSchedule(schedule);
+  if (!parsed.ok) errors.invalid('spec.schedule', parsed.error, schedule);
   if (!schedule.includes('TZ')) return;
   if (!mayHaveZone) {
     const detail = 'cannot use TZ or CRON_TZ in schedule, use timeZone field instead';

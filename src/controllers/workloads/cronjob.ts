@@ -1,5 +1,6 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { nextRun } from '../../api/jobs/next-run.ts';
+import { parseSchedule, type Schedule } from '../../api/jobs/schedule.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { CronJob, CronJobStatus, Job } from '../../api/types/batch.ts';
@@ -11,7 +12,7 @@ import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { isJobFinished } from './job-outcome.ts';
 
 const workers = 5;
@@ -63,12 +64,22 @@ class CronJobReconciler {
     let status = statusOf(cronJob, ownedJobs);
     const nowMillis = this.#context.platform.clock.wallMillis();
     const timeZone = spec.timeZone ?? 'UTC';
-    const dueMillis =
-      spec.suspend === true ? undefined : mostRecentScheduleTime(cronJob, timeZone, nowMillis);
+    const schedule = spec.suspend === true ? undefined : this.#parseSchedule(cronJob);
+    const dueMillis = schedule && mostRecentScheduleTime(cronJob, schedule, timeZone, nowMillis);
     if (dueMillis !== undefined) status = await this.#startJob(cronJob, ownedJobs, dueMillis, status);
     if (!equalJson(status, cronJob.status ?? {})) await this.#cronJobs.updateStatus({ ...cronJob, status });
-    const next = spec.suspend === true ? undefined : nextRun(spec.schedule, timeZone, nowMillis);
+    const next = schedule && nextRun(schedule, timeZone, nowMillis);
     if (next !== undefined) this.#queue.addAfter(key, next - nowMillis + 100);
+    if (this.#unobserved.has(key)) recheckCreation(this.#queue, key);
+  }
+
+  /** A stored schedule can be invalid, for example if this host does not know its time zone. */
+  #parseSchedule(cronJob: CronJob): Schedule | undefined {
+    const parsed = parseSchedule(cronJob.spec.schedule);
+    if (parsed.ok) return parsed.value;
+    const message = `unparseable schedule: ${JSON.stringify(cronJob.spec.schedule)} : ${parsed.error}`;
+    this.#context.recorder.record(cronJob, 'Warning', 'UnparseableSchedule', message);
+    return undefined;
   }
 
   /** Reads the Jobs that the cache does not show yet, because the concurrency policy applies to them too. */
@@ -172,6 +183,7 @@ class CronJobReconciler {
  */
 function mostRecentScheduleTime(
   { spec, metadata, status }: CronJob,
+  schedule: Schedule,
   timeZone: string,
   nowMillis: number,
 ): number | undefined {
@@ -180,7 +192,7 @@ function mostRecentScheduleTime(
   let at = Math.max(earliest, parseTime(status?.lastScheduleTime ?? metadata.creationTimestamp) ?? 0);
   let due: number | undefined;
   for (let missed = 0; ; missed++) {
-    const next = nextRun(spec.schedule, timeZone, at);
+    const next = nextRun(schedule, timeZone, at);
     if (next === undefined || next > nowMillis) return due;
     due = next;
     // When far behind, search only the recent past instead of every missed run.

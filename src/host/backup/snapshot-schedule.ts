@@ -1,6 +1,8 @@
 /** Decides when a server saves its scheduled snapshots, and when it retries a failure. */
 
 import { nextRun } from '../../api/jobs/next-run.ts';
+import { parseSchedule } from '../../api/jobs/schedule.ts';
+import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** The wall clock may be set at any time, so it is read at least this often. */
@@ -19,7 +21,13 @@ export function retryMillisAfter(failures: number): number {
 export function nextSnapshotMillis(schedule: string, afterMillis: number): number | undefined {
   // Avoid Intl on a host in UTC, because its data takes several megabytes.
   const isUtc = [0, 6].every((month) => new Date(new Date().getFullYear(), month).getTimezoneOffset() === 0);
-  return nextRun(schedule, isUtc ? 'UTC' : new Intl.DateTimeFormat().resolvedOptions().timeZone, afterMillis);
+  const parsed = parseSchedule(schedule);
+  assert(parsed.ok, 'the schedule is validated with the settings');
+  return nextRun(
+    parsed.value,
+    isUtc ? 'UTC' : new Intl.DateTimeFormat().resolvedOptions().timeZone,
+    afterMillis,
+  );
 }
 
 /**

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { scheduleProblem } from '../../../src/api/jobs/schedule.ts';
+import { parseSchedule } from '../../../src/api/jobs/schedule.ts';
 import { cronJobs } from '../../../src/api/kinds/cronjobs.ts';
 import { jobs } from '../../../src/api/kinds/jobs.ts';
 import { KindTester } from './kind-tester.ts';
@@ -217,7 +217,9 @@ describe('cron jobs', () => {
     ['x * * * *', 'failed to parse int from x: strconv.Atoi: parsing "x": invalid syntax'],
     ['1-2-3 * * * *', 'too many hyphens: 1-2-3'],
     ['1/2/3 * * * *', 'too many slashes: 1/2/3'],
+    ['@every 1h5', 'failed to parse duration @every 1h5: time: missing unit in duration "1h5"'],
+    ['@every 9999999h', 'failed to parse duration @every 9999999h: time: invalid duration "9999999h"'],
   ])('schedule %s', (schedule, problem?: string) => {
-    expect(scheduleProblem(schedule)).toBe(problem);
+    expect(parseSchedule(schedule).error).toBe(problem);
   });
 });

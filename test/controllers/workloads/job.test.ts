@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 
 import { nextRun } from '../../../src/api/jobs/next-run.ts';
+import { parseSchedule } from '../../../src/api/jobs/schedule.ts';
 import type { CronJob, Job } from '../../../src/api/types/batch.ts';
 import { ttlAfterFinished } from '../../../src/controllers/housekeeping/ttl-after-finished.ts';
 import { cronJob } from '../../../src/controllers/workloads/cronjob.ts';
@@ -216,8 +217,16 @@ it.each([
   ['@daily', 'Europe/Berlin', '2026-07-01T12:00:00Z', '2026-07-01T22:00:00Z'],
   ['TZ=Asia/Tokyo 0 9 * * *', 'UTC', '2026-07-01T12:00:00Z', '2026-07-02T00:00:00Z'],
   ['@every 90m', 'UTC', '2026-07-01T12:00:00Z', '2026-07-01T13:30:00Z'],
+  ['@every 2500ms', 'UTC', '2026-07-01T12:00:00.700Z', '2026-07-01T12:00:02Z'],
+  ['30, * * * *', 'UTC', '2026-07-01T12:45:00Z', '2026-07-01T13:30:00Z'],
+  [', * * * *', 'UTC', '2026-07-01T12:45:00Z', undefined],
+  ['0 0 */2 * 1', 'UTC', '2026-07-01T12:00:00Z', '2026-07-03T00:00:00Z'],
+  ['0 0 */2 * 1', 'UTC', '2026-07-05T12:00:00Z', '2026-07-06T00:00:00Z'],
+  ['0 0 2,* * 1', 'UTC', '2026-07-01T12:00:00Z', '2026-07-06T00:00:00Z'],
+  ['0 0\n* * *', 'UTC', '2026-07-01T12:00:00Z', '2026-07-02T00:00:00Z'],
+  ['30 2 * * *', 'Europe/Berlin', '2026-03-28T12:00:00Z', '2026-03-30T00:30:00Z'],
   ['0 0 30 2 *', 'UTC', '2026-07-01T12:00:00Z', undefined],
 ])('schedule %s in %s: the next run after %s is %s', (schedule, zone, after, expected) => {
-  const next = nextRun(schedule, zone, Date.parse(after));
+  const next = nextRun(parseSchedule(schedule).value, zone, Date.parse(after));
   expect(next === undefined ? undefined : new Date(next).toISOString().replace('.000', '')).toBe(expected);
 });

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 
 import { nextRun } from '../../../api/jobs/next-run.ts';
-import { scheduleProblem } from '../../../api/jobs/schedule.ts';
+import { parseSchedule } from '../../../api/jobs/schedule.ts';
 import { parseIp } from '../../../base/ip.ts';
 import { UserError } from '../../../base/user-error.ts';
 import type { S3Settings, SnapshotSettings } from '../../../host/backup/snapshot-settings.ts';
@@ -16,9 +16,10 @@ const schedule: ValueType<string> = {
   placeholder: 'schedule',
   expected: 'a cron schedule such as "0 */12 * * *", @daily or "@every 30m"',
   parse(value) {
-    const problem = scheduleProblem(value.trim());
-    if (problem !== undefined) throw new UserError(`${problem}; expected ${schedule.expected}`);
-    if (nextRun(value, 'UTC', Date.now()) === undefined) throw new UserError('this schedule never occurs');
+    const parsed = parseSchedule(value.trim());
+    if (!parsed.ok) throw new UserError(`${parsed.error}; expected ${schedule.expected}`);
+    if (nextRun(parsed.value, 'UTC', Date.now()) === undefined)
+      throw new UserError('this schedule never occurs');
     return value.trim();
   },
 };
