@@ -30,7 +30,8 @@ import type { ControllerTiming } from './timing.ts';
  * - M2: A controller never creates or deletes until its cache reflects its earlier actions (expectations), so
  *   a stale cache cannot make it exceed the desired replica count.
  * - M3: Objects are identified by uid. Deletions and owner patches carry it as a precondition, and the
- *   absence of an owner or a node is confirmed with the server, not a cache.
+ *   absence of an owner or a node is confirmed with the server, not a cache. If the server has the object,
+ *   the key is requeued (`recheckCreation`), because the informer may never report that object.
  * - M4: Timeouts are measured on the local monotonic clock from when a change was observed. Timestamps from
  *   other hosts are used for display, ranking and minReadySeconds, but never to evict.
  * - M5: Only the leader runs controllers, and it starts no writes after losing leadership.

@@ -21,8 +21,9 @@ export function enqueueFrom<T extends ApiObject>(
 const creationRecheckMillis = 10_000;
 
 /**
- * Reconciles `key` once more, later. Call it before creating an object whose events should drive the next
- * step: an informer never reports one that is created and deleted while its watch is interrupted.
+ * Reconciles `key` once more, later. Call it when the next step depends on the events of an object that is not
+ * in the cache: one that is about to be created, or that only a live read found. An informer never reports an
+ * object that is created and deleted while its watch is interrupted.
  */
 export function recheckCreation(queue: WorkQueue, key: ObjectKey): void {
   queue.addAfter(key, creationRecheckMillis);

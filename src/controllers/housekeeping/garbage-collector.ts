@@ -8,13 +8,13 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { ownersPatch } from '../ownership.ts';
 import { forEachParallel, createWorkQueue, runWorkers } from '../reconcile-loop.ts';
 import { kindNameOf } from '../served-objects.ts';
+import { recheckCreation } from '../triggers.ts';
 import { decideDependent, decideOwner, waitsForDependents, type OwnerState } from './garbage-decision.ts';
 import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
 /** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
 const absentMax = 500;
-const unknownOwnerRetryMillis = 10_000;
 
 /**
  * Deletes objects whose owners are gone (background deletion), and processes the orphan and
@@ -42,7 +42,7 @@ class GarbageCollector {
     context.served.addHandler({
       changed: (before, object) => this.#onChange(before, object),
       deleted: (object) => this.#onDelete(object),
-      lost: (object) => this.#owned.update(object, undefined),
+      lost: (object) => this.#onLost(object),
     });
   }
 
@@ -62,6 +62,12 @@ class GarbageCollector {
       for (const dependent of this.#owned.of(object)) this.#enqueue(dependent);
   }
 
+  /** The object's informer has stopped. It may be deleted before that of another version starts. */
+  #onLost(object: ApiObject): void {
+    this.#owned.update(object, undefined);
+    for (const dependent of this.#owned.of(object)) recheckCreation(this.#queue, queueKeyOf(dependent));
+  }
+
   #onDelete(object: ApiObject): void {
     this.#owned.update(object, undefined);
     for (const dependent of this.#owned.of(object)) this.#enqueue(dependent);
@@ -75,10 +81,8 @@ class GarbageCollector {
     }
   }
 
-  #enqueue(object: ApiObject, delayMillis?: number): void {
-    const key = `${kindNameOf(object)} ${keyOf(object)}`;
-    if (delayMillis === undefined) this.#queue.add(key);
-    else this.#queue.addAfter(key, delayMillis);
+  #enqueue(object: ApiObject): void {
+    this.#queue.add(queueKeyOf(object));
   }
 
   /** `key` consists of the kind, its group and the object's key, as in `Pod. default/web-1`. */
@@ -103,8 +107,13 @@ class GarbageCollector {
     if (ownerReferences.length === 0) return;
     const states: OwnerState[] = [];
     for (const owner of ownerReferences) states.push(await this.#stateOf(owner, namespace));
-    // The owner may be gone before its kind is discovered, and then no event reports that.
-    if (states.includes('unknown')) this.#enqueue(object, unknownOwnerRetryMillis);
+    // No event may ever report the deletion of an owner that is not cached, or whose kind is not discovered.
+    if (
+      ownerReferences.some(
+        (owner, i) => states[i] !== 'absent' && this.#cached(owner, namespace) === undefined,
+      )
+    )
+      recheckCreation(this.#queue, queueKeyOf(object));
     const decision = decideDependent(object, states, this.#owned.of(object));
     if (decision.action === 'keep') return;
     if (decision.action === 'setOwners') return this.#setOwners(object, decision.ownerReferences);
@@ -193,6 +202,10 @@ class GarbageCollector {
     const ref = this.#context.served.refOf(kindNameOf(object));
     return ref && this.#context.client.resource(ref);
   }
+}
+
+function queueKeyOf(object: ApiObject): string {
+  return `${kindNameOf(object)} ${keyOf(object)}`;
 }
 
 function stateOf(owner: ApiObject): OwnerState {

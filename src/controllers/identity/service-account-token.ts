@@ -10,7 +10,7 @@ import { listNamespace } from '../../client/object-store.ts';
 import { secrets, serviceAccounts } from '../../client/resources.ts';
 import { managerAccount, type Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 
 const nameAnnotation = 'kubernetes.io/service-account.name';
 const uidAnnotation = 'kubernetes.io/service-account.uid';
@@ -25,10 +25,13 @@ export const serviceAccountToken: Controller = reconcilingController(
       informers.get(secrets, { fieldSelector: `type=${secretTokenType}` }),
       queue,
     );
-    enqueueFrom(informers.get(serviceAccounts), queue, ({ metadata: { namespace = '', name } }) =>
-      listNamespace(tokenSecrets, namespace)
-        .filter(({ metadata }) => metadata.annotations?.[nameAnnotation] === name)
-        .map(keyOf),
+    const accounts = enqueueFrom(
+      informers.get(serviceAccounts),
+      queue,
+      ({ metadata: { namespace = '', name } }) =>
+        listNamespace(tokenSecrets, namespace)
+          .filter(({ metadata }) => metadata.annotations?.[nameAnnotation] === name)
+          .map(keyOf),
     );
     return async (key) => {
       const secret = tokenSecrets.get(key);
@@ -39,6 +42,7 @@ export const serviceAccountToken: Controller = reconcilingController(
         await client.resource(secrets).delete(name, { namespace, uid });
         return;
       }
+      if (accounts.get(keyOf(account))?.metadata.uid !== account.metadata.uid) recheckCreation(queue, key);
       const data = {
         ...secret.data,
         ...(rootCa !== undefined && { 'ca.crt': encodeSecretValue(rootCa) }),

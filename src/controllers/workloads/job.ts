@@ -13,7 +13,7 @@ import { controllerOf } from '../ownership.ts';
 import { PodControl, podFromTemplate } from '../pod-control.ts';
 import { forEachParallel, reconcilingController } from '../reconcile-loop.ts';
 import { isSameStatus } from '../status.ts';
-import { enqueueFrom } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { planJob, type PodToCreate } from './job-decision.ts';
 import { failureAnnotations } from './job-failures.ts';
 import { indexAnnotation } from './job-indexes.ts';
@@ -67,7 +67,9 @@ class JobReconciler {
     const existing = new Set(
       (await this.#jobs.list({ namespace })).items.map(({ metadata }) => metadata.uid),
     );
-    await this.#removeFinalizers(candidates.filter((pod) => !existing.has(controllerOf(pod)?.uid ?? '')));
+    const orphans = candidates.filter((pod) => !existing.has(controllerOf(pod)?.uid ?? ''));
+    if (orphans.length < candidates.length) recheckCreation(this.#queue, namespace);
+    await this.#removeFinalizers(orphans);
   }
 
   #mayBeOrphaned(pod: Pod): boolean {

@@ -130,7 +130,7 @@ class ClaimReconciler {
     const { reservedFor = [], allocation } = claim.status ?? {};
     const gone = new Set<string>();
     for (const { resource, name: user, uid: userUid } of reservedFor)
-      if (resource === 'pods' && (await this.#isPodDone(namespace, user, userUid))) gone.add(userUid);
+      if (resource === 'pods' && (await this.#isPodDone(key, namespace, user, userUid))) gone.add(userUid);
     const isFree = gone.size === reservedFor.length;
     const deallocates =
       isFree && allocation !== undefined && (gone.size > 0 || deletionTimestamp !== undefined);
@@ -171,11 +171,12 @@ class ClaimReconciler {
    * Reports whether a pod is finished or gone. Absence is confirmed with the server (M3 in
    * controller-manager.ts).
    */
-  async #isPodDone(namespace: string, name: string, uid: string): Promise<boolean> {
+  async #isPodDone(claimKey: ObjectKey, namespace: string, name: string, uid: string): Promise<boolean> {
     let pod = this.#pods.get(`${namespace}/${name}`);
     if (pod?.metadata.uid !== uid) {
       try {
         pod = await this.#context.client.resource(podResource).get(name, namespace);
+        recheckCreation(this.#queue, claimKey);
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
         return true;

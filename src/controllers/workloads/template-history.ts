@@ -5,11 +5,13 @@ import type { ControllerRevision, RevisionedOwner } from '../../api/types/apps.t
 import { compareStrings } from '../../base/order.ts';
 import type { ResourceClient, ResourceRef } from '../../client/api-client.ts';
 import { controllerRevisions } from '../../client/resources.ts';
+import { keyOf } from '../../client/informer.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller.ts';
 import { Dependents } from '../dependents.ts';
 import { controllerOf, controllerReference } from '../ownership.ts';
 import { forEachParallel } from '../reconcile-loop.ts';
+import { recheckCreation } from '../triggers.ts';
 import { isSameTemplate, templateHash, templateSelector } from './template-hash.ts';
 
 /** Maximum number of names to try for a template. Each retry implies a collision of 32-bit hashes. */
@@ -32,11 +34,13 @@ export class TemplateHistory<O extends RevisionedOwner> {
   /** The owner's revisions. This also registers the handlers that enqueue the owner. */
   readonly revisions: Dependents<O, ControllerRevision>;
   readonly #client: ResourceClient<ControllerRevision>;
+  readonly #queue: WorkQueue;
   readonly #hashLabel: string;
 
   /** `hashLabel` is the label that holds a revision's template hash. */
   constructor(context: ControllerContext, queue: WorkQueue, owners: ResourceRef<O>, hashLabel: string) {
     this.#client = context.client.resource(controllerRevisions);
+    this.#queue = queue;
     this.#hashLabel = hashLabel;
     this.revisions = new Dependents(context, queue, {
       owners,
@@ -52,6 +56,7 @@ export class TemplateHistory<O extends RevisionedOwner> {
   async sync(owner: O): Promise<Templates> {
     const cached = await this.revisions.claim(owner);
     const isKnown = cached.some((each) => hasTemplate(each, owner.spec.template));
+    if (!isKnown) recheckCreation(this.#queue, keyOf(owner));
     const existing = [...cached, ...(isKnown ? [] : await this.#findUncached(owner))].toSorted(byAge);
     const last = existing.at(-1);
     const same = existing.findLast((each) => hasTemplate(each, owner.spec.template));
