@@ -301,7 +301,11 @@ class Parser {
 
   #count(): void {
     if (++this.#nodes <= this.#nodesMax) return;
-    throw new YamlError('TOO_LARGE', this.#scanner.line, `more than ${this.#nodesMax} tokens; send JSON`);
+    throw new YamlError(
+      'TOO_LARGE',
+      this.#scanner.line,
+      `more than ${this.#nodesMax} keys and values; send JSON`,
+    );
   }
 
   #descend(): void {

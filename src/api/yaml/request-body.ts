@@ -13,13 +13,13 @@ export interface YamlText {
 }
 
 /** The limit on line breaks and escapes, each of which adds a piece to a string. */
-const piecesMax = 400_000;
+const piecesMax = 200_000;
 
 /** Parses the single YAML document of a request as Kubernetes does. Errors match Go's where possible. */
 export function readYaml(text: string, dialect: Dialect = 'kubernetes'): Result<YamlText, string> {
   const json = asJson(text);
   if (json !== undefined) return ok(json);
-  if (hasTooManyPieces(text)) return err(`yaml: more than ${piecesMax} tokens; send JSON`);
+  if (hasTooManyPieces(text)) return err(`yaml: more than ${piecesMax} lines and escapes; send JSON`);
   const duplicates = new BoundedErrorList();
   const builder = new ValueBuilder({
     dialect,

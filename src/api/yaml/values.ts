@@ -1,5 +1,6 @@
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
+import { isJsonNumber } from '../formats/large-integers.ts';
 import { nestingMax } from '../formats/nesting.ts';
 import { YamlError, type YamlMapping, type YamlNode, type YamlScalar } from './node.ts';
 import { formatNumericKey, resolvePlain, type Dialect, type ScalarValue } from './scalars.ts';
@@ -8,6 +9,9 @@ import { formatNumericKey, resolvePlain, type Dialect, type ScalarValue } from '
 export const nodesMax = 120_000;
 /** The same limit for the characters of scalars. It is larger than any request. */
 const lengthMax = 4 * 1024 * 1024;
+
+/** The same limit for scalars that are ten times slower: numeric keys, numbers beyond 2^53 and tagged values. */
+const slowScalarsMax = 10_000;
 
 export interface ValueOptions {
   readonly dialect: Dialect;
@@ -24,10 +28,12 @@ export class ValueBuilder {
   readonly #options: ValueOptions;
   #nodesLeft: number;
   #lengthLeft: number;
+  #slowScalarsLeft: number;
 
   constructor(options: ValueOptions) {
     this.#options = options;
     this.#nodesLeft = nodesMax + (options.fileLength ?? 0);
+    this.#slowScalarsLeft = slowScalarsMax + (options.fileLength ?? 0);
     this.#lengthLeft = lengthMax + (options.fileLength ?? 0);
   }
 
@@ -93,6 +99,7 @@ export class ValueBuilder {
   #resolveKey(node: YamlNode): string {
     if (node.shape === 'scalar') {
       const value = this.#resolve(node);
+      if (typeof value === 'number') this.#chargeSlowScalar(node.line);
       if (this.#options.dialect !== 'kubernetes') return String(value ?? '');
       if (value !== null)
         return typeof value === 'number' ? formatNumericKey(value, node.text) : String(value);
@@ -102,9 +109,15 @@ export class ValueBuilder {
 
   #resolve({ text, isPlain, tag, line }: YamlScalar): ScalarValue {
     const { dialect } = this.#options;
-    if (tag === '') return isPlain ? resolvePlain(text, dialect) : text;
+    if (tag === '') {
+      const value = isPlain ? resolvePlain(text, dialect) : text;
+      if (isJsonNumber(value) && Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER)
+        this.#chargeSlowScalar(line);
+      return value;
+    }
+    this.#chargeSlowScalar(line);
     if (tag === '!!binary') {
-      const bytes = decodeBase64(text.replaceAll(/\s+/g, ''));
+      const bytes = decodeBase64(text.replaceAll('\n', ''));
       if (bytes !== undefined) return decodeUtf8(bytes);
       throw new YamlError('BAD_TAG', line, '!!binary value contains invalid base64 data');
     }
@@ -113,6 +126,15 @@ export class ValueBuilder {
     const actual = tagOf(value);
     if (actual === tag || (actual === '!!int' && tag === '!!float')) return value;
     throw new YamlError('BAD_TAG', line, `cannot decode ${actual} \`${text}\` as a ${tag}`);
+  }
+
+  #chargeSlowScalar(line: number): void {
+    if (--this.#slowScalarsLeft < 0)
+      throw new YamlError(
+        'TOO_LARGE',
+        line,
+        `more than ${slowScalarsMax} numeric keys, large numbers and tags; send JSON`,
+      );
   }
 
   #charge(node: YamlNode, depth: number): void {

@@ -6,8 +6,8 @@ import { json, laidOutList } from './json.ts';
 import { canLayOut } from './layout.ts';
 import type { Serializer } from './serializer.ts';
 
-/** A line takes about a microsecond to write. */
-const lineWeight = 200;
+/** Limits a response to about 50,000 lines, each of which takes a microsecond or two to write. */
+const lineWeight = 500;
 
 export const yaml: Serializer = {
   contentType: 'application/yaml',

@@ -13,7 +13,7 @@ it('writes a shared value twice, without an alias', () => {
 });
 
 it.each([
-  ['very many lines', '\n'.repeat(400_001), 'more than 400000 tokens'],
+  ['very many lines', '\n'.repeat(200_001), 'more than 200000 lines and escapes'],
   ['very many aliases', `[&a [${'1, '.repeat(1000)}]${', *a'.repeat(1000)}]`, 'excessive aliasing'],
   ['a long text many times', `[&a ${'a'.repeat(100_000)}${', *a'.repeat(90)}]`, 'excessive aliasing'],
   [
@@ -21,8 +21,9 @@ it.each([
     `[&a {a: ${'a'.repeat(100_000)}}${', {<<: *a}'.repeat(90)}]`,
     'excessive aliasing',
   ],
-  ['very many values', `[${'1,'.repeat(200_000)}]`, 'tokens; send JSON'],
-  ['very many escapes', `"${'\\n'.repeat(400_001)}"`, 'more than 400000 tokens'],
+  ['very many values', `[${'1,'.repeat(200_000)}]`, 'more than 120000 keys and values'],
+  ['very many large numbers', '- 1e18\n'.repeat(10_001), 'more than 10000 numeric keys'],
+  ['very many escapes', `"${'\\n'.repeat(200_001)}"`, 'more than 200000 lines and escapes'],
   ['deep brackets', '['.repeat(100_000), 'exceeded max depth'],
   ['deep lists', '- '.repeat(100_000), 'exceeded max depth'],
   [

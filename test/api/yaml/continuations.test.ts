@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { parseManifests } from '../../src/api/manifests/manifest.ts';
+import { parseManifests } from '../../../src/api/manifests/manifest.ts';
 
 const manifest = (data) => `apiVersion: v1\nkind: Example\nmetadata: {name: a}\ndata:\n${data}\n`;
 
