@@ -86,7 +86,7 @@ it.each([
   ['is undefined', 'data: *nobody'],
   ['refers to itself', 'data: &self { a: *self }'],
   ['merges a number', 'a: &one 1\ndata: { <<: *one }'],
-  ['multiplies', `a: &a [1]\nb: &b [${'*a,'.repeat(50)}]\ndata: [${'*b,'.repeat(50)}]`],
+  ['multiplies', `a: &a [1]\nb: &b [${'*a,'.repeat(500)}]\ndata: [${'*b,'.repeat(500)}]`],
 ])('rejects an alias that %s', async (_, text) => {
   expect(await send('POST', revisions, 'yaml', text)).toBe(400);
 });
