@@ -4,6 +4,7 @@ import { afterEach, expect, it } from 'vitest';
 import { garbageCollector } from '../../src/controllers/housekeeping/garbage-collector.ts';
 import { serviceAccountToken } from '../../src/controllers/identity/service-account-token.ts';
 import { controllerReference } from '../../src/controllers/ownership.ts';
+import { volumeBinder } from '../../src/controllers/storage/volume-binder.ts';
 import { cronJob } from '../../src/controllers/workloads/cronjob.ts';
 import { daemonSet } from '../../src/controllers/workloads/daemonset.ts';
 import { job } from '../../src/controllers/workloads/job.ts';
@@ -103,4 +104,13 @@ it('creates a ControllerRevision again', async () => {
   put('apps/v1', 'DaemonSet', {}, { spec: { selector: { matchLabels: labels }, template } });
   const revision = { apiVersion: 'apps/v1', kind: 'ControllerRevision' };
   expect(await aroundDeletionOf(revision, () => current(revision)?.revision)).toEqual([1, 1]);
+});
+
+it('releases the volume of a claim', async () => {
+  await startWithoutEvents(volumeBinder, 'persistentvolumeclaims');
+  const claim = put('v1', 'PersistentVolumeClaim', {}, { spec: {} });
+  const { name, namespace, uid } = claim.metadata;
+  const fields = { spec: { claimRef: { name, namespace, uid } }, status: { phase: 'Bound' } };
+  const volume = put('v1', 'PersistentVolume', { namespace: undefined }, fields);
+  expect(await aroundDeletionOf(claim, () => current(volume).status.phase)).toEqual(['Bound', 'Released']);
 });

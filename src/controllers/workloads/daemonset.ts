@@ -109,8 +109,12 @@ class DaemonSetReconciler {
     hash: string,
     nowMillis: number,
   ): Promise<void> {
-    const due = remove.filter((pod) => !hasJustFailed(pod, nowMillis));
-    if (due.length < remove.length) this.#queue.addAfter(key, failedPodAgeMillisMin);
+    const due: Pod[] = [];
+    for (const pod of remove) {
+      const waitMillis = deletionDelayMillis(pod, nowMillis);
+      if (waitMillis === 0) due.push(pod);
+      else this.#queue.addAfter(key, waitMillis);
+    }
     if (due.length > 0) await this.#podControl.delete(set, due);
     const { template } = set.spec;
     const generation = set.metadata.annotations?.['deprecated.daemonset.template.generation'];
@@ -127,8 +131,10 @@ class DaemonSetReconciler {
   }
 }
 
-function hasJustFailed({ metadata, status }: Pod, nowMillis: number): boolean {
+/** Returns how long a pod that has just failed must still be kept, or 0. */
+function deletionDelayMillis({ metadata, status }: Pod, nowMillis: number): number {
+  const ageMillis = nowMillis - (parseTime(metadata.creationTimestamp) ?? 0);
   // Use the absolute value, because the timestamp comes from another host's clock, which may be far ahead.
-  const ageMillis = Math.abs(nowMillis - (parseTime(metadata.creationTimestamp) ?? 0));
-  return status?.phase === 'Failed' && ageMillis < failedPodAgeMillisMin;
+  const hasJustFailed = status?.phase === 'Failed' && Math.abs(ageMillis) < failedPodAgeMillisMin;
+  return hasJustFailed ? failedPodAgeMillisMin - ageMillis : 0;
 }
