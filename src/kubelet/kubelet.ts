@@ -87,7 +87,7 @@ export class Kubelet {
     });
     const serviceInformer = createInformer(client, this.#platform, services);
     const events = new EventRecorder(this.#platform, client, { component: 'kubelet', host: nodeName });
-    const { runtimeName, runtimeVersion } = await runtime.version();
+    const { runtimeName, runtimeVersion, unenforced } = await runtime.version();
     const registrar = new NodeRegistrar(
       this.#platform,
       this.#options,
@@ -151,6 +151,7 @@ export class Kubelet {
       runtime,
       runtimeName,
       cgroups,
+      unenforced,
       hostIP: this.#options.advertise.host,
       clusterDns: this.#options.clusterDns,
       serviceAddress: this.#options.serviceAddress,

@@ -3,6 +3,7 @@
  * it has. Only the node's kubelet sees the result. The API objects do not change.
  */
 
+import { isMap } from '../../../src/api/formats/json.ts';
 import type { Container, HttpGetAction, LifecycleHandler, Pod, Probe } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
 import { probeKinds, type ProbeKind } from './behaviour.ts';
@@ -19,7 +20,6 @@ export const probeProgram = 'drydock-probe';
 const apiSources = [
   'configMap',
   'downwardAPI',
-  'emptyDir',
   'ephemeral',
   'persistentVolumeClaim',
   'projected',
@@ -36,7 +36,9 @@ export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean
     ...without(pod.spec, 'shareProcessNamespace', 'hostUsers', 'runtimeClassName', 'resourceClaims'),
     containers: containers.map(adapt),
     ...(initContainers && { initContainers: initContainers.map(adapt) }),
-    ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile', 'sysctls') }),
+    ...(securityContext && {
+      securityContext: without(securityContext, 'appArmorProfile', 'supplementalGroupsPolicy', 'sysctls'),
+    }),
     ...(volumes && { volumes: volumes.map(adaptVolume) }),
   };
   return { ...pod, spec };
@@ -50,6 +52,9 @@ export function adaptPersistentVolume(volume: PersistentVolume): PersistentVolum
 }
 
 function adaptVolume(volume: Volume): Volume {
+  const { emptyDir } = volume;
+  if (isMap(emptyDir))
+    return emptyDir['medium'] === 'Memory' ? volume : { ...volume, emptyDir: without(emptyDir, 'medium') };
   return apiSources.some((source) => source in volume) ? volume : { name: volume.name, emptyDir: {} };
 }
 
@@ -57,7 +62,7 @@ function withoutKernelFeatures(container: Container): Container {
   const { securityContext, volumeMounts } = container;
   return {
     ...container,
-    ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile') }),
+    ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile', 'procMount') }),
     ...(volumeMounts && { volumeMounts: volumeMounts.map((mount) => without(mount, 'recursiveReadOnly')) }),
   };
 }

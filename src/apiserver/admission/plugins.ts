@@ -18,6 +18,7 @@ import { runtimeClass } from './runtime-class.ts';
 import { serviceAccount } from './service-account.ts';
 import { storageObjectInUseProtection } from './storage-object-in-use-protection.ts';
 import { taintNodesByCondition } from './taint-nodes-by-condition.ts';
+import { unsupportedFields } from './unsupported-fields.ts';
 
 /** All plugins, by the names that flags use, in the order in which they run. */
 export const admissionPlugins: readonly {
@@ -44,6 +45,8 @@ export const admissionPlugins: readonly {
   { name: 'PodTopologyLabels', isDefault: true, create: podTopologyLabels },
   { name: 'MutatingAdmissionPolicy', isDefault: true, create: mutatingAdmissionPolicy },
   { name: 'MutatingAdmissionWebhook', isDefault: true, create: mutatingAdmissionWebhook },
+  // Not a default, because a standalone API server may serve Kubernetes' own kubelets.
+  { name: 'UnsupportedFields', isDefault: false, create: unsupportedFields },
   { name: 'ValidatingAdmissionPolicy', isDefault: true, create: validatingAdmissionPolicy },
   { name: 'ValidatingAdmissionWebhook', isDefault: true, create: validatingAdmissionWebhook },
   { name: 'ResourceQuota', isDefault: true, create: resourceQuota },

@@ -181,7 +181,7 @@ async function startApiServer(
     serviceAccounts: { keys: adapters.tokenKeys, issuers: [tokenIssuer] },
     enableBootstrapTokenAuth: true,
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
-    admission: { enable: ['NodeRestriction'] },
+    admission: { enable: ['NodeRestriction', 'UnsupportedFields'] },
     bootstrapObjects: [
       ...clusterBootstrapObjects(settings, adapters.rootCa),
       ...(trust?.bootstrapObjects ?? []),

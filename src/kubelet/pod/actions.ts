@@ -132,8 +132,13 @@ export function graceMillisOf(pod: Pod): number {
 }
 
 /** Returns the grace period after a probe failure. The probe can override the pod's grace period. */
-function unhealthyGraceMillisOf(pod: Pod, { livenessProbe, startupProbe }: Container): number {
-  const seconds = (livenessProbe ?? startupProbe)?.terminationGracePeriodSeconds;
+function unhealthyGraceMillisOf(
+  pod: Pod,
+  { livenessProbe, startupProbe }: Container,
+  hasStarted: boolean,
+): number {
+  const seconds = (hasStarted ? livenessProbe : (startupProbe ?? livenessProbe))
+    ?.terminationGracePeriodSeconds;
   return seconds === undefined ? graceMillisOf(pod) : Math.max(1, seconds) * 1000;
 }
 
@@ -184,7 +189,9 @@ export function planPod(view: PodView): PodPlan {
     const current = latest.get(container.name);
     if (current?.state === 'Running') {
       if (view.unhealthy.has(current.id))
-        actions.push(stop(current, unhealthyGraceMillisOf(pod, container), 'unhealthy'));
+        actions.push(
+          stop(current, unhealthyGraceMillisOf(pod, container, view.started.has(current.id)), 'unhealthy'),
+        );
       else if (isOutdated(view, container, current)) actions.push(stop(current, graceMillis, 'outdated'));
       continue;
     }

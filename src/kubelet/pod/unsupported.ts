@@ -1,44 +1,59 @@
-import { allContainers } from '../../api/pods/all-containers.ts';
-import type { Container, Pod } from '../../api/types/pod.ts';
+import { mapOf } from '../../api/formats/json.ts';
+import {
+  fieldRule,
+  findingText,
+  findUnsupported,
+  hasFields,
+  nestRules,
+} from '../../api/support/field-rule.ts';
+import { containerLists, podRules } from '../../api/support/pod-fields.ts';
+import type { Pod } from '../../api/types/pod.ts';
+import type { RuntimeVersion } from '../runtime/runtime.ts';
 
-/** Detects the pod features that affect behavior and that this kubelet does not implement. */
-const podFeatures: Readonly<Record<string, (pod: Pod) => boolean>> = {
-  'hostUsers: false': ({ spec }) => spec.hostUsers === false,
-  'securityContext.appArmorProfile': ({ spec }) => namesAppArmorProfile(spec.securityContext),
-  resourceClaims: ({ spec }) =>
-    ((spec as { resourceClaims?: readonly unknown[] }).resourceClaims ?? []).length > 0,
+const blockingRules = podRules.filter(({ blocksPod }) => blocksPod === true);
+const otherRules = podRules.filter(({ blocksPod }) => blocksPod !== true);
+
+const plainProcesses = "not applied, because this node's containers are plain processes";
+const security = fieldRule('securityContext', plainProcesses, hasFields);
+const limits = fieldRule(
+  'resources.limits',
+  'not fully enforced, because this node cannot use the cgroup controllers for both CPU and memory',
+  (amounts) => 'cpu' in mapOf(amounts) || 'memory' in mapOf(amounts),
+);
+
+const unenforcedRules = {
+  resources: [limits, ...nestRules(containerLists, [limits])],
+  security: [
+    security,
+    ...nestRules(containerLists, [security]),
+    fieldRule('dnsConfig', plainProcesses, hasFields),
+    fieldRule('hostnameOverride', plainProcesses),
+    fieldRule('setHostnameAsFQDN', plainProcesses, (isSet) => isSet === true),
+  ],
 };
 
+const criRules = nestRules(containerLists, [
+  fieldRule('lifecycle.stopSignal', "ignored, because this node's runtime uses the image's stop signal"),
+]);
+
 /**
- * Only Localhost profiles are unsupported. RuntimeDefault means whatever the runtime applies, which may be no
- * profile.
+ * Returns a message naming the unsupported fields without which the pod must not run, or undefined. Such a pod
+ * waits with CreateContainerConfigError.
  */
-function namesAppArmorProfile(
-  context: Pod['spec']['securityContext'] | Container['securityContext'],
-): boolean {
-  return context?.appArmorProfile?.type === 'Localhost';
+export function checkUnsupportedFeatures({ spec }: Pod): string | undefined {
+  return findUnsupported(blockingRules, spec).map(findingText).join('; ') || undefined;
 }
 
-const containerFeatures: Readonly<Record<string, (container: Container) => boolean>> = {
-  volumeDevices: ({ volumeDevices = [] }) => volumeDevices.length > 0,
-  'container securityContext.appArmorProfile': ({ securityContext }) => namesAppArmorProfile(securityContext),
-  fileKeyRef: ({ env = [] }) => env.some(({ valueFrom }) => valueFrom?.fileKeyRef !== undefined),
-  RestartAllContainers: ({ restartPolicyRules = [] }) =>
-    restartPolicyRules.some(({ action }) => action === 'RestartAllContainers'),
-  recursiveReadOnly: ({ volumeMounts = [] }) =>
-    volumeMounts.some(({ recursiveReadOnly }) => recursiveReadOnly === 'Enabled'),
-};
-
-/**
- * Returns a message naming the unsupported features that the pod uses, or undefined. Such a pod waits with
- * CreateContainerConfigError instead of silently running without them. volumes/registry.ts lists the
- * supported volume types.
- */
-export function checkUnsupportedFeatures(pod: Pod): string | undefined {
-  const containers = allContainers(pod.spec);
-  const used = [
-    ...Object.keys(podFeatures).filter((name) => podFeatures[name]!(pod)),
-    ...Object.keys(containerFeatures).filter((name) => containers.some(containerFeatures[name]!)),
+/** Returns a message naming the pod's other fields that this node does not apply, or undefined. */
+export function describeUnappliedFields(
+  { spec }: Pod,
+  isEmbedded: boolean,
+  unenforced: RuntimeVersion['unenforced'] = [],
+): string | undefined {
+  const rules = [
+    ...otherRules,
+    ...unenforced.flatMap((part) => unenforcedRules[part]),
+    ...(isEmbedded ? [] : criRules),
   ];
-  return used.length === 0 ? undefined : `this kubelet does not support ${used.join(', ')}`;
+  return findUnsupported(rules, spec).map(findingText).join('; ') || undefined;
 }

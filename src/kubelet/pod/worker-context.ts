@@ -7,7 +7,7 @@ import type { Lister } from '../../client/informer.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { KubeletTiming } from '../kubelet-options.ts';
 import type { NodeCgroups } from '../node/cgroups.ts';
-import type { Runtime } from '../runtime/runtime.ts';
+import type { Runtime, RuntimeVersion } from '../runtime/runtime.ts';
 import type { PodAdmission } from './admission.ts';
 import type { NodeObjects } from './objects.ts';
 import type { ClusterDns } from './sandbox-config.ts';
@@ -26,6 +26,7 @@ export interface PodWorkerContext {
   readonly runtimeName: string;
   /** Undefined if the node manages no cgroups above its containers. */
   readonly cgroups: NodeCgroups | undefined;
+  readonly unenforced: RuntimeVersion['unenforced'];
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
   readonly serviceAddress: (clusterIP: string) => string;

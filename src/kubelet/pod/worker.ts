@@ -27,6 +27,7 @@ import { podSandboxConfigOf } from './sandbox-config.ts';
 import { buildPodStatus, isTerminal, resourcesIn } from './status.ts';
 import type { PodFailure } from './status.ts';
 import { PodStatusWriter } from './status-writer.ts';
+import { describeUnappliedFields } from './unsupported.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 import { messagesDirectoryOf, TerminationMessages } from '../container/termination-messages.ts';
 import { removeLocalPath } from '../volumes/local-path.ts';
@@ -342,7 +343,10 @@ export class PodWorker {
     if (released !== undefined) return await this.#runCleaner(released);
     if (sandbox !== undefined) return admission.readmit(this);
     const rejection = await admission.admit(this);
-    if (rejection !== undefined) this.fail(rejection, 0);
+    if (rejection !== undefined) return this.fail(rejection, 0);
+    if (this.#status?.startTime !== undefined) return;
+    const unapplied = describeUnappliedFields(this.#pod, this.#isEmbedded, this.#context.unenforced);
+    if (unapplied !== undefined) this.#events.record('Warning', 'UnsupportedField', unapplied);
   }
 
   /** Does the work of a volume's cleaner pod, because only the embedded runtime has the image `host`. */

@@ -21,6 +21,6 @@ async function filesOf(source: VolumeProjection, mode: number, context: VolumeCo
   if (source.downwardAPI !== undefined) return downwardFiles(source.downwardAPI, mode, context);
   if (source.serviceAccountToken !== undefined) return tokenFiles(source.serviceAccountToken, mode, context);
   throw new VolumeError(
-    `this kubelet cannot project ${Object.keys(source).join(', ')}: use configMap, secret, downwardAPI or serviceAccountToken`,
+    `this kubelet cannot project ${Object.keys(source).join(', ') || 'an empty or disabled source'}: use configMap, secret, downwardAPI or serviceAccountToken`,
   );
 }

@@ -177,6 +177,20 @@ describe('planPod', () => {
     expect(planPod(view({ pod: deleted(1), sandbox: undefined })).gone).toBe(false);
   });
 
+  it('uses the grace period of the probe that failed', () => {
+    const container = {
+      startupProbe: { terminationGracePeriodSeconds: 3 },
+      livenessProbe: { terminationGracePeriodSeconds: 7 },
+    };
+    const containers = [{ id: 'c', name: 'main', attempt: 0, state: 'Running' }];
+    const actionsIf = (...started: string[]) =>
+      planPod(
+        view({ pod: podOf({ container }), containers, unhealthy: new Set(['c']), started: new Set(started) }),
+      ).actions;
+    expect(actionsIf()).toMatchObject([{ graceMillis: 3_000 }]);
+    expect(actionsIf('c')).toMatchObject([{ graceMillis: 7_000 }]);
+  });
+
   it('allows a grace period of at least one second', () => {
     expect(graceMillisOf(deleted(0))).toBe(1_000);
     expect(graceMillisOf(podOf({ spec: { terminationGracePeriodSeconds: 5 } }))).toBe(5_000);

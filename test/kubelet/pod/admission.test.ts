@@ -5,7 +5,7 @@ import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
 import type { ResourceClient } from '../../../src/client/api-client.ts';
 import type { Lister } from '../../../src/client/informer.ts';
 import { allocatableOf } from '../../../src/kubelet/node/allocatable.ts';
-import { PodAdmission } from '../../../src/kubelet/pod/admission.ts';
+import { checkPodSafety, PodAdmission } from '../../../src/kubelet/pod/admission.ts';
 import { podOf } from '../objects.ts';
 
 const nodeWith = (zone: string, spec: Node['spec'] = {}): Node =>
@@ -53,6 +53,11 @@ it.each<[string, string, Partial<PodSpec>[]]>([
   ],
 ])('%s: %s', async (_what, reason, specs) => {
   expect(await reasons(specs)).toEqual([...specs.slice(1).map(() => 'admitted'), reason]);
+});
+
+it('rejects a Windows pod even if it has a system priority', () => {
+  const pod = podOf({ spec: { os: { name: 'windows' }, priority: 2_000_000_000 } });
+  expect(checkPodSafety(pod)?.reason).toBe('PodOSNotSupported');
 });
 
 it('considers NoExecute taints and ignores others', async () => {

@@ -1,31 +1,55 @@
 import { expect, it } from 'vitest';
 
-import type { Container, PodSpec } from '../../../src/api/types/pod.ts';
-import { checkUnsupportedFeatures } from '../../../src/kubelet/pod/unsupported.ts';
+import { checkUnsupportedFeatures, describeUnappliedFields } from '../../../src/kubelet/pod/unsupported.ts';
+import { refusalsOf } from '../../api/support/refused.ts';
+import { withSimulatedKubelet } from '../kubelet-fixture.ts';
 import { podOf } from '../objects.ts';
 
-it.each([
-  [{}, {}, undefined],
-  [
-    { volumes: [{ name: 'v' }], hostNetwork: true },
-    { volumeMounts: [{ name: 'v' }], lifecycle: {} },
-    undefined,
-  ],
-  [{ hostUsers: false }, {}, 'this kubelet does not support hostUsers: false'],
-  [
-    { securityContext: { sysctls: [{ name: 'a', value: 'b' }] } },
-    { volumeDevices: [{ name: 'v' }], volumeMounts: [{ name: 'v', mountPropagation: 'Bidirectional' }] },
-    'this kubelet does not support volumeDevices',
-  ],
-  [
-    { securityContext: { appArmorProfile: { type: 'RuntimeDefault' } } },
-    { securityContext: { appArmorProfile: { type: 'Localhost', localhostProfile: 'mine' } } },
-    'this kubelet does not support container securityContext.appArmorProfile',
-  ],
-])('%j with %j: %s', (spec, container, expected) => {
-  // The API can send fields that the types omit.
-  const main = { name: 'main', image: 'host', ...container } as Container;
-  expect(checkUnsupportedFeatures(podOf({ spec: { containers: [main], ...spec } as Partial<PodSpec> }))).toBe(
-    expected,
-  );
+it('either blocks the pod or reports the field, for every refused field', () => {
+  for (const { path, spec, blocks } of refusalsOf('Pod')) {
+    const named = expect.stringContaining(`${path}: `);
+    expect([checkUnsupportedFeatures({ spec }), describeUnappliedFields({ spec }, true)]).toEqual(
+      blocks ? [named, undefined] : [undefined, named],
+    );
+  }
 });
+
+it('reports what only some runtimes do not apply', () => {
+  const container = { lifecycle: { stopSignal: 'SIGQUIT' }, resources: { limits: { cpu: '1' } } };
+  const pod = podOf({ container });
+  expect(describeUnappliedFields(pod, true)).toBeUndefined();
+  expect(describeUnappliedFields(pod, false)).toContain('stopSignal: ignored');
+  expect(describeUnappliedFields(pod, true, ['resources'])).toContain('limits: not fully enforced');
+});
+
+const mounting = (source: object) => ({
+  spec: { volumes: [{ name: 'v', ...source }] },
+  container: { volumeMounts: [{ name: 'v', mountPath: '/v' }] },
+});
+
+it.each([
+  [
+    'Failed',
+    'the policy Strict',
+    'Pending',
+    { spec: { securityContext: { supplementalGroupsPolicy: 'Strict' } } },
+  ],
+  ['FailedMount', 'volumes of type nfs', 'Pending', mounting({ nfs: {} })],
+  ['UnsupportedField', 'CSI drivers', 'Pending', mounting({ csi: {} })],
+  [
+    'UnsupportedField',
+    'device plugins',
+    'Pending',
+    mounting({ hostPath: { path: '/var/lib/kubelet/device-plugins', type: 'Directory' } }),
+  ],
+  ['UnsupportedField', 'plain processes', 'Running', { container: { securityContext: { runAsUser: 7 } } }],
+])('records the event %s about %s, and the pod is %s', (reason, text, phase, pod) =>
+  withSimulatedKubelet(async ({ api, apply, status, world }) => {
+    apply('web', { does: 'run' }, pod);
+    await world.platform.clock.sleep(2_000);
+    expect(api.list('events')).toContainEqual(
+      expect.objectContaining({ type: 'Warning', reason, message: expect.stringContaining(text) }),
+    );
+    expect(status('web')?.phase).toBe(phase);
+  }),
+);

@@ -1,0 +1,88 @@
+import { structNamed } from '../../../src/api/schema/library.ts';
+import type { Struct } from '../../../src/api/schema/schema.ts';
+import { honoured } from './honoured.ts';
+
+const volumeTypes = `awsElasticBlockStore azureDisk azureFile cephfs cinder csi fc flexVolume flocker
+  gcePersistentDisk gitRepo glusterfs iscsi nfs photonPersistentDisk portworxVolume quobyte rbd scaleIO storageos
+  vsphereVolume`.split(/\s+/);
+const localProfile = { type: 'Localhost', localhostProfile: 'mine' };
+const otherProfiles = [{ type: 'RuntimeDefault' }, { type: 'Unconfined' }];
+
+/** Values with which a pod must not start, by struct and field. */
+const blocking: Record<string, readonly unknown[]> = {
+  'PodSpec.hostUsers': [false],
+  'PodSpec.resourceClaims': [{ name: 'gpu', resourceClaimName: 'gpu' }],
+  'PodSecurityContext.supplementalGroupsPolicy': ['Strict'],
+  'PodSecurityContext.appArmorProfile': [localProfile],
+  'SecurityContext.appArmorProfile': [localProfile],
+  'SecurityContext.procMount': ['Unmasked'],
+  'Container.volumeDevices': [{ name: 'v', devicePath: '/dev/v' }],
+  'ContainerRestartRule.action': ['RestartAllContainers'],
+  'EnvVarSource.fileKeyRef': [{ volumeName: 'v', path: 'p', key: 'k' }],
+  'VolumeMount.recursiveReadOnly': ['Enabled'],
+  'EmptyDirVolumeSource.medium': ['HugePages', 'HugePages-2Mi'],
+};
+
+/** The other values that must cause a warning. */
+const reported: Record<string, readonly unknown[]> = {
+  ...Object.fromEntries(volumeTypes.map((type) => [`Volume.${type}`, [{}]])),
+  'PodSpec.schedulingGroup': [{ podGroupName: 'g' }],
+  'PodSecurityContext.appArmorProfile': otherProfiles,
+  'PodSecurityContext.seLinuxChangePolicy': ['Recursive'],
+  'PodSecurityContext.seLinuxOptions': [{ level: 's0' }],
+  'PodSecurityContext.windowsOptions': [{ runAsUserName: 'u' }],
+  'SecurityContext.appArmorProfile': otherProfiles,
+  'SecurityContext.seLinuxOptions': [{ level: 's0' }],
+  'SecurityContext.windowsOptions': [{ runAsUserName: 'u' }],
+  'Container.targetContainerName': ['main'],
+  'ResourceRequirements.claims': [{ name: 'gpu' }],
+  'LifecycleHandler.tcpSocket': [{ port: 80 }],
+  'HostPathVolumeSource.path': ['pods', 'plugins/nfs', 'plugins_registry/', 'device-plugins'].map(
+    (name) => `/var/lib/kubelet/${name}`,
+  ),
+  'VolumeProjection.clusterTrustBundle': [{ name: 'b', path: 'p' }],
+  'VolumeProjection.podCertificate': [{ signerName: 'example.com/s' }],
+  'PersistentVolumeClaimSpec.dataSource': [
+    { kind: 'PersistentVolumeClaim', name: 'c' },
+    { apiGroup: 'example.com', kind: 'Seed', name: 's' },
+  ],
+  'PersistentVolumeClaimSpec.dataSourceRef': [{ kind: 'PersistentVolumeClaim', name: 'c' }],
+  'PersistentVolumeClaimSpec.volumeAttributesClassName': ['fast'],
+  'PersistentVolumeClaimSpec.volumeMode': ['Block'],
+  'VolumeResourceRequirements.limits': [{ storage: '1Gi' }],
+  'ServiceSpec.loadBalancerIP': ['192.0.2.1'],
+  'ServicePort.protocol': ['SCTP'],
+};
+
+export const refusedKeys = new Set([...Object.keys(blocking), ...Object.keys(reported)]);
+export const honouredKeys = new Set(
+  honoured.flatMap(([struct, fields]) => fields.split(' ').map((field) => `${struct}.${field}`)),
+);
+
+/** Lists every field of a kind's spec in the schema, except those inside a field that is not honoured. */
+export function fieldsOf(kind: string) {
+  return [...walk(structNamed(`v1.${kind}Spec`), 'spec', (spec) => spec)];
+}
+
+/** Returns a spec for each refused value at each place where the schema allows its field. */
+export function refusalsOf(kind: string) {
+  return fieldsOf(kind).flatMap(({ key, path, specWith }) =>
+    [blocking, reported].flatMap((values) =>
+      (values[key] ?? []).map((value) => ({ key, path, spec: specWith(value), blocks: values === blocking })),
+    ),
+  );
+}
+
+function* walk(struct: Struct, at: string, wrap: (value: unknown) => unknown) {
+  const owner = struct.name.split('.').at(-1)!.replace('EphemeralContainer', 'Container');
+  // Validation rejects all metadata of a claim template except labels and annotations.
+  if (owner === 'ObjectMeta') return;
+  for (const { name, type } of struct.fields) {
+    const isList = type.kind === 'list';
+    const [key, path] = [`${owner}.${name}`, `${at}.${name}${isList ? '[0]' : ''}`];
+    const specWith = (value: unknown) => wrap({ [name]: isList ? [value] : value });
+    yield { key, path, specWith };
+    const held = 'element' in type ? type.element : type;
+    if (held.kind === 'struct' && honouredKeys.has(key)) yield* walk(held.struct, path, specWith);
+  }
+}
