@@ -27,8 +27,8 @@ export interface HostResolver {
 
 type DnsOptions = HostResolver & { readonly clusterDns?: ClusterDns | undefined };
 
-/** Returns the configuration of the pod's sandbox. */
-export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxConfig {
+/** Returns the configuration of the pod's sandbox. A pod on the host's network gets `nodeHostname`. */
+export function podSandboxConfigOf(pod: Pod, options: DnsOptions, nodeHostname = ''): PodSandboxConfig {
   const { metadata, spec } = pod;
   const { name, namespace = 'default', uid } = metadata;
   const network = spec.hostNetwork === true;
@@ -45,6 +45,7 @@ export function podSandboxConfigOf(pod: Pod, options: DnsOptions): PodSandboxCon
     name,
     uid,
     ...(!network && { hostname: hostnameOf(pod, options.clusterDns?.domain) }),
+    ...(network && nodeHostname !== '' && { hostname: nodeHostname }),
     ...(Object.keys(host).length > 0 && { host }),
     ...(spec.shareProcessNamespace === true && { sharesProcesses: true }),
     ...(dns !== undefined && { dns }),

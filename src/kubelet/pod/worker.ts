@@ -30,6 +30,7 @@ import { PodStatusWriter } from './status-writer.ts';
 import { describeUnappliedFields } from './unsupported.ts';
 import type { PodSandbox, RuntimeContainer } from '../runtime/runtime.ts';
 import { messagesDirectoryOf, TerminationMessages } from '../container/termination-messages.ts';
+import { readProcFile } from '../volumes/host-tools.ts';
 import { removeLocalPath } from '../volumes/local-path.ts';
 import { PodVolumes } from '../volumes/pod-volumes.ts';
 import { VolumeImages } from '../volumes/volume-images.ts';
@@ -456,9 +457,11 @@ export class PodWorker {
     try {
       const resolver = await readHostResolver(platform.disk);
       await this.#cgroup?.create(this.#granted);
-      const { runtimeClassName } = this.#pod.spec;
+      const { runtimeClassName, hostNetwork } = this.#pod.spec;
+      const nodeHostname =
+        hostNetwork === true ? await readProcFile(platform.disk, '/proc/sys/kernel/hostname') : '';
       await runtime.runPodSandbox({
-        ...podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }),
+        ...podSandboxConfigOf(this.#pod, { clusterDns, ...resolver }, nodeHostname.trim()),
         ...(runtimeClassName !== undefined && {
           runtimeHandler: await this.#objects.runtimeHandler(runtimeClassName),
         }),

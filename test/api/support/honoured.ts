@@ -9,7 +9,7 @@ export const honoured: readonly (readonly [struct: string, fields: string, sourc
   ['PodSpec', 'hostAliases enableServiceLinks serviceAccountName', 'kubelet/pod'],
   ['PodSpec', 'hostNetwork hostPID hostIPC dnsPolicy dnsConfig', 'kubelet/pod/sandbox-config.ts'],
   ['PodSpec', 'hostname hostnameOverride subdomain setHostnameAsFQDN', 'kubelet/pod/sandbox-config.ts'],
-  ['PodSpec', 'shareProcessNamespace runtimeClassName', 'kubelet'],
+  ['PodSpec', 'shareProcessNamespace runtimeClassName', 'kubelet/pod'],
   ['PodSpec', 'securityContext imagePullSecrets resources', 'kubelet/container'],
   ['PodSpec', 'volumes', 'kubelet/volumes'],
   ['PodSpec', 'serviceAccount', 'api/pods/defaults.ts'],
