@@ -21,6 +21,8 @@ boot)
   # systemd does not read its standard input, so another process stops the host when that closes.
   if [ "$init" = systemd ]; then
     {
+      # unshare ignores a signal to the parent's process group, so this process must survive it too.
+      trap '' INT TERM HUP
       while read -r _; do :; done
       read -r _ _ _ parent _ </proc/self/stat
       [ "$parent" != $$ ] || kill -9 $$
