@@ -14,6 +14,7 @@ import {
 } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
 import { notifyWhenListening } from '../../host/service.ts';
+import { writeLines } from '../../platform/os/standard-streams.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import type { GivenSettings } from '../settings/setting.ts';
 import { nodeOnlySettings, serverTable } from '../settings/server-table.ts';
@@ -65,7 +66,7 @@ Examples:
         return;
       }
       const printInstructions = lacksInitialTokens(directory, config)
-        ? (text: string) => void process.stdout.write(text)
+        ? (text: string) => writeLines(process.stdout, text)
         : undefined;
       const run = (signal: AbortSignal): Promise<void> =>
         runServer(directory, config, { ...settings, printInstructions }, signal);
