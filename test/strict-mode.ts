@@ -20,6 +20,7 @@ export function strictModeExemptions(isRoot: boolean): Partial<Record<Requiremen
     'systemd-hosts': kernel,
     ...(!isRoot && {
       'network-tools': packages,
+      oci: packages,
       busybox: packages,
       setcap: packages,
       compressors: packages,

@@ -32,7 +32,7 @@ await new Command('bench:runtimes')
   .option('--socket <path>', 'socket of a CRI runtime, such as /run/containerd/containerd.sock')
   .option(
     '--isolation <level>',
-    'isolation level of the embedded runtime: namespaces, user-namespaces or process',
+    'isolation level of the embedded runtime: oci, namespaces, user-namespaces or process',
     'embedded',
   )
   .option('--image <name>', 'image with a shell, either present on the node or pullable', 'host')

@@ -112,6 +112,7 @@ function checkKernel(): readonly Finding[] {
     ),
     checkTool('nft', ['list', 'tables'], 'nftables', "Services will use the agent's userspace proxy"),
     checkTool('ip', ['-brief', 'link'], 'iproute2', 'pods will not have their own network'),
+    checkTool('conntrack', ['--version'], 'conntrack', 'UDP clients will keep sending to deleted pods'),
     finding(
       'containerd',
       socket === undefined ? 'lacking' : 'good',

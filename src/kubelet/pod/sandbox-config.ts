@@ -1,3 +1,4 @@
+import { allContainers } from '../../api/pods/all-containers.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { cgroupParentOf } from '../container/resources.ts';
 import type { HostPort, PodSandboxConfig } from '../runtime/runtime.ts';
@@ -47,7 +48,12 @@ export function podSandboxConfigOf(pod: Pod, options: DnsOptions, nodeHostname =
     ...(!network && { hostname: hostnameOf(pod, options.clusterDns?.domain) }),
     ...(network && nodeHostname !== '' && { hostname: nodeHostname }),
     ...(Object.keys(host).length > 0 && { host }),
-    ...(spec.shareProcessNamespace === true && { sharesProcesses: true }),
+    ...(spec.shareProcessNamespace === true && {
+      sharesProcesses: true,
+      hasPrivilegedContainer: allContainers(spec).some(
+        ({ securityContext }) => securityContext?.privileged === true,
+      ),
+    }),
     ...(dns !== undefined && { dns }),
     ...(hostPorts.length > 0 && { hostPorts }),
     cgroupParent: cgroupParentOf(pod),

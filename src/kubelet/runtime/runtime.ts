@@ -149,6 +149,8 @@ export interface PodSandboxConfig {
   readonly host?: { readonly network?: boolean; readonly pid?: boolean; readonly ipc?: boolean };
   /** Whether the pod's containers share one PID namespace. */
   readonly sharesProcesses?: boolean;
+  /** Set only together with `sharesProcesses`. */
+  readonly hasPrivilegedContainer?: boolean;
   /** The handler of the pod's RuntimeClass. A runtime rejects one that it does not have. */
   readonly runtimeHandler?: string;
   /** The content of the pod's resolv.conf. Defaults to the host's. */

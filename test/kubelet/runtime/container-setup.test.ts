@@ -340,6 +340,16 @@ function defineTests(level: 'oci' | 'namespaces') {
     }
   });
 
+  if (level === 'oci')
+    it('reaps the orphans of a shared PID namespace with an unprivileged PID 1', async () => {
+      const script = `pid=$(sleep 0.1 >/dev/null & echo $!); while [ -e /proc/$pid ]; do sleep 0.1; done
+  grep -E '^(Uid|CapBnd)' /proc/1/status; ls /proc/1/root/`;
+      const pod = await newPod({ sharesProcesses: true });
+      expect(await run(script, { pod, security: { addCapabilities: ['SYS_PTRACE'] } })).toBe(
+        `Uid:${'\t65535'.repeat(4)}\nCapBnd:\t0000000000000000\ndev\nproc\n`,
+      );
+    });
+
   it('kills an exec process together with its children', async () => {
     const id = await start('exec sleep 600');
     const child = await runtime.exec(id, {

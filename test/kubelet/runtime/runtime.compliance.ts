@@ -558,6 +558,9 @@ export function runtimeCompliance(
             expect((await exec(next, second, ['sh', '-c', `grep -c 777 /proc/${pid}/cmdline`])).stdout).toBe(
               '1\n',
             );
+            expect((await exec(next, second, ['grep', 'Seccomp:', '/proc/1/status'])).stdout).toBe(
+              'Seccomp:\t2\n',
+            );
             await next.stopContainer(first, 0);
             await until(
               subject,

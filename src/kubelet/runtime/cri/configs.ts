@@ -81,9 +81,11 @@ export function sandboxMessage(
       cgroupParent: own.cgroupDriver === 'systemd' ? sliceOf(cgroupParent) : cgroupParent,
       securityContext: {
         namespaceOptions: namespacesOf(config),
-        // Runtimes reject privileged containers in an unprivileged sandbox, and the containers are not known
-        // yet. The sandbox itself runs only the pause process.
-        privileged: true,
+        // Runtimes reject privileged containers, also ephemeral ones, in an unprivileged sandbox. But containers that
+        // share the PID namespace can trace the pause process, so that must be confined too.
+        ...(config.sharesProcesses === true && config.hasPrivilegedContainer !== true
+          ? { seccomp: seccompOf('RuntimeDefault') }
+          : { privileged: true }),
       },
       sysctls: entriesOf({ ...(host?.network !== true && defaultSysctls), ...config.sysctls }),
     },

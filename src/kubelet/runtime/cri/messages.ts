@@ -55,6 +55,11 @@ const NamespaceOption = message('NamespaceOption', {
   ipc: enumeration(3, namespaceMode),
 });
 
+const SecurityProfile = message('SecurityProfile', {
+  profile_type: enumeration(1, profileType),
+  localhost_ref: string(2),
+});
+
 const SandboxMetadata = message('PodSandboxMetadata', {
   name: string(1),
   uid: string(2),
@@ -96,6 +101,7 @@ export const SandboxConfig = message('PodSandboxConfig', {
         message('LinuxSandboxSecurityContext', {
           namespace_options: part(1, NamespaceOption),
           privileged: bool(6),
+          seccomp: part(9, SecurityProfile),
         }),
       ),
       sysctls: map(3),
@@ -146,10 +152,7 @@ const SecurityContext = message('LinuxContainerSecurityContext', {
   run_as_group: part(12, Int64Value),
   masked_paths: repeated(string(13)),
   readonly_paths: repeated(string(14)),
-  seccomp: part(
-    15,
-    message('SecurityProfile', { profile_type: enumeration(1, profileType), localhost_ref: string(2) }),
-  ),
+  seccomp: part(15, SecurityProfile),
 });
 
 const Mount = message('Mount', {

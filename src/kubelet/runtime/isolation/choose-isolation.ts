@@ -26,7 +26,7 @@ export interface IsolationRequest {
   readonly directory: string;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
-  /** The path of the release's OCI runtime, which is used if the host has none that works. It need not exist. */
+  /** The path of the release's runc, which is used if the host has none that works. It need not exist. */
   readonly bundledRuntime?: string;
   /** Defaults to the strongest level that works. */
   readonly level?: IsolationLevel;

@@ -95,7 +95,7 @@ function systemMounts({ base, pod, shares, isPrivileged, volumes }: ContainerSpe
     filesystemMount('/dev', 'tmpfs', 'nosuid', 'strictatime', 'mode=755', 'size=65536k'),
     filesystemMount('/dev/pts', 'devpts', 'nosuid', 'noexec', ...terminals),
     ...(base.hasMessageQueues ? [filesystemMount('/dev/mqueue', 'mqueue', ...restricted)] : []),
-    ...(shm === undefined ? [] : [bindMount('/dev/shm', shm, 'rprivate')]),
+    ...(shm === undefined ? [] : [bindMount('/dev/shm', shm, 'rprivate', ...restricted)]),
   ];
   return [
     filesystemMount('/proc', 'proc', ...restricted),
@@ -108,10 +108,17 @@ function systemMounts({ base, pod, shares, isPrivileged, volumes }: ContainerSpe
 function volumeMounts(spec: ContainerSpec) {
   return spec.volumes.map((volume, i) => {
     const { containerPath } = volume;
-    // A bind mount inherits the flags of the image's mount, which is read-only.
+    // The flags of the source are repeated, because crun clears those that a bind mount does not list.
     if ('layers' in volume)
-      return bindMount(containerPath, `${imageVolumeMountPoint(spec, i)}/${volume.subPath}`, 'rprivate');
-    const flags = volume.readOnly ? ['ro', ...volume.flags] : [];
+      return bindMount(
+        containerPath,
+        `${imageVolumeMountPoint(spec, i)}/${volume.subPath}`,
+        'rprivate',
+        'ro',
+        'nosuid',
+        'nodev',
+      );
+    const flags = volume.readOnly ? ['ro', ...volume.flags] : volume.flags;
     return bindMount(
       containerPath,
       volume.hostPath,

@@ -16,7 +16,7 @@ import { listHostDevices } from './host-devices.ts';
 import { execInContainer } from './oci-exec.ts';
 import { containerId, runtimeCommand, stateDirectoryOf, supervision } from './oci-program.ts';
 import type { OciContainer, OciProgram } from './oci-program.ts';
-import { ensurePauseContainer, pauseRecordName } from './pause-container.ts';
+import { ensurePauseContainer, pauseConfig, pauseRecordName } from './pause-container.ts';
 import { bundleScript, openEndedConfig, startedFile, startedHook, startScript } from './start-scripts.ts';
 
 export interface OciDriverOptions {
@@ -65,10 +65,7 @@ export class OciDriver implements ContainerDriver {
       security,
       seccomp: await seccomp?.profileFor(security),
       devices: spec.isPrivileged ? await listHostDevices(processes, toolPath) : [],
-      pidNamespacePath:
-        pod.sharesProcesses === true
-          ? await ensurePauseContainer(processes, toolPath, pause, spec)
-          : undefined,
+      pidNamespacePath: pod.sharesProcesses === true ? await this.#ensurePause(pause, spec) : undefined,
       startedHook: startedHook(spec, container),
     });
     const { prefix, flags } = supervision(
@@ -132,6 +129,15 @@ export class OciDriver implements ContainerDriver {
     if (record !== undefined) await this.delete(JSON.parse(record) as OciContainer);
     if (await disk.exists(`${cgroupRoot}/devices${cgroup}`))
       await runScript(processes, this.#options.toolPath, `rmdir ${cgroupRoot}/*"$1"`, cgroup);
+  }
+
+  async #ensurePause(pause: OciContainer, spec: ContainerSpec): Promise<string> {
+    const { seccomp, toolPath } = this.#options;
+    const profile = await seccomp?.profileFor({
+      seccompProfile: 'RuntimeDefault',
+      dropCapabilities: ['ALL'],
+    });
+    return await ensurePauseContainer(this.#platform.processes, toolPath, pause, pauseConfig(spec, profile));
   }
 
   /** Finds the container's runtime again if an upgrade has moved it. */

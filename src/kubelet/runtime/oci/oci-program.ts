@@ -22,13 +22,16 @@ export interface OciContainer extends Pick<OciProgram, 'name' | 'path'> {
 /** Each container has its own state directory, so all have the same ID for the runtime. */
 export const containerId = 'container';
 
-const findScript = `for path in "$(command -v runc)" "$(command -v crun)" "$1"; do
+const findScript = `for path in "$(command -v runc)" "$1" "$(command -v crun)"; do
   [ -x "$path" ] || continue
   case $("$path" run --help 2>&1) in *--keep*) keep=true ;; *) keep=false ;; esac
   "$path" --version | { read -r _ _ version _; printf '%s\\t%s\\t%s\\n' "$path" "$version" $keep; }
 done`;
 
-/** Lists the candidates. The host's come before `bundledPath`, because the host's packages get security updates. */
+/**
+ * Lists the candidates, the best first. The host's runc precedes `bundledPath`, because it gets security updates.
+ * crun is last, because its older versions do not resize terminals.
+ */
 export async function findOciPrograms(
   { processes }: Platform,
   toolPath: string,

@@ -8,6 +8,7 @@ import { runScript } from '../isolation/host-access.ts';
 import { kernelPaths } from '../isolation/kernel-paths.ts';
 import { tool } from '../isolation/privileges.ts';
 import { RuntimeError } from '../runtime.ts';
+import type { SeccompProfile } from '../seccomp/profile.ts';
 import { bindMount, filesystemMount, ociVersion } from './bundle-config.ts';
 import { containerId, runtimeCommand } from './oci-program.ts';
 import type { OciContainer } from './oci-program.ts';
@@ -41,14 +42,14 @@ mv record.draft ${pauseRecordName}
 "$@" --log log run --detach --pid-file pid ${containerId} >/dev/null 2>&1 9>&- || { cat log >&2; exit 1; }
 cat pid`;
 
-/** Returns the path of the pod's PID namespace. `spec` is that of any container of the pod. */
+/** Returns the path of the pod's PID namespace. */
 export async function ensurePauseContainer(
   processes: Processes,
   toolPath: string,
   pause: OciContainer,
-  spec: ContainerSpec,
+  config: ReturnType<typeof pauseConfig>,
 ): Promise<string> {
-  const files = [pauseConfig(spec), pause].map((content) => JSON.stringify(content));
+  const files = [config, pause].map((content) => JSON.stringify(content));
   const args = [pause.stateDirectory, ...files, ...runtimeCommand(pause)];
   const { exitCode, stdout, stderr } = await runScript(processes, toolPath, script, ...args);
   if (exitCode !== 0)
@@ -56,8 +57,14 @@ export async function ensurePauseContainer(
   return `/proc/${Number(stdout)}/ns/pid`;
 }
 
-/** The pod can inspect this process, so it has no privileges and none of the host's files except the tools. */
-function pauseConfig({ base, cgroup, networkPath }: ContainerSpec) {
+/**
+ * Returns config.json, given the spec of any container of the pod. The pod can trace this process, so it has no
+ * privileges, a seccomp filter, and none of the host's files except the tools.
+ */
+export function pauseConfig(
+  { base, cgroup, networkPath }: ContainerSpec,
+  seccomp: SeccompProfile | undefined,
+) {
   // The kernel reaps the children of a process that ignores SIGCHLD.
   const command = `${tool(toolsPath, 'env')} --ignore-signal=CHLD ${tool(toolsPath, 'sleep')} infinity`;
   return {
@@ -75,6 +82,7 @@ function pauseConfig({ base, cgroup, networkPath }: ContainerSpec) {
       ],
       cgroupsPath: cgroup?.path.replace(/[^/]+$/, 'pause'),
       resources: { devices: [{ allow: false, access: 'rwm' }] },
+      seccomp,
       ...kernelPaths,
     },
     process: {
