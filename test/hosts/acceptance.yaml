@@ -1,4 +1,4 @@
-# The workloads of acceptance.test.ts. Clients run on h4 and servers on h5, so that all traffic crosses hosts.
+# The workloads of acceptance.test.ts. Clients run on h2 and servers on h3, so that all traffic crosses hosts.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: nginx }
@@ -35,7 +35,7 @@ spec:
   template:
     metadata: { labels: { app: nginx } }
     spec:
-      nodeSelector: { kubernetes.io/hostname: h5 }
+      nodeSelector: { kubernetes.io/hostname: h3 }
       securityContext: { runAsUser: 101, runAsNonRoot: true }
       containers:
         - name: nginx
@@ -77,7 +77,7 @@ spec:
   template:
     metadata: { labels: { app: postgres } }
     spec:
-      nodeSelector: { kubernetes.io/hostname: h5 }
+      nodeSelector: { kubernetes.io/hostname: h3 }
       securityContext:
         runAsUser: 999
         runAsGroup: 999
@@ -121,7 +121,7 @@ spec:
       template:
         metadata: { labels: { app: visit } }
         spec:
-          nodeSelector: { kubernetes.io/hostname: h4 }
+          nodeSelector: { kubernetes.io/hostname: h2 }
           restartPolicy: Never
           securityContext: { runAsUser: 999, runAsNonRoot: true }
           containers:

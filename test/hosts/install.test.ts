@@ -158,6 +158,9 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
         const [pod, before] = [await succeed(host, sleepers), await succeed(host, mainPid(role))];
         await succeed(host, `touch ${program}/outdated; sh install.sh; [ ! -e ${program}/outdated ]`);
         expect(await succeed(host, mainPid(role))).not.toBeOneOf([before, '0']);
+        expect(await succeed(h1, `kubectl -n kube-node-lease get lease ${host.name} -o yaml`)).toContain(
+          'drydock.dev/planned-stop',
+        );
         await succeed(host, `systemctl restart drydock-${role}; systemctl stop drydock-${role}`);
         expect((await run(host, `pgrep -f '${program}/bin/nod[e]'`)).stdout).toBe('');
         // An upgrade does not start a service that the operator has stopped, and only warns of a missing tool.
