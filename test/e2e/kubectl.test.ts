@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
@@ -198,6 +198,35 @@ describe('kubectl', requires('kubectl'), () => {
     expect(dry.stdout).toBe('pod/solo created (server dry run)\n');
     expect(await kubectlFailure('get', 'pod', 'solo')).toContain('not found');
   });
+
+  it('prints a warning for an unsupported field', async () => {
+    const path = manifest('fixed.yaml', {
+      ...service,
+      spec: { ...service.spec, loadBalancerIP: '192.0.2.1' },
+    });
+    const { stderr } = await run(['create', '-f', path, '--dry-run=server']);
+    expect(stderr).toContain("Warning: spec.loadBalancerIP: ignored by drydock's load balancer");
+  });
+
+  it('provisions a claim of the default class, and removes its directory with it', async () => {
+    const metadata = { name: 'scratch' };
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Mi' } } };
+    const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'scratch' } }];
+    const containers = [{ ...sleeper, volumeMounts: [{ name: 'v', mountPath: '/v' }] }];
+    const path = manifest(
+      'scratch.yaml',
+      { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata, spec },
+      { ...solo, metadata, spec: { ...quick, containers, volumes } },
+    );
+    const directories = () => kubectl('get', 'pv', '-o', 'jsonpath={.items[*].spec.hostPath.path}');
+    const waiting = { timeout: 80_000, interval: 500 };
+    await kubectl('create', '-f', path);
+    const directory = await vi.waitUntil(directories, waiting);
+    await vi.waitFor(() => expect(statSync(directory).mode & 0o777).toBe(0o777), waiting);
+    await kubectl('delete', '-f', path, '--wait=false');
+    await vi.waitUntil(async () => (await directories()) === '', waiting);
+    expect(existsSync(directory)).toBe(false);
+  }, 240_000);
 
   it('creates objects from manifests and with its typed commands, which use protobuf', async () => {
     expect(await kubectl('create', '-f', manifest('all.yaml', settings, solo, web, service))).toBe(
