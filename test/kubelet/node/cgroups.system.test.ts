@@ -14,7 +14,6 @@ import {
   describeRuntimes,
   openImageRuntime,
   platform,
-  runtimeKinds,
   shellLayer,
   type ImageRuntime,
 } from '../runtime/image-runtimes.ts';
@@ -199,5 +198,5 @@ describeRuntimes(
       await eventually(() => podNamed('hog').status).toMatchObject({ phase: 'Failed', reason: 'Evicted' });
     });
   },
-  runtimeKinds.filter((kind) => kind !== 'user-namespaces'),
+  ['oci', 'namespaces', 'containerd'],
 );

@@ -22,13 +22,14 @@ import { logOf } from './runtime.compliance.ts';
 /** The runtimes that can run images. Each has its own image store. */
 
 export const runtimeKinds = ['namespaces', 'user-namespaces', 'containerd'] as const;
-export type RuntimeKind = (typeof runtimeKinds)[number];
+export type RuntimeKind = (typeof runtimeKinds)[number] | 'oci';
 
 export const platform = createOsPlatform({ hostname: 'local', logger: silent });
 export const toolPath = process.env['PATH'] ?? '';
 const busybox = '/bin/busybox';
 
 export const runtimeRequirements: Record<RuntimeKind, Requirement[]> = {
+  oci: ['busybox', 'oci'],
   namespaces: ['busybox', 'namespaces'],
   'user-namespaces': ['busybox', 'user-namespaces'],
   containerd: ['busybox', 'containerd'],
@@ -67,7 +68,7 @@ export async function openImageRuntime(kind: RuntimeKind) {
     directory: `${directory}/images`,
     architecture: 'amd64',
     toolPath,
-    isRoot: kind === 'namespaces',
+    isRoot: kind !== 'user-namespaces',
   });
   const open = async (): Promise<Runtime> => {
     if (kind === 'containerd') {
