@@ -182,7 +182,7 @@ export class ImageStore {
       const reference = parseReference(name ?? own ?? '');
       if (reference === undefined)
         throw new RuntimeError('ImagePull', `the image in ${directory} has no name: specify one with --name`);
-      // Of equally suitable entries, the last one gets the name.
+      // If several entries are equally suitable, the last one gets the name.
       entriesByName.set(reference.name, [entry, ...(entriesByName.get(reference.name) ?? [])]);
     }
     for (const [each, manifests] of entriesByName) {

@@ -37,9 +37,11 @@ export async function probeIsolation(
   for (const each of [...layers, `${directory}/work`]) await disk.makeDirectory(each);
   await writeText(disk, `${layers.at(-1) ?? `${directory}/work`}/marker`, marker);
   const command = ['sleep', String(lifetimeSeconds)] as const;
+  const uid = `probe-${fnv1a64(directory).toString(16)}`;
   const plan: ContainerPlan = {
     id: 'probe',
-    pod: { namespace: '', name: 'probe', uid: `probe-${fnv1a64(directory).toString(16)}` },
+    // The cgroup is outside `kubepods`, whose memory the running pods may have used up.
+    pod: { namespace: '', name: 'probe', uid, cgroupParent: `/drydock-${uid}` },
     ip: '127.0.0.1',
     networkPath: undefined,
     layers: undefined,

@@ -1,0 +1,88 @@
+/** Covers cgroup v2 and the systemd driver on any machine. cgroups.system.test.ts uses the machine's kernel. */
+import { expect, it, vi } from 'vitest';
+
+import { NodeCgroups } from '../../../src/kubelet/node/cgroups.ts';
+import { PodCgroup } from '../../../src/kubelet/pod/cgroups.ts';
+import { resourcesMessage } from '../../../src/kubelet/runtime/cri/configs.ts';
+import { Cgroups } from '../../../src/kubelet/runtime/isolation/cgroups.ts';
+import { DiskError } from '../../../src/platform/errors.ts';
+import { podOf } from '../objects.ts';
+
+/** A host with cgroup v2. `files` has the last value written to each file below /sys/fs/cgroup. */
+function fakeHost() {
+  const files: Record<string, string> = { 'cgroup.controllers': 'cpu memory pids' };
+  const open = async (path: string) => {
+    const name = path.slice('/sys/fs/cgroup/'.length);
+    return {
+      read: async (offset: number) => Buffer.from(files[name] ?? '').subarray(offset),
+      write: async (_offset, bytes) => void (files[name] = Buffer.from(bytes).toString()),
+      close() {},
+    };
+  };
+  const platform = {
+    disk: { open, exists: async () => true, makeDirectory: vi.fn() },
+    files: { setAccess() {} },
+    processes: { spawn: vi.fn(async (_spec) => ({ exited: { exitCode: 0 } })) },
+    logger: { warn: vi.fn() },
+  };
+  const openNode = (options = {}) =>
+    NodeCgroups.open(platform, {
+      cgroupDriver: 'cgroupfs',
+      capacity: { cpu: '2', memory: '1G' },
+      ...options,
+    });
+  return { files, platform, openNode };
+}
+
+const podWith = (memory: string) =>
+  podOf({ container: { resources: { requests: { cpu: '1' }, limits: { cpu: '1505m', memory } } } });
+const resized = async () => ({ actual: new Map() });
+
+it('lowers the memory limit of a pod only once it uses less, and reports the wait once', async () => {
+  const { files, openNode } = fakeHost();
+  const [pod, events, path] = [podWith('9M'), { record: vi.fn() }, 'kubepods/burstable/podu1'];
+  const cgroup = new PodCgroup(await openNode(), pod, pod.spec, events);
+  files[`${path}/memory.current`] = '5000000';
+  for (let i = 0; i < 2; i++)
+    expect((await cgroup.sync(podWith('4M').spec, resized)).condition).toMatchObject({ reason: 'Error' });
+  expect([files[`${path}/memory.max`], cgroup.needsRetry]).toEqual(['9000000', true]);
+  expect(events.record).toHaveBeenCalledOnce();
+  files[`${path}/memory.current`] = '3000000';
+  expect((await cgroup.sync(podWith('4M').spec, resized)).condition).toBeUndefined();
+  expect(files).toMatchObject({
+    [`${path}/memory.max`]: '4000000',
+    [`${path}/cpu.max`]: '150500 100000',
+    'kubepods/burstable/cpu.weight': '39',
+  });
+  expect(Object.keys(files).join()).not.toContain('oom.group');
+});
+
+it('has the OOM killer kill a whole container, under both runtimes', async () => {
+  const { files, platform } = fakeHost();
+  await (await Cgroups.detect(platform)).update('/pod/main', {});
+  expect(files['pod/main/memory.oom.group']).toBe('1');
+  expect(resourcesMessage({}, true).unified).toEqual([{ key: 'memory.oom.group', value: '1' }]);
+  expect(resourcesMessage({}, false).unified).toBeUndefined();
+});
+
+it('sets each change of a slice through systemd, once', async () => {
+  const { platform, openNode } = fakeHost();
+  const [node, pod] = [await openNode({ cgroupDriver: 'systemd' }), podWith('9M')];
+  await new PodCgroup(node, pod, pod.spec, {}).sync(pod.spec, resized);
+  await node.reconcile();
+  expect(platform.processes.spawn.mock.calls.map(([{ command }]) => command.slice(4).join(' '))).toEqual([
+    'kubepods.slice CPUWeight=79 CPUQuota= MemoryMax=1000000000',
+    'kubepods-burstable.slice CPUWeight=39 CPUQuota= MemoryMax=infinity',
+    'kubepods-besteffort.slice CPUWeight=1 CPUQuota= MemoryMax=infinity',
+    'kubepods-burstable-podu1.slice CPUWeight=39 CPUQuota=151% MemoryMax=9000000',
+  ]);
+});
+
+it('warns about a reservation that leaves no memory, and about cgroups that it cannot write', async () => {
+  const { files, platform, openNode } = fakeHost();
+  await (await openNode({ reserved: { memory: '2G' } })).reconcile();
+  expect(files['kubepods/memory.max']).toBe('max');
+  platform.disk.makeDirectory.mockRejectedValue(new DiskError('EACCES', '/sys/fs/cgroup', 'denied'));
+  expect(await openNode()).toBeUndefined();
+  expect(platform.logger.warn).toHaveBeenCalledTimes(2);
+});
