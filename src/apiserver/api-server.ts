@@ -114,7 +114,7 @@ const memoryBytesDefault = 4 * 1024 ** 3;
 /** The limits stop growing here, because Node's heap limit does too. */
 const memoryBytesMax = 8 * 1024 ** 3;
 /** The parts of the memory for each pool of unread responses, and for all watch histories. */
-const [responsesShare, historyShare] = [1 / 8, 1 / 32];
+const [responsesShare, historyShare] = [1 / 16, 1 / 64];
 
 /** Wires the parts of the server together, and starts and stops them. */
 export class ApiServer {

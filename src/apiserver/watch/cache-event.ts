@@ -2,7 +2,11 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
+import { json } from '../serialization/json.ts';
 import type { Serializer } from '../serialization/serializer.ts';
+
+/** A watch does not leave the JSON of a larger object cached, because the frame is a copy of it. */
+const cachedJsonBytesMax = 64 * 1024;
 
 export type WatchEventType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
@@ -24,7 +28,9 @@ export class SeenEvent {
   frame(serializer: Serializer): Uint8Array {
     let frame = this.#frames?.get(serializer);
     if (frame === undefined) {
-      frame = serializer.frame(this.type, serializer.encodeObject(this.object));
+      const { type, object } = this;
+const isLargeJson = serializer === json && this.byteLength > cachedJsonBytesMax;
+frame = serializer.frame(type, isLargeJson ? object.uncachedJson : serializer.encodeObject(object));
       this.#frames?.set(serializer, frame);
     }
     return frame;

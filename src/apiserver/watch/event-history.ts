@@ -6,7 +6,7 @@ export const watchCacheEventsMax = 4_096;
 
 /** The limits on the recent changes whose encodings stay cached for watchers. */
 const freshEventsMax = 256;
-const freshBytesMax = 4 * 1024 * 1024;
+const freshBytesMax = 2 * 1024 * 1024;
 /** A fresh change also holds a decoded object, its JSON and a frame. */
 const formsPerFreshEvent = 3;
 

@@ -18,7 +18,7 @@ import type { LeaseTracker } from './lease-tracker.ts';
 import { loadState } from './load-state.ts';
 import type { LocalState } from './local-state.ts';
 import type { Quota } from './quota.ts';
-import { logBytesMaxOf } from './options.ts';
+import { logBytesMaxOf, truncationBytesOf } from './options.ts';
 import { decodeProposal } from './proposal-codec.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Applied, Request } from './request.ts';
@@ -156,7 +156,7 @@ export class LogApplier {
     raft.reads.applied(last.index);
     state.watches.progress();
     const sinceSnapshot = state.appliedIndex - state.snapshotIndex;
-    const isLarge = this.#appliedBytes >= logBytesMaxOf(options, state.confState);
+    const isLarge = this.#appliedBytes >= truncationBytesOf(options, state.confState);
     if (sinceSnapshot >= options.snapshotEntries || isLarge || faults.rare('log.truncate-early'))
       this.#startTruncation(options.catchUpEntries);
   }

@@ -132,15 +132,20 @@ export function roundTicksMaxOf(options: ResolvedOptions): number {
 }
 
 /**
- * Returns the size of applied entries after which the log is truncated, and the most that a truncation
- * retains. The log is in memory, so its limits on the number of entries do not suffice for large values.
+ * Returns the most that a truncation of the log retains. The log is in memory, so its limits on the
+ * number of entries do not suffice for large values.
  * A sole member keeps much less, because it has no follower to serve and reads the whole log at startup.
  */
 export function logBytesMaxOf(
   { memoryQuotaBytes }: ResolvedOptions,
   { voters, learners }: ConfState,
 ): number {
-  return Math.min(memoryQuotaBytes / 8, voters.length + learners.length > 1 ? Infinity : soleLogBytesMax);
+  return Math.min(memoryQuotaBytes / 16, voters.length + learners.length > 1 ? Infinity : soleLogBytesMax);
+}
+
+/** Returns the size of applied entries after which the log is truncated. */
+export function truncationBytesOf(options: ResolvedOptions, confState: ConfState): number {
+  return Math.min(options.memoryQuotaBytes / 64, logBytesMaxOf(options, confState));
 }
 
 /**

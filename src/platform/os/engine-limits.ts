@@ -1,6 +1,8 @@
 import { availableParallelism } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 
+import { physicalMemoryBytes } from './memory-limits.ts';
+
 /**
  * Makes V8 collect the heap of every thread once it has grown by `percent` over the live size after the
  * previous collection. By default V8 lets it grow up to fourfold. That suits a short-lived web page, but a
@@ -16,6 +18,8 @@ export function limitHeapGrowth(percent: number): void {
  * collected every 1,400 writes, which took a tenth of their CPU time.
  */
 const serviceHeapGrowthPercent = 100;
+/** A host with little memory spends that time instead. Each collection also frees the buffers of large objects. */
+const smallHost = { memoryBytesMax: 1.5 * 1024 ** 3, heapGrowthPercent: 30 };
 
 /**
  * How much bytecode V8 inlines into one optimized function (920 bytes by default). Inlining pays off in tight
@@ -26,7 +30,8 @@ const inlinedBytesMax = 150;
 
 /** Tunes V8 for a long-running process that handles requests. */
 export function tuneForService(): void {
-  limitHeapGrowth(serviceHeapGrowthPercent);
+  const isSmall = physicalMemoryBytes() <= smallHost.memoryBytesMax;
+limitHeapGrowth(isSmall ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax}`);
   disableParallelScavengeOnFewCores();
 }

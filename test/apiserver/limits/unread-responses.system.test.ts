@@ -26,7 +26,7 @@ async function* longLog() {
 beforeAll(async () => {
   h = await Harness.start({
     platform: testPlatform(1, async () => ({ status: 200, headers: {}, body: longLog() })),
-    more: { memoryBytes: 32 * tenantBytesMax, authorizationMode: ['AlwaysAllow'] },
+    more: { memoryBytes: 64 * tenantBytesMax, authorizationMode: ['AlwaysAllow'] },
   });
   for (let i = 0; i < objects; i++)
     await h.must('POST', configMaps, configMap(`c${i}`, { a: 'x'.repeat(1e6) }));

@@ -8,7 +8,7 @@ const blob = 'x'.repeat(1_000_000);
 let h: Harness;
 beforeEach(async () => {
   // The histories and each tenant may hold 16 MiB.
-  h = await Harness.start({ more: { memoryBytes: 512 * 2 ** 20, authorizationMode: ['AlwaysAllow'] } });
+  h = await Harness.start({ more: { memoryBytes: 2 ** 30, authorizationMode: ['AlwaysAllow'] } });
 });
 
 async function write(name: string, times = 1): Promise<void> {

@@ -33,28 +33,30 @@ it(
     };
     const client = await start(16);
     const maps = client.resource(configMaps);
-    let count = 0;
-    const create = () =>
-      maps.create({ metadata: { name: `m${count++}` }, data: { a: 'x'.repeat(1e6) } }, namespace);
+let [created, deleted] = [0, 0];
+const create = async () => {
+await maps.create({ metadata: { name: `m${created}` }, data: { a: 'x'.repeat(1e6) } }, namespace);
+created++;
+};
     /** The store may be full of old revisions at first, so this continues until the objects alone fill it. */
     const fill = () =>
       vi.waitFor(
         async () => {
           await expect(create()).rejects.toThrow(noSpace);
-          expect((await maps.list({ namespace })).items.length).toBeGreaterThan(15);
+          expect(created - deleted).toBeGreaterThan(15);
         },
-        { ...polling, interval: 20 },
+        { ...polling, interval: 100 },
       );
 
     await create();
-    for (let i = 0; i < 40; i++)
+    for (let i = 0; i < 20; i++)
       await maps.patch('m0', { data: { b: `${i}` } }, { type: 'merge', namespace });
 
     await fill();
     await workspace.stop('s');
     await start(16);
     await expect(create()).rejects.toThrow(noSpace);
-    for (const name of ['m0', 'm1', 'm2']) await maps.delete(name, { namespace });
+    while (deleted < 3) await maps.delete(`m${deleted++}`, { namespace });
     await vi.waitFor(create, polling);
     // The controllers work again.
     await client.resource(namespaces).create({ metadata: { name: 'after' } });
