@@ -1,6 +1,20 @@
 import { expect, it } from 'vitest';
 
-import { oldGenerationBytes } from '../../src/platform/os/memory-limits.ts';
+import { cgroupLimitBytes, oldGenerationBytes } from '../../src/platform/os/memory-limits.ts';
+
+it.each([
+  ['0::/a/b\n', { 'a/b/memory.max': 'max\n', 'a/memory.max': '5\n', 'memory.max': '7\n' }, 5],
+  [
+    '4:memory:/a\n0::/a\n',
+    { 'memory/a/memory.limit_in_bytes': '9\n', 'memory/memory.limit_in_bytes': '3\n' },
+    3,
+  ],
+  ['', {}, Infinity],
+])('finds the lowest memory limit above the cgroup %j', (own, files, expected) => {
+  const read = (path) =>
+    path === '/proc/self/cgroup' ? own : (files[path.replace('/sys/fs/cgroup/', '')] ?? '');
+  expect(cgroupLimitBytes(read)).toBe(expected);
+});
 
 it.each([
   [20, '--max-old-space-size=256', 304, 256],

@@ -65,7 +65,7 @@ interface AccountEvents {
 export class ResponseAccount extends Holdings implements MemoryHolder {
   readonly owner: AccountGroup;
   readonly #pool: AccountGroup;
-  readonly #clock: Clock;
+  readonly clock: Clock;
   /** Undefined once the account is closed, so that it no longer retains the response. */
   #events: AccountEvents | undefined;
   #behindSinceMillis = 0;
@@ -75,7 +75,7 @@ export class ResponseAccount extends Holdings implements MemoryHolder {
     super();
     this.owner = owner;
     this.#pool = pool;
-    this.#clock = clock;
+    this.clock = clock;
     this.#events = events;
     owner.accounts.add(this);
     pool.accounts.add(this);
@@ -93,12 +93,12 @@ export class ResponseAccount extends Holdings implements MemoryHolder {
 
   get isOverdue(): boolean {
     const dueMillis = Math.min(this.#readAtMillis + stalledMillis, this.#behindSinceMillis + behindMillisMax);
-    return this.#isBehind && this.#clock.monotonicMillis() >= dueMillis;
+    return this.#isBehind && this.clock.monotonicMillis() >= dueMillis;
   }
 
   hold(item: Sized): void {
     if (this.#events === undefined) return;
-    if (!this.#isBehind) this.#readAtMillis = this.#behindSinceMillis = this.#clock.monotonicMillis();
+    if (!this.#isBehind) this.#readAtMillis = this.#behindSinceMillis = this.clock.monotonicMillis();
     if (!this.add(item) || !this.owner.add(item)) return;
     this.#pool.add(item);
     this.#events.grew();
@@ -110,7 +110,7 @@ export class ResponseAccount extends Holdings implements MemoryHolder {
 
   /** Records that the client has read a chunk. */
   progressed(): void {
-    if (this.#isBehind) this.#readAtMillis = this.#clock.monotonicMillis();
+    if (this.#isBehind) this.#readAtMillis = this.clock.monotonicMillis();
   }
 
   evict(): void {

@@ -1,3 +1,4 @@
+import type { Timer } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import type { User } from '../authentication/user.ts';
@@ -7,6 +8,8 @@ import type { ResponseBudget } from './response-budget.ts';
 
 /** What the connection to a kubelet or a pod may buffer while the client does not read: a tunnel's window. */
 const relayBufferBytes = 1024 * 1024;
+/** That buffer is charged once a chunk has waited this long, so that many streams that are read cost little. */
+const relayBlockedMillis = 250;
 
 type Upgrade = (stream: ByteStream) => StreamEvents;
 
@@ -35,7 +38,7 @@ export function chargeResponse(
     return undefined;
   }
   transfer.whenEnded(() => account.close());
-  const unsent = new UnsentBytes(account, isRelayed ? { byteLength: relayBufferBytes } : undefined);
+  const unsent = new UnsentBytes(account, isRelayed);
   return (response) => {
     if (response.upgrade !== undefined)
       return { ...response, upgrade: meterUpgrade(response.upgrade, unsent) };
@@ -53,21 +56,28 @@ function unchanged(response: HttpResponse): HttpResponse {
 /** The bytes that a connection has been given and has not sent yet. */
 class UnsentBytes {
   readonly #account: ResponseAccount;
-  readonly #relayBuffer: Sized | undefined;
+  readonly #isRelayed: boolean;
   readonly #held: Sized[] = [];
+  #blocked: Timer | undefined;
 
-  constructor(account: ResponseAccount, relayBuffer: Sized | undefined) {
+  constructor(account: ResponseAccount, isRelayed: boolean) {
     this.#account = account;
-    this.#relayBuffer = relayBuffer;
+    this.#isRelayed = isRelayed;
   }
 
   add(bytes: Uint8Array): void {
-    if (this.#relayBuffer !== undefined) this.#hold(this.#relayBuffer);
+    if (this.#isRelayed) {
+      this.#blocked ??= this.#account.clock.setTimer(relayBlockedMillis, () =>
+        this.#hold({ byteLength: relayBufferBytes }),
+      );
+    }
     // The overhead covers one small chunk, so most watch events need no accounting.
     if (bytes.length > responseOverheadBytes / 2) this.#hold(bytes.buffer);
   }
 
   sent(): void {
+    this.#blocked?.cancel();
+    this.#blocked = undefined;
     while (this.#held.length > 0) this.#account.release(this.#held.pop()!);
     this.#account.progressed();
   }

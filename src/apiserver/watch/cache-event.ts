@@ -29,8 +29,8 @@ export class SeenEvent {
     let frame = this.#frames?.get(serializer);
     if (frame === undefined) {
       const { type, object } = this;
-const isLargeJson = serializer === json && this.byteLength > cachedJsonBytesMax;
-frame = serializer.frame(type, isLargeJson ? object.uncachedJson : serializer.encodeObject(object));
+      const isLargeJson = serializer === json && this.byteLength > cachedJsonBytesMax;
+      frame = serializer.frame(type, isLargeJson ? object.uncachedJson : serializer.encodeObject(object));
       this.#frames?.set(serializer, frame);
     }
     return frame;

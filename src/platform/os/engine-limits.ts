@@ -31,7 +31,7 @@ const inlinedBytesMax = 150;
 /** Tunes V8 for a long-running process that handles requests. */
 export function tuneForService(): void {
   const isSmall = physicalMemoryBytes() <= smallHost.memoryBytesMax;
-limitHeapGrowth(isSmall ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
+  limitHeapGrowth(isSmall ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${inlinedBytesMax}`);
   disableParallelScavengeOnFewCores();
 }

@@ -1,12 +1,38 @@
+import { readFileSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+
+import { systemCode } from './system-errors.ts';
 
 const mebibyte = 1024 * 1024;
 
 /** Returns the memory of the machine, or the limit of this process's cgroup if that is lower. */
 export function physicalMemoryBytes(): number {
   // Without a cgroup limit, Node returns 0, undefined or a huge number, depending on its version.
-  return Math.min(totalmem(), process.constrainedMemory() || Infinity);
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupLimitBytes(readIfPossible));
+}
+
+/**
+ * Returns the lowest memory limit of this process's cgroup and its ancestors, such as a slice or a container.
+ * Node reads only the cgroup itself.
+ */
+export function cgroupLimitBytes(read: (path: string) => string): number {
+  const limits: number[] = [];
+  for (const [, controller, path = ''] of read('/proc/self/cgroup').matchAll(/^\d+:(memory)?:(.*)$/gm)) {
+    const [tree, file] = controller === undefined ? ['', 'memory.max'] : ['/memory', 'memory.limit_in_bytes'];
+    for (const names = path.split('/'); names.length > 0; names.pop())
+      limits.push(Number(read(`/sys/fs/cgroup${tree}${names.join('/')}/${file}`)) || Infinity);
+  }
+  return Math.min(...limits);
+}
+
+function readIfPossible(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    if (systemCode(error) === '') throw error;
+    return '';
+  }
 }
 
 /**

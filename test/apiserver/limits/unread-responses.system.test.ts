@@ -98,8 +98,14 @@ it.each([
     ['log', protocol],
   ]),
 ])('bounds the unread %s responses of a tenant over %s, and serves another', async (verb, protocol) => {
-  for (let i = 0; i < readers; i++) protocols[protocol](paths[verb]);
-  await vi.waitFor(() => expect(handled === readers && dropped >= readers / 2).toBe(true), polling);
+  // The second list already exceeds the limit.
+  const count = verb === 'list' ? 2 : readers;
+  for (let i = 0; i < count; i++) protocols[protocol](paths[verb]);
+  await vi.waitFor(async () => {
+    await h.platform.clock.advance(250);
+    expect(handled).toBe(count);
+    expect(dropped).toBeGreaterThanOrEqual(count / 2);
+  }, polling);
   expect(await unreadBytes()).toBeGreaterThan(0);
   expect(await unreadBytes()).toBeLessThan((objects + 1) * 1e6 + tenantBytesMax);
   expect((await json(http2(paths.get, { user: 'other' }))).data.a).toHaveLength(1e6);
@@ -110,6 +116,15 @@ it('sends a list that exceeds every limit, and releases it while the connection 
   const response = await fetch(`http://127.0.0.1:${listener.address.port}${configMaps}`);
   expect((await response.json()).items).toHaveLength(objects);
   await untilReleased();
+});
+
+it('keeps many logs open while their client reads them', async () => {
+  const readSome = async () => {
+    let bytes = 0;
+    for await (const chunk of http2(paths.log)) if ((bytes += chunk.length) > 1e6) break;
+  };
+  await Promise.all(Array.from({ length: readers }, readSome));
+  expect([handled, dropped]).toEqual([readers, 0]);
 });
 
 it('releases the watch of a HEAD request, and pipelined responses when their connection closes', async () => {

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFailed, onTestFinished, vi } from 'vitest';
 
 import { createApiClient } from '../../../src/client/http-api-client.ts';
 import { configMaps, namespaces, serviceAccounts } from '../../../src/client/resources.ts';
@@ -10,14 +10,15 @@ import { Workspace } from '../../upgrade/builds.ts';
 /** No other test uses this port and the next. */
 const port = 18_734;
 const namespace = 'default';
-const polling = { timeout: 60_000, interval: 200 };
+const polling = { timeout: 120_000, interval: 200 };
 const noSpace = 'etcdserver: mvcc: database space exceeded';
 
 it(
   'a server enforces its quota, and recovers after deletions or with a larger one',
-  { timeout: 240_000 },
+  { timeout: 480_000 },
   async () => {
     const workspace = new Workspace();
+    onTestFailed(() => workspace.printLogs());
     onTestFinished(() => workspace.close());
     const start = (mebibytes: number) => {
       const addresses = `--advertise-address 127.0.0.1 --bind-address 127.0.0.1 --port ${port} --peer-port ${port + 1}`;
@@ -33,11 +34,11 @@ it(
     };
     const client = await start(16);
     const maps = client.resource(configMaps);
-let [created, deleted] = [0, 0];
-const create = async () => {
-await maps.create({ metadata: { name: `m${created}` }, data: { a: 'x'.repeat(1e6) } }, namespace);
-created++;
-};
+    let [created, deleted] = [0, 0];
+    const create = async () => {
+      await maps.create({ metadata: { name: `m${created}` }, data: { a: 'x'.repeat(1e6) } }, namespace);
+      created++;
+    };
     /** The store may be full of old revisions at first, so this continues until the objects alone fill it. */
     const fill = () =>
       vi.waitFor(

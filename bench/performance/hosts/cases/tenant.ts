@@ -21,7 +21,7 @@ const settleMillis = 8_000;
 const sampleMillis = 50;
 /** Three rounds write more than the store's quota, unless they reach their time limit first. */
 const rewritesPerRound = 800;
-const rewriteMillisMax = 40_000;
+const rewriteMillisMax = 35_000;
 
 export const tenant: BenchCase = {
   summary: 'latency and memory of servers with 1 GiB, under the most expensive requests of a tenant',
