@@ -25,7 +25,7 @@ import { negotiateOrJson } from './serialization/negotiation.ts';
 import { fromEtcdError } from './storage/etcd-failure.ts';
 import type { User } from './authentication/user.ts';
 import type { Seat } from './flow-control/fair-queues.ts';
-import { StepPacer } from './flow-control/step-pacer.ts';
+import { StepPacer } from '../platform/step-pacer.ts';
 import { checkBody, isCheapToDecode } from './limits/body-limits.ts';
 import { LargeRequests, largeWriteBytes, tenantOf } from './limits/large-requests.ts';
 import type { RequestInfo } from './requests/request-info.ts';

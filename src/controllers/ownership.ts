@@ -1,4 +1,4 @@
-import { matchesLabelSelector } from '../api/meta/selector.ts';
+import { labelEntriesOf, matchesLabelSelector } from '../api/meta/selector.ts';
 import type { ApiObject, LabelSelector, OwnerReference } from '../api/types/meta.ts';
 
 /** Returns the reference to the object's controller. There is at most one (metav1.GetControllerOf). */
@@ -26,7 +26,7 @@ export function selectsLabels(
   selector: Readonly<Record<string, string>> | undefined,
   labels: Readonly<Record<string, string>> | undefined,
 ): boolean {
-  const requirements = Object.entries(selector ?? {});
+  const requirements = labelEntriesOf(selector ?? {});
   return requirements.length > 0 && requirements.every(([key, value]) => labels?.[key] === value);
 }
 

@@ -5,6 +5,7 @@ import { WorkQueue } from '../client/work-queue.ts';
 import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
 import { isRequestError } from './request-error.ts';
+import { StepPacer } from '../platform/step-pacer.ts';
 
 /** Reconciles one object with its desired state. If it rejects, the key is retried. */
 export type Reconcile = (key: ObjectKey) => Promise<void>;
@@ -75,7 +76,10 @@ export async function runWorkers(
   const onAbort = (): void => queue.shutDown();
   if (signal.aborted) onAbort();
   else signal.addEventListener('abort', onAbort);
-  await Promise.all(Array.from({ length: workers }, () => runWorker(queue, reconcile, context)));
+  // A reconcile that writes nothing never waits, so without pacing a long queue would block the event loop.
+  const pacer = new StepPacer(context.platform.clock);
+  const paced = (key: ObjectKey) => pacer.runnerOf(key.slice(0, key.indexOf('/') + 1))(() => reconcile(key));
+  await Promise.all(Array.from({ length: workers }, () => runWorker(queue, paced, context)));
   signal.removeEventListener('abort', onAbort);
 }
 
@@ -83,7 +87,11 @@ export async function runWorkers(
  * Processes keys until the queue shuts down. A key whose reconcile fails, for whatever reason, is retried
  * with backoff.
  */
-async function runWorker(queue: WorkQueue, reconcile: Reconcile, context: ControllerContext): Promise<void> {
+async function runWorker(
+  queue: WorkQueue,
+  reconcile: (key: ObjectKey) => void | Promise<void>,
+  context: ControllerContext,
+): Promise<void> {
   for (let key = await queue.get(); key !== undefined; key = await queue.get()) {
     try {
       await reconcile(key);

@@ -3,7 +3,7 @@
  * then lets other work run, refills the budget and resumes the operation. Calling `return` abandons a read
  * and releases what it holds. A write must be resumed until it is complete.
  */
-export type Sliced<T> = Generator<void, T, void>;
+export { finish, type Sliced } from '../base/sliced.ts';
 
 /**
  * The work that is left in the current slice. One unit is the cost of reading an ordinary record, about a
@@ -55,12 +55,4 @@ export const costs = {
 /** Returns the cost of reading, copying or hashing a record. */
 export function recordCost(record: Uint8Array): number {
   return 1 + record.length * costs.byte;
-}
-
-/** Runs an operation to its end. Its budget must be `unlimited`. */
-export function finish<T>(operation: Sliced<T>): T {
-  for (;;) {
-    const step = operation.next();
-    if (step.done === true) return step.value;
-  }
 }

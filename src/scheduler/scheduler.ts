@@ -53,6 +53,7 @@ import { PodWriter } from './driver/pod-writer.ts';
 import { defaultPolicy } from './policies/registry.ts';
 import { recordingVersion, type RecordedLine } from './driver/recording.ts';
 import { SchedulerMetrics, type AttemptResult } from './driver/scheduler-metrics.ts';
+import { sliceMillis } from '../platform/step-pacer.ts';
 
 export interface SchedulerOptions
   extends
@@ -271,6 +272,8 @@ class SchedulingTerm {
   }
 
   async #scheduleAll(): Promise<void> {
+    const { clock } = this.#platform;
+    let busyMillis = 0;
     while (!this.#signal.aborted) {
       if (this.#requestsOutstanding >= requestsOutstandingMax) {
         await this.#wait(undefined);
@@ -278,9 +281,14 @@ class SchedulingTerm {
       }
       this.#decidedAtMillis = this.#platform.clock.monotonicMillis();
       const actions = this.#step({ type: 'decide' });
+      busyMillis += clock.monotonicMillis() - this.#decidedAtMillis;
       if (actions.length === 0) await this.#wait(this.#core.nextWakeMillis());
       else this.#metrics?.observeDecision(this.#platform.clock.monotonicMillis() - this.#decidedAtMillis);
       for (const action of actions) this.#perform(action);
+      if (busyMillis < sliceMillis) continue;
+      // The API server and lease renewals may share this event loop.
+      busyMillis = 0;
+      await clock.sleep(0);
     }
   }
 

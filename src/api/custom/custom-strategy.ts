@@ -14,6 +14,7 @@ import type { RuleTree } from './rules.ts';
 import { validateScale } from './scale-validation.ts';
 import { validateEmbedded, validateListTypes } from './structure.ts';
 import { validateValue } from './value-validation.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 interface CustomKind {
   readonly form: VersionSchema;
@@ -79,7 +80,7 @@ export class CustomStrategy implements Strategy {
 
   validate(object: ApiObject): readonly FieldError[] {
     const value = inner(object);
-    return this.#withRules(value, undefined, () => [
+    return checkWithinBudget(() => [
       ...validateObjectMeta(value, this.#metaRules),
       ...validateValue(this.#schema, value),
       ...validateScale(this.#kind.scale, value),
@@ -88,39 +89,29 @@ export class CustomStrategy implements Strategy {
     ]);
   }
 
-  validateUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[] {
+  validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
     const [value, before] = [inner(object), inner(old)];
-    return this.#withRules(
-      value,
-      before,
-      () => [
-        ...validateObjectMetaUpdate(value, before, this.#metaRules),
-        ...validateValue(this.#schema, value, '', before),
-        ...validateScale(this.#kind.scale, value),
-        ...validateEmbedded(this.#schema, value, ''),
-        ...this.#newListErrors(value, before),
-      ],
-      warn,
-    );
+    return checkWithinBudget(() => [
+      ...validateObjectMetaUpdate(value, before, this.#metaRules),
+      ...validateValue(this.#schema, value, '', before),
+      ...validateScale(this.#kind.scale, value),
+      ...validateEmbedded(this.#schema, value, ''),
+      ...this.#newListErrors(value, before),
+    ]);
   }
 
-  validateStatusUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[] {
+  validateStatusUpdate(object: ApiObject, old: ApiObject): readonly FieldError[] {
     const [value, before] = [inner(object), inner(old)];
     const schema = mapOf(this.#schema['properties'])['status'];
     const { status } = value;
-    return this.#withRules(
-      value,
-      before,
-      () => [
-        ...validateObjectMetaUpdate(value, before, this.#metaRules),
-        ...(isMap(schema) && status !== undefined
-          ? validateValue(schema, status, 'status', before['status'])
-          : []),
-        ...validateScale(this.#kind.scale, { status }),
-        ...this.#newListErrors(value, before),
-      ],
-      warn,
-    );
+    return checkWithinBudget(() => [
+      ...validateObjectMetaUpdate(value, before, this.#metaRules),
+      ...(isMap(schema) && status !== undefined
+        ? validateValue(schema, status, 'status', before['status'])
+        : []),
+      ...validateScale(this.#kind.scale, { status }),
+      ...this.#newListErrors(value, before),
+    ]);
   }
 
   /**
@@ -142,19 +133,17 @@ export class CustomStrategy implements Strategy {
       });
   }
 
-  #withRules(
-    value: JsonMap,
-    old: JsonMap | undefined,
-    check: () => readonly FieldError[],
+  *validateRules(
+    errors: readonly FieldError[],
+    object: ApiObject,
+    old?: ApiObject,
     warn?: Warn,
-  ): readonly FieldError[] {
-    // CEL rules have a separate budget.
-    const errors = budgeted('<nil>', check)();
+  ): Sliced<readonly FieldError[]> {
     // Rules are compiled on the first write, because most served versions are never written to.
     this.#rules ??= compileRules(this.#schema, true) ?? 'none';
     if (this.#rules === 'none') return errors;
     if (!errors.some(({ type }) => blocking.has(type))) {
-      const verdict = runRules(this.#rules, value, old);
+      const verdict = yield* runRules(this.#rules, object, old);
       for (const warning of verdict.warnings) warn?.(warning);
       return [...errors, ...verdict.errors];
     }
@@ -162,6 +151,11 @@ export class CustomStrategy implements Strategy {
       'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation';
     return [...errors, { type: 'Invalid', field: '<nil>', value: null, detail }];
   }
+}
+
+/** CEL rules have a separate budget. */
+function checkWithinBudget(check: () => readonly FieldError[]): readonly FieldError[] {
+  return budgeted('<nil>', check)();
 }
 
 function inner(object: ApiObject): JsonMap {

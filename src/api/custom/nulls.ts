@@ -1,4 +1,4 @@
-import { isMap, mapOf, setOwn } from '../formats/json.ts';
+import { copyMap, isMap, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 
 /**
@@ -7,19 +7,18 @@ import type { JsonMap } from '../formats/json.ts';
  */
 export function withoutNulls(object: JsonMap, schema: JsonMap): JsonMap {
   const properties = mapOf(schema['properties']);
-  const kept: Record<string, unknown> = {};
-  let isSame = true;
-  for (const [key, value] of Object.entries(object)) {
+  let kept: Record<string, unknown> | undefined;
+  for (const key of Object.keys(object)) {
+    const value = object[key];
     const inner = Object.hasOwn(properties, key) ? properties[key] : schema['additionalProperties'];
     if (value === null && isMap(inner) && inner['nullable'] !== true && inner['default'] === undefined) {
-      isSame = false;
+      delete (kept ??= copyMap(object))[key];
       continue;
     }
     const next = isMap(inner) ? valueWithoutNulls(value, inner) : value;
-    if (next !== value) isSame = false;
-    setOwn(kept, key, next);
+    if (next !== value) setOwn((kept ??= copyMap(object)), key, next);
   }
-  return isSame ? object : kept;
+  return kept ?? object;
 }
 
 function valueWithoutNulls(value: unknown, schema: JsonMap): unknown {

@@ -14,6 +14,8 @@ import type { JsonMap } from '../formats/json.ts';
 import { isUnchangedValue, oldItems } from './correlation.ts';
 import { compileRule } from './rule.ts';
 import type { Rule } from './rule.ts';
+import { finish } from '../../base/sliced.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /** The total cost limit of all rules for one object, about one second of evaluation. */
 const budgetMax = 10 * callCostMax;
@@ -71,9 +73,9 @@ export interface RuleResults {
 }
 
 /** Runs all rules on `value`. On update, `old` is the previous value. */
-export function runRules(tree: RuleTree, value: unknown, old?: unknown): RuleResults {
+export function* runRules(tree: RuleTree, value: unknown, old?: unknown): Sliced<RuleResults> {
   const run = new RulesRun();
-  run.check(
+  yield* run.check(
     tree,
     '',
     value,
@@ -95,7 +97,7 @@ export function runRulesOnDefaults(schemas: ReadonlyMap<string, JsonMap>): reado
     // Check the default both as in a create and as in an update that does not change it.
     for (const old of [undefined, value]) {
       if (run.errors.list.length === errorsBefore)
-        run.check(tree, `${field}.default`, value, old, () => false);
+        finish(run.check(tree, `${field}.default`, value, old, () => false));
     }
     if (tree.items !== undefined) checkAll(tree.items, `${field}.items`);
     for (const [name, property] of tree.properties) checkAll(property, `${field}.properties[${name}]`);
@@ -127,31 +129,44 @@ class RulesRun {
    * `isUnchanged` reports whether the update left the value unchanged, or its nearest ancestor that can be
    * correlated.
    */
-  check(tree: RuleTree, path: string, value: unknown, old: unknown, isUnchanged: () => boolean): void {
+  *check(
+    tree: RuleTree,
+    path: string,
+    value: unknown,
+    old: unknown,
+    isUnchanged: () => boolean,
+  ): Sliced<void> {
     if (value === null || value === undefined || this.#budget < 0) return;
     if (tree.own !== undefined)
-      this.#runOwn(tree.own, textOf(tree.schema['type']), path, value, old, isUnchanged);
+      yield* this.#runOwn(tree.own, textOf(tree.schema['type']), path, value, old, isUnchanged);
     if (Array.isArray(value)) {
       if (tree.items === undefined) return;
       const before = oldItems(tree.schema, old);
       for (const [index, item] of value.entries()) {
-        this.#descend(tree.items, `${path}[${index}]`, item, before(item), isUnchanged);
+        yield* this.#descend(tree.items, `${path}[${index}]`, item, before(item), isUnchanged);
       }
     } else if (isMap(value)) {
       const olds = mapOf(old);
-      for (const [key, item] of Object.entries(value)) {
+      for (const key of Object.keys(value)) {
+        const item = value[key];
         const property = tree.properties.get(key);
         const before = Object.hasOwn(olds, key) ? olds[key] : undefined;
         const fieldPath = path === '' ? key : `${path}.${key}`;
-        if (property !== undefined) this.#descend(property, fieldPath, item, before, isUnchanged);
+        if (property !== undefined) yield* this.#descend(property, fieldPath, item, before, isUnchanged);
         else if (tree.additional !== undefined)
-          this.#descend(tree.additional, `${path}[${key}]`, item, before, isUnchanged);
+          yield* this.#descend(tree.additional, `${path}[${key}]`, item, before, isUnchanged);
       }
     }
   }
 
-  #descend(tree: RuleTree, path: string, value: unknown, old: unknown, isUnchanged: () => boolean): void {
-    this.check(
+  *#descend(
+    tree: RuleTree,
+    path: string,
+    value: unknown,
+    old: unknown,
+    isUnchanged: () => boolean,
+  ): Sliced<void> {
+    yield* this.check(
       tree,
       path,
       value,
@@ -164,14 +179,14 @@ class RulesRun {
    * Runs the rules of one node. The error for a failed rule includes the value if it is a scalar. The error
    * for a rule that cannot be evaluated includes the type instead.
    */
-  #runOwn(
+  *#runOwn(
     { rules, declaration }: NonNullable<RuleTree['own']>,
     type: string,
     path: string,
     value: unknown,
     old: unknown,
     isUnchanged: () => boolean,
-  ): void {
+  ): Sliced<void> {
     const hasOld = old !== undefined && old !== null;
     const field = path === '' ? '<nil>' : path;
     for (const rule of rules) {
@@ -200,6 +215,7 @@ class RulesRun {
         return;
       }
       this.#budget -= charge;
+      yield;
       if (!result.ok) this.#fail(rule, field, result.error, type);
       else if (result.value !== true) {
         const message = this.#messageOf(rule, variable);

@@ -35,7 +35,8 @@ function* partsOf(
   path: string,
 ): Iterable<readonly [schema: JsonMap, value: unknown, path: string]> {
   const properties = mapOf(schema['properties']);
-  for (const [key, item] of Object.entries(value)) {
+  for (const key of Object.keys(value)) {
+    const item = value[key];
     const property = Object.hasOwn(properties, key) ? properties[key] : undefined;
     if (isMap(property)) yield [property, item, path === '' ? key : `${path}.${key}`];
     else if (isMap(schema['additionalProperties']))

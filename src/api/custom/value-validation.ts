@@ -197,7 +197,8 @@ class Validation {
       errors.tooMany(this.#fieldPath(name), count, maxProperties);
     }
     const properties = mapOf(schema['properties']);
-    for (const [key, item] of Object.entries(value)) {
+    for (const key of Object.keys(value)) {
+      const item = value[key];
       const inner = Object.hasOwn(properties, key) ? properties[key] : additionalProperties;
       const path = name === '' ? key : `${name}.${key}`;
       if (inner === false) {

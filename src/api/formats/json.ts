@@ -41,9 +41,27 @@ export function equalJson(a: unknown, b: unknown): boolean {
 
 /** Sets an own property. Plain assignment would treat `__proto__` as the prototype. */
 export function setOwn(map: Record<string, unknown>, key: string, value: unknown): void {
+  if (key.charCodeAt(0) <= digitNine) makeSparse(map);
   if (key === '__proto__')
     Object.defineProperty(map, key, { value, enumerable: true, writable: true, configurable: true });
   else map[key] = value;
+}
+
+const digitNine = 0x39;
+const indexMax = 2 ** 32 - 2;
+
+/** V8 allocates 12 kB for an object with the key "1000", unless the object has ever had a very large index. */
+function makeSparse(map: Record<string, unknown>): void {
+  if (indexMax in map) return;
+  map[indexMax] = null;
+  delete map[indexMax];
+}
+
+/** Returns a shallow copy. On a large map, this is several times faster than spreading or `Object.entries`. */
+export function copyMap(map: JsonMap): Record<string, unknown> {
+  const copy = {};
+  for (const key of Object.keys(map)) setOwn(copy, key, map[key]);
+  return copy;
 }
 
 /**
@@ -63,5 +81,7 @@ function withSortedKeys(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withSortedKeys);
   if (!isMap(value)) return value;
   const keys = Object.keys(value).toSorted(compareStrings);
-  return Object.fromEntries(keys.map((key) => [key, withSortedKeys(value[key])]));
+  const sorted = {};
+  for (const key of keys) setOwn(sorted, key, withSortedKeys(value[key]));
+  return sorted;
 }

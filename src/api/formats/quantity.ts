@@ -108,10 +108,25 @@ export function canonicalQuantity(text: string): string {
   return canonicalQuantityText(text) ?? text;
 }
 
-/** Returns the canonical form of a quantity, or undefined if it is invalid. */
+/**
+ * Limits the quantities in requests, because arithmetic on a million digits takes seconds. `parseQuantity` has
+ * no limit, so that stored objects stay readable.
+ */
+const lengthMax = 1024;
+
+/** Returns why `canonicalQuantityText` rejects a text. */
+export function quantityProblem(text: string): string {
+  const parsed = text.length > lengthMax ? undefined : parseQuantity(text);
+  return parsed?.ok === false ? parsed.error : `quantities must have at most ${lengthMax} characters`;
+}
+
+/** Returns the canonical form of a quantity, or undefined if it is invalid or too long. */
 export const canonicalQuantityText = memoized(cacheLimits, (text) => {
+  if (text.length > lengthMax) return undefined;
   const parsed = parseQuantity(text);
-  return parsed.ok ? formatQuantity(parsed.value) : undefined;
+  const canonical = parsed.ok ? formatQuantity(parsed.value) : undefined;
+  // The canonical form can be longer, and it must be accepted in turn.
+  return canonical !== undefined && canonical.length <= lengthMax ? canonical : undefined;
 });
 
 /** Rounds a canonical quantity away from zero to thousandths, the finest precision of resource accounting. */

@@ -43,11 +43,14 @@ export function sharedIndex(one: string, other: string, completions: number): nu
     text
       .split(',')
       .map((part) => parseInterval(part, completions))
-      .filter((interval) => typeof interval !== 'string');
+      .filter((interval) => typeof interval !== 'string')
+      .toSorted((a, b) => a[0] - b[0]);
   const others = intervals(other);
+  let next = 0;
   for (const [first, last] of intervals(one)) {
-    const shared = others.find(([start, end]) => first <= end && start <= last);
-    if (shared !== undefined) return Math.max(first, shared[0]);
+    while (next < others.length && others[next]![1] < first) next++;
+    const shared = others[next];
+    if (shared !== undefined && shared[0] <= last) return Math.max(first, shared[0]);
   }
   return undefined;
 }

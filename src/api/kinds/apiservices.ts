@@ -102,7 +102,7 @@ function checkSpec(object: JsonMap, errors: FieldErrors): void {
 /** A local APIService may not have connection settings. */
 function checkLocal({ caBundle, insecureSkipTLSVerify }: JsonMap, errors: FieldErrors): void {
   if (textOf(caBundle) !== '') {
-    const length = Math.floor((textOf(caBundle).replace(/=+$/, '').length * 3) / 4);
+    const length = Math.floor((textOf(caBundle).replace(/={1,2}$/, '').length * 3) / 4);
     errors.invalid('spec.caBundle', 'local APIServices may not have a caBundle', `${length} bytes`);
   }
   if (insecureSkipTLSVerify === true) {

@@ -84,37 +84,54 @@ function checkEndpointPort(port: JsonMap, isOneOfMany: boolean, field: string, e
   }
 }
 
+interface PortGroup {
+  readonly ready: ReadonlyMap<string, boolean>;
+  readonly ports: string[];
+}
+
 /**
  * Groups addresses that have the same ports and removes duplicates (RepackSubsets). An address that is listed
  * as both ready and not ready is not ready.
  */
 export function canonicalSubsets(given: readonly unknown[]): readonly JsonMap[] {
   const addresses = new Map<string, JsonMap>();
-  /** For each port, the readiness of each address. */
+  /** For each distinct list of ports, the readiness of each address. */
   const readiness = new Map<string, Map<string, boolean>>();
+  /** For each port, the indexes of the lists that have it. */
+  const listsOfPort = new Map<string, Set<number>>();
   for (const subset of given.map(mapOf)) {
     const ports = listOf(subset['ports']);
-    for (const port of ports.length === 0 ? [undefined] : ports) {
-      const portKey = port === undefined ? '' : JSON.stringify(port);
-      const ready = readiness.get(portKey) ?? new Map<string, boolean>();
-      readiness.set(portKey, ready);
-      for (const list of ['addresses', 'notReadyAddresses']) {
-        for (const address of listOf(subset[list]).map(mapOf)) {
-          const key = `${textOf(address['ip'])} ${textOf(mapOf(address['targetRef'])['uid'])}`;
-          if (!addresses.has(key)) addresses.set(key, address);
-          ready.set(key, (ready.get(key) ?? true) && list === 'addresses');
-        }
+    const listKey = JSON.stringify(ports);
+    let ready = readiness.get(listKey);
+    if (ready === undefined) {
+      for (const port of ports.length === 0 ? [''] : ports.map((one) => JSON.stringify(one)))
+        listsOfPort.set(port, (listsOfPort.get(port) ?? new Set<number>()).add(readiness.size));
+      readiness.set(listKey, (ready = new Map<string, boolean>()));
+    }
+    for (const list of ['addresses', 'notReadyAddresses']) {
+      for (const address of listOf(subset[list]).map(mapOf)) {
+        const key = `${textOf(address['ip'])} ${textOf(mapOf(address['targetRef'])['uid'])}`;
+        if (!addresses.has(key)) addresses.set(key, address);
+        ready.set(key, (ready.get(key) ?? true) && list === 'addresses');
       }
     }
   }
-  const groups = new Map<
-    string,
-    { readonly ready: ReadonlyMap<string, boolean>; readonly ports: string[] }
-  >();
-  for (const [port, ready] of readiness) {
-    const key = JSON.stringify([...ready].toSorted(([a], [b]) => compareStrings(a, b)));
-    const group = groups.get(key) ?? { ready, ports: [] };
-    groups.set(key, group);
+  const lists = [...readiness.values()];
+  const groups = new Map<string, PortGroup>();
+  // Ports of the same lists have the same addresses, which are therefore not visited once for each port.
+  const groupOfLists = new Map<string, PortGroup>();
+  for (const [port, [...indexes]] of listsOfPort) {
+    let group = groupOfLists.get(indexes.join());
+    if (group === undefined) {
+      const ready = new Map<string, boolean>();
+      for (const index of indexes)
+        for (const [address, isReady] of lists[index]!)
+          ready.set(address, (ready.get(address) ?? true) && isReady);
+      const key = JSON.stringify([...ready].toSorted(([a], [b]) => compareStrings(a, b)));
+      group = groups.get(key) ?? { ready, ports: [] };
+      groups.set(key, group);
+      groupOfLists.set(indexes.join(), group);
+    }
     if (port !== '') group.ports.push(port);
   }
   return [...groups.values()].map(({ ready, ports }) => {
@@ -132,17 +149,20 @@ export function canonicalSubsets(given: readonly unknown[]): readonly JsonMap[] 
 }
 
 function textOfSubsets(object: JsonMap): string {
-  const all = listOf(object['subsets'])
-    .map(mapOf)
-    .flatMap((subset) => {
-      const ips = listOf(subset['addresses']).map((address) => textOf(mapOf(address)['ip']));
-      const ports = listOf(subset['ports']).map((port) => String(mapOf(port)['port']));
-      if (ports.length === 0) return ips;
-      return ports.flatMap((port) =>
-        ips.map((ip) => (ip.includes(':') ? `[${ip}]:${port}` : `${ip}:${port}`)),
-      );
-    });
-  if (listOf(object['subsets']).length === 0) return none;
-  const shown = all.slice(0, shownMax).join(',');
-  return all.length > shownMax ? `${shown} + ${all.length - shownMax} more...` : shown;
+  const subsets = listOf(object['subsets']).map(mapOf);
+  if (subsets.length === 0) return none;
+  // There is one endpoint for each address and port, so only the first few are formatted.
+  let count = 0;
+  const leading = subsets.flatMap((subset) => {
+    const [addresses, ports] = [listOf(subset['addresses']), listOf(subset['ports'])];
+    count += addresses.length * Math.max(1, ports.length);
+    const ips = addresses.slice(0, shownMax).map((address) => textOf(mapOf(address)['ip']));
+    if (ports.length === 0) return ips;
+    const hosts = ips.map((ip) => (ip.includes(':') ? `[${ip}]` : ip));
+    return ports
+      .slice(0, shownMax)
+      .flatMap((port) => hosts.map((host) => `${host}:${String(mapOf(port)['port'])}`));
+  });
+  const shown = leading.slice(0, shownMax).join(',');
+  return count > shownMax ? `${shown} + ${count - shownMax} more...` : shown;
 }

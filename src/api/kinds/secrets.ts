@@ -12,6 +12,7 @@ import { readJson } from '../schema/json-reader.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { dataTooLongError, validateDataKey, validateImmutable } from './configmaps.ts';
 import { define, withParts } from './define.ts';
+import { countJsonValues } from '../schema/value-count.ts';
 
 const dataMaxBytes = 1024 * 1024;
 
@@ -88,8 +89,13 @@ function secretProblems(object: JsonMap): FieldErrors {
   return errors;
 }
 
+/** Limits the work of parsing a Docker configuration. A registry takes about five values. */
+const configValuesMax = 25_000;
+
 /** Returns Go's error message if `text` is not a JSON object. */
 function mapProblem(text: string): string | undefined {
+  if (countJsonValues(encodeUtf8(text)) > configValuesMax)
+    return `must have at most ${configValuesMax} JSON values`;
   const read = readJson(text);
   if (!read.ok) return read.error;
   const { value } = read.value;

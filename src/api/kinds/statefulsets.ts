@@ -169,9 +169,10 @@ function templateWithClaims(spec: JsonMap): JsonMap {
   );
   const { hostname: _hostname, subdomain: _subdomain, ...podSpec } = mapOf(template['spec']);
   if (claims.length === 0) return { ...template, spec: podSpec };
+  const names = new Set(claims);
   const volumes = [
-    ...[...new Set(claims)].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
-    ...listOf(podSpec['volumes']).filter((volume) => !claims.includes(textOf(mapOf(volume)['name']))),
+    ...[...names].map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
+    ...listOf(podSpec['volumes']).filter((volume) => !names.has(textOf(mapOf(volume)['name']))),
   ];
   return { ...template, spec: { ...podSpec, volumes } };
 }

@@ -11,6 +11,7 @@ import type { FieldSet } from './field-set.ts';
 import { apply } from './managers.ts';
 import { emptyObject, trackUpdate } from './tracking.ts';
 import type { Writer } from './tracking.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /** Fields that another manager owns and that the apply would change. */
 export interface Conflict {
@@ -28,15 +29,16 @@ const lastAppliedAnnotation = 'kubectl.kubernetes.io/last-applied-configuration'
  * The result has no defaults yet. Conflicts are returned as an error, unless `force` takes ownership of the
  * fields.
  */
-export function applyConfiguration(
+export function* applyConfiguration(
   live: JsonMap | undefined,
   applied: JsonMap,
   struct: Struct,
   writer: Writer,
   force: boolean,
-): Result<JsonMap, readonly Conflict[]> {
-  const result = applyOnce(live, applied, struct, writer, force);
+): Sliced<Result<JsonMap, readonly Conflict[]>> {
+  const result = yield* applyOnce(live, applied, struct, writer, force);
   if (writer.manager !== kubectl || live === undefined) return result;
+  yield;
   if (result.ok) return ok(withLastApplied(result.value, applied));
   // kubectl may take over the fields of its own client-side apply, although another manager name owns them.
   const allowed = fieldsOfLastApplied(live, struct, writer.apiVersion);
@@ -45,17 +47,17 @@ export function applyConfiguration(
     .map(({ entry, fields }) => ({ entry, fields: fields.difference(allowed) }))
     .filter(({ fields }) => !fields.isEmpty);
   if (conflicts.length > 0) return err(conflicts);
-  const forced = applyOnce(live, applied, struct, writer, true);
+  const forced = yield* applyOnce(live, applied, struct, writer, true);
   return forced.ok ? ok(withLastApplied(forced.value, applied)) : forced;
 }
 
-function applyOnce(
+function* applyOnce(
   live: JsonMap | undefined,
   applied: JsonMap,
   struct: Struct,
   writer: Writer,
   force: boolean,
-): Result<JsonMap, readonly Conflict[]> {
+): Sliced<Result<JsonMap, readonly Conflict[]>> {
   const { manager, apiVersion, subresource, time, resetFields, inVersion } = writer;
   // An object may have no managedFields before its first apply. Its existing fields then get a synthetic
   // owner.
@@ -64,7 +66,7 @@ function applyOnce(
       ? emptyObject(struct)
       : entriesOf(live).length > 0
         ? live
-        : trackUpdate(undefined, live, struct, { ...writer, manager: 'before-first-apply' });
+        : yield* trackUpdate(undefined, live, struct, { ...writer, manager: 'before-first-apply' });
   const own: ManagedFieldsEntry = {
     manager,
     operation: 'Apply',
@@ -77,17 +79,20 @@ function applyOnce(
   const managers = new Map(
     [...entries].map(([name, entry]) => [name, { apiVersion: entry.apiVersion, fields: fieldsOf(entry) }]),
   );
+  yield;
   const bare = withEntries(before, []);
   const options = { apiVersion, force, resetFields, ...(inVersion !== undefined && { inVersion }) };
-  const result = apply(bare, applied, struct, managers, identity, options);
+  const result = yield* apply(bare, applied, struct, managers, identity, options);
   if (!result.ok) {
     const conflicts = [...result.error].map(([name, fields]) => ({ entry: entries.get(name)!, fields }));
     return err(conflicts.toSorted((a, b) => (identityOf(a.entry) < identityOf(b.entry) ? -1 : 1)));
   }
   const { object } = result.value;
+  yield;
   const isChanged = !equalJson(bare, object);
   const after: ManagedFieldsEntry[] = [];
   for (const [name, { fields }] of result.value.managers) {
+    yield;
     const entry = entries.get(name);
     if (name === identity) {
       const entryTime = isChanged ? time : entry?.time;

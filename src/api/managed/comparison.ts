@@ -100,29 +100,33 @@ function compareBelow(shape: Shape, before: unknown, after: unknown, found: Foun
 
 /** Returns every field that an applied object specifies. */
 export function fieldSetOf(object: JsonMap, struct: Struct): FieldSet {
+  return fieldsWithin(structShape(struct), object);
+}
+
+function fieldsWithin(shape: Shape, value: unknown): FieldSet {
   const set = new FieldSet();
-  collect(structShape(struct), object, [], set);
+  if (shape.kind === 'list') {
+    for (const [step, item] of itemsByStep(shape, value)) collect(set, step, shape.element, item, true);
+  } else if (shape.kind === 'map' && isMap(value)) {
+    for (const key of Object.keys(value))
+      collect(set, `f:${key}`, shape.child(key), value[key], !shape.isField(key));
+  }
   return set;
 }
 
-function collect(shape: Shape, value: unknown, path: readonly string[], set: FieldSet): void {
-  if (shape.kind === 'leaf') {
-    set.insert(path);
-  } else if (shape.kind === 'map') {
-    if (!isMap(value)) return;
-    for (const [key, item] of Object.entries(value)) {
-      const below = [...path, `f:${key}`];
-      collect(shapeOf(shape.child(key), item), item, below, set);
-      const isEmptyMap = item === null || (isMap(item) && Object.keys(item).length === 0);
-      if (isEmptyMap || !shape.isField(key)) set.insert(below);
-    }
-  } else {
-    for (const [step, item] of itemsByStep(shape, value)) {
-      const below = [...path, step];
-      collect(shapeOf(shape.element, item), item, below, set);
-      set.insert(below);
-    }
-  }
+/** A list item or map entry is always a member. A struct field is one only if it is a leaf, null or `{}`. */
+function collect(
+  set: FieldSet,
+  step: string,
+  type: FieldType | undefined,
+  value: unknown,
+  isItem: boolean,
+): void {
+  const shape = shapeOf(type, value);
+  const below = shape.kind === 'leaf' ? noFields : fieldsWithin(shape, value);
+  if (!below.isEmpty) set.addBelow(step, below);
+  const isEmptyMap = value === null || (below.isEmpty && isMap(value) && isEmptyValue(value));
+  if (isItem || shape.kind === 'leaf' || isEmptyMap) set.add(step);
 }
 
 /**

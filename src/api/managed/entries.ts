@@ -1,7 +1,9 @@
 import { compareStrings } from '../../base/order.ts';
 import { equalJson, isMap, listOf, mapOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { FieldSet, fieldSetFromV1 } from './field-set.ts';
+import { FieldSet, fieldSetFromV1, storedFieldSet } from './field-set.ts';
+import { failure } from '../meta/status.ts';
+import { withinBudget } from '../validation/work-budget.ts';
 
 /** An entry of `metadata.managedFields`: the fields that one manager owns. */
 export interface ManagedFieldsEntry {
@@ -39,7 +41,11 @@ export function startingEntries(live: JsonMap, next: JsonMap): readonly ManagedF
   const given = entriesOf(next);
   if (given.length === 0 || given === current) return current;
   if (given.length === 1 && isMap(given[0]) && Object.keys(given[0]).length === 0) return [];
-  return equalJson(given, current) ? current : (normalizeEntries(given) ?? current);
+  if (equalJson(given, current)) return current;
+  const entries = withinBudget(() => normalizeEntries(given) ?? current);
+  if (entries === undefined)
+    throw failure(413, 'RequestEntityTooLarge', 'metadata.managedFields has too many list keys');
+  return entries;
 }
 
 /**
@@ -74,7 +80,7 @@ export function identityOf(
 }
 
 export function fieldsOf(entry: ManagedFieldsEntry): FieldSet {
-  return fieldSetFromV1(entry.fieldsV1 ?? {}) ?? new FieldSet();
+  return storedFieldSet(entry.fieldsV1 ?? {}) ?? new FieldSet();
 }
 
 /** Merges the oldest Update entries of each API version if there are too many. */

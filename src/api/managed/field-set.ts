@@ -3,6 +3,9 @@ import { isMap } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 import { parseExactJson, readJson } from '../schema/json-reader.ts';
+import { encodeUtf8 } from '../../base/bytes.ts';
+import { countJsonValues } from '../schema/value-count.ts';
+import { charge } from '../validation/work-budget.ts';
 
 /**
  * This directory tracks field ownership for server-side apply (structured-merge-diff's fieldpath, typed and
@@ -166,10 +169,11 @@ export class FieldSet {
   }
 
   /** Yields every path in serialization order. */
-  *paths(): Generator<readonly string[]> {
+  *paths(prefix: readonly string[] = []): Generator<readonly string[]> {
     for (const step of this.#steps()) {
-      if (this.members.has(step)) yield [step];
-      for (const below of this.children.get(step)?.paths() ?? []) yield [step, ...below];
+      const path = [...prefix, step];
+      if (this.members.has(step)) yield path;
+      yield* this.children.get(step)?.paths(path) ?? [];
     }
   }
 
@@ -199,17 +203,29 @@ const noChildren: ReadonlyMap<string, FieldSet> = new Map();
 /** Limits recursion on untrusted input. No real set is this deep. */
 const depthMax = 100;
 
+/** Parses the FieldsV1 of a stored object, whose steps were normalized when it was written. */
+export function storedFieldSet(fields: unknown): FieldSet | undefined {
+  // kube-apiserver escapes more characters than drydock does.
+  return fieldSetFromV1(fields, 0, (step) => (step.includes('\\u') ? (normalizeStep(step) ?? step) : step));
+}
+
 /** Parses FieldsV1. Returns undefined if it is invalid. */
-export function fieldSetFromV1(fields: unknown, depth = 0): FieldSet | undefined {
+export function fieldSetFromV1(
+  fields: unknown,
+  depth = 0,
+  normalize: (step: string) => string | undefined = normalizeStep,
+): FieldSet | undefined {
   if (!isMap(fields) || depth > depthMax) return undefined;
   const set = new FieldSet();
-  for (const [step, below] of Object.entries(fields)) {
+  for (const step of Object.keys(fields)) {
+    const below = fields[step];
     if (step === '.') continue;
     if (!isMap(below) || !/^[fkvi]:/s.test(step)) return undefined;
-    const child = fieldSetFromV1(below, depth + 1);
-    if (child === undefined) return undefined;
-    if (child.isEmpty || Object.hasOwn(below, '.')) set.add(normalizeStep(step));
-    if (!child.isEmpty) set.addBelow(normalizeStep(step), child);
+    const child = fieldSetFromV1(below, depth + 1, normalize);
+    const normal = normalize(step);
+    if (child === undefined || normal === undefined) return undefined;
+    if (child.isEmpty || Object.hasOwn(below, '.')) set.add(normal);
+    if (!child.isEmpty) set.addBelow(normal, child);
   }
   return set;
 }
@@ -223,7 +239,8 @@ const directLookupStepsMax = 32;
 /** Reports whether FieldsV1 contains any path of `set`. If not, the caller can skip parsing it. */
 export function containsAny(fields: JsonMap, set: FieldSet): boolean {
   if (set.members.size + set.children.size > directLookupStepsMax) {
-    return Object.entries(fields as Record<string, JsonMap>).some(([step, below]) => {
+    return Object.keys(fields).some((step) => {
+      const below = fields[step] as JsonMap;
       const child = set.children.get(step);
       return (set.members.has(step) && isMember(below)) || (child !== undefined && containsAny(below, child));
     });
@@ -280,11 +297,15 @@ export function keyStep(keys: readonly (readonly [name: string, value: unknown])
   return `k:${stringifyJson(Object.fromEntries(keys.toSorted((a, b) => compareStrings(a[0], b[0]))))}`;
 }
 
-/** Normalizes a key step, whose JSON can have any key order and whitespace. */
-function normalizeStep(step: string): string {
+/** The work of normalizing each field of a key step. */
+const workPerKey = 50;
+
+/** Normalizes a key step, whose JSON can have any key order and whitespace. Returns undefined if it is invalid. */
+function normalizeStep(step: string): string | undefined {
   if (!step.startsWith('k:')) return step;
+  charge(workPerKey * countJsonValues(encodeUtf8(step)));
   const keys = readJson(step.slice(2));
-  return keys.ok && isMap(keys.value.value) ? keyStep(Object.entries(keys.value.value)) : step;
+  return keys.ok && isMap(keys.value.value) ? keyStep(Object.entries(keys.value.value)) : undefined;
 }
 
 const stepOrder = 'fkvi';

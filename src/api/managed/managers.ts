@@ -7,6 +7,8 @@ import { FieldSet } from './field-set.ts';
 import { mergeObjects, removeFields } from './typed-merge.ts';
 import { onlyVersion } from './versions.ts';
 import type { InVersion, Versioned } from './versions.ts';
+import { endSlice } from '../../base/sliced.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /** The fields that a manager owns, with the API version that their paths refer to. */
 export interface Owned {
@@ -61,7 +63,7 @@ interface ApplyOptions {
  * are removed, unless another manager owns them. The error lists the fields that conflict with other
  * managers; `force` takes ownership of them. No ownership is acquired for `resetFields`.
  */
-export function apply(
+export function* apply(
   live: JsonMap,
   applied: JsonMap,
   struct: Struct,
@@ -73,14 +75,16 @@ export function apply(
     force = false,
     resetFields = new FieldSet(),
   }: ApplyOptions = {},
-): Result<Applied, Conflicts> {
+): Sliced<Result<Applied, Conflicts>> {
   const last = managers.get(manager);
   // Server-set fields are included here, so that `name` keeps the metadata from being pruned as empty.
   const applierFields = { apiVersion, fields: fieldSetOf(applied, struct).recursiveDifference(resetFields) };
+  yield;
   const all = new Map([...managers, [manager, applierFields]]);
   const versioned = (object: JsonMap): Versioned => ({ object, struct, apiVersion });
   const merged = versioned(mergeObjects(live, applied, struct));
-  const { object } = last === undefined ? merged : prune(merged, all, last, inVersion);
+  yield;
+  const { object } = last === undefined ? merged : yield* prune(merged, all, last, inVersion);
   const differences = new Map<string, Difference | undefined>();
   const differenceIn = (version: string): Difference | undefined => {
     if (!differences.has(version)) {
@@ -108,6 +112,7 @@ export function apply(
     const difference = differenceIn(owned.apiVersion);
     // The manager's API version no longer exists, so its field paths cannot be interpreted.
     if (difference === undefined) continue;
+    yield;
     const contested = fields.intersection(difference.changed);
     if (!contested.isEmpty) conflicts.set(name, contested);
     const kept = fields.difference(contested).difference(difference.removed);
@@ -123,7 +128,7 @@ interface Difference {
 }
 
 /** Removes the previously applied fields, then restores those that any manager still owns. */
-function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: InVersion): Versioned {
+function* prune(merged: Versioned, managers: Managers, last: Owned, inVersion: InVersion): Sliced<Versioned> {
   const before = inVersion(merged, last.apiVersion);
   if (before === undefined) return merged;
   const { struct } = before;
@@ -132,26 +137,35 @@ function prune(merged: Versioned, managers: Managers, last: Owned, inVersion: In
     if (!ownedIn.has(apiVersion)) ownedIn.set(apiVersion, []);
     ownedIn.get(apiVersion)!.push(fields);
   }
-  const lastFields = withNamedFields(last.fields, struct);
-  let pruned: Versioned = { ...before, object: removeFields(before.object, lastFields, struct) };
+  const lastFields = yield* endSlice(withNamedFields(last.fields, struct));
+  let pruned: Versioned = {
+    ...before,
+    object: yield* endSlice(removeFields(before.object, lastFields, struct)),
+  };
   for (const [version, owned] of ownedIn) {
     const [whole, part] = [inVersion(before, version), inVersion(pruned, version)];
     if (whole === undefined || part === undefined) continue;
-    const removed = removedFields(whole, part).difference(
+    const removed = (yield* removedFields(whole, part)).difference(
       withNamedFields(FieldSet.unionOf(owned), whole.struct),
     );
-    pruned = { ...whole, object: removeFields(whole.object, removed, whole.struct) };
+    yield;
+    pruned = { ...whole, object: yield* endSlice(removeFields(whole.object, removed, whole.struct)) };
   }
   const part = inVersion(pruned, last.apiVersion);
   if (part === undefined) return merged;
   // Remove only fields that were applied before, not unowned fields below them.
-  const removed = removedFields(before, part).intersection(lastFields);
-  const result = { ...before, object: removeFields(before.object, removed, struct) };
+  const removed = (yield* removedFields(before, part)).intersection(lastFields);
+  const result = { ...before, object: yield* endSlice(removeFields(before.object, removed, struct)) };
   return inVersion(result, merged.apiVersion) ?? merged;
 }
 
-function removedFields(whole: Versioned, part: Versioned): FieldSet {
-  const named = ({ object, struct }: Versioned): FieldSet =>
-    withNamedFields(fieldSetOf(object, struct), struct);
-  return named(whole).difference(named(part));
+function* namedFieldsOf({ object, struct }: Versioned): Sliced<FieldSet> {
+  const fields = yield* endSlice(fieldSetOf(object, struct));
+  return yield* endSlice(withNamedFields(fields, struct));
+}
+
+function* removedFields(whole: Versioned, part: Versioned): Sliced<FieldSet> {
+  const wholeFields = yield* namedFieldsOf(whole);
+  const partFields = yield* namedFieldsOf(part);
+  return yield* endSlice(wholeFields.difference(partFields));
 }

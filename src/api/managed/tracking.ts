@@ -21,6 +21,7 @@ import { unownedFields } from './managers.ts';
 import { isEmptyValue } from './shape.ts';
 import { onlyVersion } from './versions.ts';
 import type { InVersion } from './versions.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /** The field manager of a write, with the API version and subresource that it uses. */
 export interface Writer {
@@ -41,12 +42,12 @@ export interface Writer {
  * owner of the fields that it changed. `live` is undefined for a new object. An existing object without
  * managedFields is not tracked.
  */
-export function trackUpdate(
+export function* trackUpdate(
   live: JsonMap | undefined,
   next: JsonMap,
   struct: Struct,
   writer: Writer,
-): JsonMap {
+): Sliced<JsonMap> {
   const before = live ?? emptyObject(struct);
   const current = writer.subresource === '' ? startingEntries(before, next) : entriesOf(before);
   const bare = withEntries(next, []);
@@ -64,11 +65,12 @@ export function trackUpdate(
     const fieldsV1 = fieldsOfNew(bare, before, struct, writer.resetFields, unownedFields);
     return fieldsV1 === undefined ? bare : withEntries(next, [{ ...own, fieldsV1 }]);
   }
+  yield;
   const {
     changed: changedFields,
     removed: removedFields,
     lost,
-  } = change(withEntries(before, []), bare, struct, writer);
+  } = yield* change(withEntries(before, []), bare, struct, writer);
   const writerFields = changedFields.difference(unownedFields);
   // Entries from a client must be normalized, because they can be empty, of an unknown version, too many or
   // unsorted.
@@ -79,20 +81,22 @@ export function trackUpdate(
   let fields: JsonMap | undefined;
   const lostIn = new Map<string, FieldSet | undefined>([[apiVersion, lost]]);
   for (const entry of current) {
+    yield;
     const version = entry.apiVersion;
     if (!lostIn.has(version))
-      lostIn.set(version, lostInVersion(withEntries(before, []), bare, struct, writer, version));
+      lostIn.set(version, yield* lostInVersion(withEntries(before, []), bare, struct, writer, version));
     const lostInThatVersion = lostIn.get(version);
     // The manager's API version no longer exists, so its field paths cannot be interpreted.
     if (lostInThatVersion === undefined) continue;
     if (!writerFields.isEmpty && identityOf(entry) === identity) {
-      fields = editFields(entry, removedFields, writerFields);
+      fields = yield* editFields(entry, removedFields, writerFields);
     } else {
-      const kept = editFields(entry, lostInThatVersion);
+      const kept = yield* editFields(entry, lostInThatVersion);
       if (kept !== undefined) entries.push(kept === entry.fieldsV1 ? entry : { ...entry, fieldsV1: kept });
     }
   }
   if (!writerFields.isEmpty) entries.push({ ...own, fieldsV1: fields ?? writerFields.toFieldsV1() });
+  yield;
   return withEntries(next, sortEntries(capUpdateManagers(entries)));
 }
 
@@ -104,13 +108,14 @@ interface Change {
   readonly lost: FieldSet;
 }
 
-function change(
+function* change(
   before: JsonMap,
   after: JsonMap,
   struct: Struct,
   { resetFields }: Pick<Writer, 'resetFields'>,
-): Change {
+): Sliced<Change> {
   const { changed, removed } = compareObjects(before, after, struct);
+  yield;
   const changedFields = changed.recursiveDifference(resetFields);
   const removedFields = removed.recursiveDifference(resetFields);
   return {
@@ -123,28 +128,34 @@ function change(
 /**
  * Returns the fields that managers of another API version lose, or undefined if the kind has no such version.
  */
-function lostInVersion(
+function* lostInVersion(
   before: JsonMap,
   after: JsonMap,
   struct: Struct,
   writer: Writer,
   version: string,
-): FieldSet | undefined {
+): Sliced<FieldSet | undefined> {
   const { apiVersion, inVersion = onlyVersion } = writer;
   const from = inVersion({ object: before, struct, apiVersion }, version);
   const to = inVersion({ object: after, struct, apiVersion }, version);
-  return from && to && change(from.object, to.object, to.struct, writer).lost;
+  return from && to && (yield* change(from.object, to.object, to.struct, writer)).lost;
 }
 
 /**
  * Returns the fields of an entry minus `without` and plus `plus`, or undefined if none remain. The usual case
  * of no change skips parsing.
  */
-function editFields(entry: ManagedFieldsEntry, without: FieldSet, plus?: FieldSet): JsonMap | undefined {
+function* editFields(
+  entry: ManagedFieldsEntry,
+  without: FieldSet,
+  plus?: FieldSet,
+): Sliced<JsonMap | undefined> {
   const { fieldsV1 = {} } = entry;
   if (!containsAny(fieldsV1, without) && (plus === undefined || containsAll(fieldsV1, plus)))
     return isEmptyValue(fieldsV1) ? undefined : fieldsV1;
+  yield;
   const rest = fieldsOf(entry).difference(without);
+  yield;
   const fields = plus === undefined ? rest : rest.union(plus);
   return fields.isEmpty ? undefined : fields.toFieldsV1();
 }

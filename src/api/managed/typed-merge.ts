@@ -23,9 +23,9 @@ function mergeShaped(shape: Shape, live: unknown, applied: unknown): unknown {
   if (shape.kind === 'map') {
     const [from, to] = [mapOf(live), mapOf(applied)];
     const result: Record<string, unknown> = {};
-    for (const key of new Set([...Object.keys(from), ...Object.keys(to)])) {
-      setOwn(result, key, mergeValues(shape.child(key), at(from, key), at(to, key)));
-    }
+    for (const key of Object.keys(from))
+      setOwn(result, key, mergeValues(shape.child(key), from[key], at(to, key)));
+    for (const key of Object.keys(to)) if (!Object.hasOwn(from, key)) setOwn(result, key, to[key]);
     return result;
   }
   return mergeItems(shape, listOf(live), itemsByStep(shape, applied));
@@ -74,7 +74,8 @@ function removeShaped(shape: Shape, value: unknown, set: FieldSet): unknown {
   if (shape.kind === 'map' && isMap(value)) {
     const result: Record<string, unknown> = {};
     let isAny = false;
-    for (const [key, item] of Object.entries(value)) {
+    for (const key of Object.keys(value)) {
+      const item = value[key];
       const step = `f:${key}`;
       if (set.members.has(step)) continue;
       const below = set.children.get(step);

@@ -38,7 +38,8 @@ function checkStruct(
     return;
   }
   const allowsUnknown = isOpen || struct.keepsUnknown || struct.fields.length === 0;
-  for (const [key, item] of Object.entries(value)) {
+  for (const key of Object.keys(value)) {
+    const item = value[key];
     const field = struct.byName.get(key);
     const below = [...path, `f:${key}`];
     const isMetadata = struct.embedded && key === 'metadata';

@@ -10,6 +10,7 @@ import { canonicalizeAs } from '../schema/custom-object.ts';
 import { structNamed } from '../schema/library.ts';
 import { typeName, type FieldType, type Scalar } from '../schema/schema.ts';
 import type { ApiObject, NewObject } from '../types/meta.ts';
+import { finish } from '../../base/sliced.ts';
 
 /** A kind that can be created, with its API group, version and resource. */
 export interface CreatableKind {
@@ -74,7 +75,8 @@ export function validateObject(object: NewObject<ApiObject>, resource: Resource)
     },
   } as ApiObject;
   const prepared = strategy.prepareForCreate(strategy.applyDefaults(completed), { nowMillis: 0 });
-  const [error] = strategy.validate(prepared);
+  const errors = strategy.validate(prepared);
+  const [error] = strategy.validateRules ? finish(strategy.validateRules(errors, prepared)) : errors;
   return error && errorIn(object, pathOf(error.field), validationMessage(error));
 }
 

@@ -5,8 +5,8 @@ import { fieldErrorBody, fieldErrorReason, fieldErrorText } from '../validation/
 import type { Conflict } from '../managed/apply.ts';
 import type { ManagedFieldsEntry } from '../managed/entries.ts';
 import { pathText } from '../managed/field-set.ts';
-import { ApiError } from './status.ts';
-import type { Status, StatusCause, StatusDetails, StatusReason } from './status.ts';
+import { ApiError, failure } from './status.ts';
+import type { Status, StatusCause, StatusDetails } from './status.ts';
 
 /**
  * Constructors for API errors, with the codes, reasons and messages of Kubernetes. Clients branch on
@@ -297,19 +297,6 @@ export function success(details?: StatusDetails, code = 200): Status {
     ...(details === undefined ? {} : { details }),
     code,
   };
-}
-
-function failure(code: number, reason: StatusReason, message: string, details?: StatusDetails): ApiError {
-  return new ApiError({
-    kind: 'Status',
-    apiVersion: 'v1',
-    metadata: {},
-    status: 'Failure',
-    message,
-    reason,
-    ...(details === undefined ? {} : { details }),
-    code,
-  });
 }
 
 /** Returns the group-qualified resource name, such as `pods` or `deployments.apps`. */

@@ -2,6 +2,7 @@ import type { FieldError } from '../validation/field-error.ts';
 import type { JsonMap } from '../formats/json.ts';
 import type { Struct } from '../schema/schema.ts';
 import type { ApiObject } from '../types/meta.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /**
  * src/api is the Kubernetes API machinery: how each kind is decoded, defaulted, validated, selected, patched,
@@ -200,9 +201,18 @@ export interface Strategy {
     context: WriteContext,
   ): { readonly object: ApiObject; readonly problems: readonly FieldError[] };
   validate(object: ApiObject): readonly FieldError[];
-  /** `warn` receives errors that are tolerated because the old object already had them (ratcheting). */
-  validateUpdate(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
-  validateStatusUpdate?(object: ApiObject, old: ApiObject, warn?: Warn): readonly FieldError[];
+  validateUpdate(object: ApiObject, old: ApiObject): readonly FieldError[];
+  validateStatusUpdate?(object: ApiObject, old: ApiObject): readonly FieldError[];
+  /**
+   * Runs CEL rules after one of the methods above has returned `errors`, and returns all errors. `warn` receives
+   * those that are tolerated because the old object already had them (ratcheting).
+   */
+  validateRules?(
+    errors: readonly FieldError[],
+    object: ApiObject,
+    old?: ApiObject,
+    warn?: Warn,
+  ): Sliced<readonly FieldError[]>;
   /**
    * Applies the documented Kubernetes defaults. Idempotent. `complete` is an earlier result of this function,
    * so the parts that `object` shares with it can be skipped.

@@ -30,9 +30,19 @@ export function parseLabelSelector(text: string): Result<LabelMatcher, string> {
 export function matchesLabelSelector(selector: LabelSelector, labels: Labels | undefined): boolean {
   const own = labels ?? {};
   return (
-    Object.entries(selector.matchLabels ?? {}).every(([key, value]) => own[key] === value) &&
+    labelEntriesOf(selector.matchLabels ?? {}).every(([key, value]) => own[key] === value) &&
     (selector.matchExpressions ?? []).every((requirement) => matchesRequirement(requirement, own))
   );
+}
+
+const cachedEntriesMin = 32;
+const cachedEntries = new WeakMap<Labels, readonly (readonly [string, string])[]>();
+
+/** Caches the entries of a large selector, because listing them costs far more than matching one object. */
+export function labelEntriesOf(labels: Labels): readonly (readonly [string, string])[] {
+  const entries = cachedEntries.get(labels) ?? Object.entries(labels);
+  if (entries.length >= cachedEntriesMin) cachedEntries.set(labels, entries);
+  return entries;
 }
 
 /** Reports whether labels satisfy one requirement. As in Kubernetes, an absent label satisfies NotIn. */

@@ -71,3 +71,22 @@ export class ApiError extends Error {
 export function isApiError(error: unknown, reason: StatusReason): error is ApiError {
   return error instanceof ApiError && error.reason === reason;
 }
+
+/** Builds an error. errors.ts has a function for each of the usual ones. */
+export function failure(
+  code: number,
+  reason: StatusReason,
+  message: string,
+  details?: StatusDetails,
+): ApiError {
+  return new ApiError({
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Failure',
+    message,
+    reason,
+    ...(details === undefined ? {} : { details }),
+    code,
+  });
+}

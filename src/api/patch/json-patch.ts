@@ -1,10 +1,11 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { equalJson, isMap, setOwn } from '../formats/json.ts';
+import { copyMap, equalJson, isMap, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 import { isTooDeep, nestingMax } from '../formats/nesting.ts';
 import { parseExactJson } from '../schema/json-reader.ts';
+import { countValues } from '../schema/value-count.ts';
 
 /**
  * JSON Patch (RFC 6902). The inputs are not modified. It is as lenient as kube-apiserver
@@ -21,6 +22,7 @@ type Container = unknown[] | Record<string, unknown>;
  * The limit on the total JSON size of all copied values, so that a short patch cannot create a huge object.
  */
 const copiedCharactersMax = 3 * 1024 * 1024;
+const copiedValuesMax = 30_000;
 
 /** Applies the operations (`{ op, path, value, from }`) and returns the result, or undefined if one fails. */
 export function applyOperations(original: unknown, operations: readonly unknown[]): Outcome {
@@ -42,6 +44,7 @@ class Draft {
   document: unknown;
   readonly #own = new Set<unknown>();
   #copiedCharacters = 0;
+  #copiedValues = 0;
 
   constructor(original: unknown) {
     this.document = original;
@@ -95,6 +98,8 @@ class Draft {
   }
 
   #textToCopy(value: unknown, path: readonly string[]): string | undefined {
+    this.#copiedValues += countValues(value);
+    if (this.#copiedValues > copiedValuesMax) return undefined;
     const text = stringifyJson(value);
     this.#copiedCharacters += text.length;
     return this.#copiedCharacters <= copiedCharactersMax && fits(value, path) ? text : undefined;
@@ -143,7 +148,7 @@ class Draft {
 
   #owned(value: unknown): Container | undefined {
     if (this.#own.has(value)) return value as Container;
-    const copy = Array.isArray(value) ? [...(value as unknown[])] : isMap(value) ? { ...value } : undefined;
+    const copy = Array.isArray(value) ? [...(value as unknown[])] : isMap(value) ? copyMap(value) : undefined;
     if (copy !== undefined) this.#own.add(copy);
     return copy;
   }

@@ -1,6 +1,6 @@
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
-import { isMap, mapOf } from '../formats/json.ts';
+import { isMap, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 import type { FieldType, Struct } from '../schema/schema.ts';
@@ -23,6 +23,8 @@ const orderPrefix = '$setElementOrder/';
 const deletePrefix = '$deleteFromPrimitiveList/';
 
 const workPerCharacter = 0.01;
+const workPerEntry = 8;
+const workPerIdentity = 4;
 
 /** How a field is merged, as far as the schema specifies it. */
 interface Shape {
@@ -85,11 +87,11 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
       fail(`unknown patch type: ${goText(patch[patchDirective])} in map: ${goText(patch)}`);
   }
   const retained = retainedKeys(patch);
-  const result = new Map<string, unknown>(
-    Object.entries(original).filter(([key]) => retained?.has(key) ?? true),
-  );
-  charge(result.size);
-  for (const [key, value] of Object.entries(patch)) {
+  const result = new Map<string, unknown>();
+  for (const key of Object.keys(original)) if (retained?.has(key) ?? true) result.set(key, original[key]);
+  charge(result.size * workPerEntry);
+  const entries = Object.keys(patch).map((key) => [key, patch[key]] as const);
+  for (const [key, value] of entries) {
     if (key === patchDirective || key === retainKeysDirective || key.startsWith(orderPrefix)) continue;
     if (key.startsWith(deletePrefix)) {
       const name = key.slice(deletePrefix.length);
@@ -103,7 +105,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
       }
     }
   }
-  for (const [key, value] of Object.entries(patch)) {
+  for (const [key, value] of entries) {
     if (isDirective(key)) continue;
     const shape = shapeOf(struct, key);
     const before = result.get(key);
@@ -124,7 +126,7 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     }
   }
   // A $setElementOrder without a patch for the list only reorders the existing items.
-  for (const [key, order] of Object.entries(patch)) {
+  for (const [key, order] of entries) {
     if (!key.startsWith(orderPrefix)) continue;
     const name = key.slice(orderPrefix.length);
     const shape = shapeOf(struct, name);
@@ -132,7 +134,9 @@ function mergeMap(original: JsonMap, patch: JsonMap, struct: Struct | undefined)
     if (Object.hasOwn(patch, name) || !Array.isArray(before) || !shape.merges) continue;
     result.set(name, applyElementOrder(before, listIn(order, key), before, shape.mergeKey));
   }
-  return Object.fromEntries(result);
+  const merged = {};
+  for (const [key, value] of result) setOwn(merged, key, value);
+  return merged;
 }
 
 function isDirective(key: string): boolean {
@@ -256,7 +260,7 @@ function applyElementOrder(
 function identityOf(item: unknown, mergeKey: string | undefined): string {
   const identity =
     mergeKey !== undefined && isMap(item) ? `k${stringifyJson(item[mergeKey])}` : stringifyJson(item);
-  charge(1 + identity.length * workPerCharacter);
+  charge(workPerIdentity + identity.length * workPerCharacter);
   return identity;
 }
 

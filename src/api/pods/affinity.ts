@@ -117,8 +117,9 @@ function checkLabelKeys(term: JsonMap, path: string, errors: FieldErrors): void 
       errors.problems(`${path}.${name}[${index}]`, key, qualifiedNameProblems(key));
   }
   checkKeysOnce(matched, selector, path, errors);
+  const mismatchedKeys = new Set(mismatched);
   for (const [index, key] of matched.entries()) {
-    if (mismatched.includes(key))
+    if (mismatchedKeys.has(key))
       errors.invalid(
         `${path}.matchLabelKeys[${index}]`,
         'exists in both matchLabelKeys and mismatchLabelKeys',

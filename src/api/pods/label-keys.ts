@@ -65,10 +65,11 @@ export function checkKeysOnce(
   errors: FieldErrors,
 ): void {
   const seen = new Set(Object.keys(mapOf(mapOf(selector)['matchLabels'])));
+  const indexes = new Map(keys.map((key, index) => [key, index] as const).toReversed());
   for (const item of listOf(mapOf(selector)['matchExpressions'])) {
     const key = textOf(mapOf(item)['key']);
-    const index = keys.indexOf(key);
-    if (index >= 0 && seen.has(key))
+    const index = indexes.get(key);
+    if (index !== undefined && seen.has(key))
       errors.invalid(`${path}[${index}]`, 'exists in both matchLabelKeys and labelSelector', key);
     seen.add(key);
   }

@@ -66,14 +66,20 @@ function filesOf(items: unknown, source: string): File[] {
 function* overlaps(files: readonly File[]): Generator<string> {
   const seen: File[] = [];
   for (const { path, source } of files) {
-    const file = { path: path.replace(/\/+$/, ''), source };
+    const file = { path: path.replace(/(?<!\/)\/+$/, ''), source };
     for (const other of seen) {
       if (file.path === '' || other.path === '') continue;
-      if (`${file.path}/`.startsWith(`${other.path}/`) || `${other.path}/`.startsWith(`${file.path}/`))
+      if (contains(other.path, file.path) || contains(file.path, other.path))
         yield `${shown(file)} with ${shown(other)}`;
     }
     seen.push(file);
   }
+}
+
+function contains(outer: string, inner: string): boolean {
+  return inner.length > outer.length
+    ? inner[outer.length] === '/' && inner.slice(0, outer.length) === outer
+    : inner === outer;
 }
 
 function shown({ path, source }: File): string {

@@ -40,14 +40,14 @@ export function podTotals(
   const starting = new Map<string, Quantity>();
   for (const container of listOf(spec['initContainers'])) {
     const own = amountsFor(container);
+    // Only this container's resources can reach a new peak. `totals` already covers the sidecars alone.
+    const together = new Map<string, Quantity>();
+    for (const name of own.keys()) if (sidecars.has(name)) together.set(name, sidecars.get(name)!);
+    add(together, own);
+    raise(starting, together);
     if (isSidecar(mapOf(container))) {
       add(totals, own);
       add(sidecars, own);
-      raise(starting, sidecars);
-    } else {
-      const together = new Map(sidecars);
-      add(together, own);
-      raise(starting, together);
     }
   }
   raise(totals, starting);

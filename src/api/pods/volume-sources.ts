@@ -200,6 +200,9 @@ function checkDisk(id: string): VolumeSource['check'] {
   };
 }
 
+/** The `iqn` pattern takes quadratic time. RFC 3720 allows only 223 bytes. */
+const iscsiNameLengthMax = 255;
+
 const iscsiNames: Readonly<Record<string, RegExp>> = {
   iqn: /iqn\.\d{4}-\d{2}\.([a-zA-Z0-9\-.]+)(:[^,;*&$|\s]+)$/,
   eui: /^eui.[a-zA-Z0-9]{16}$/,
@@ -212,6 +215,7 @@ function checkIscsi(source: JsonMap, path: string, errors: FieldErrors): void {
     const shape = iscsiNames[name.slice(0, 3)];
     if (shape === undefined)
       errors.invalid(field, 'must be valid format starting with iqn, eui, or naa', name);
+    else if (name.length > iscsiNameLengthMax) errors.tooLong(field, iscsiNameLengthMax);
     else if (!shape.test(name)) errors.invalid(field, 'must be valid format', name);
   };
   requireFields('targetPortal', 'iqn')(source, path, errors);

@@ -6,7 +6,7 @@ import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { isMap, listOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber } from '../formats/large-integers.ts';
-import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../formats/quantity.ts';
+import { canonicalQuantityText, quantityProblem, quantityShapeMessage } from '../formats/quantity.ts';
 import { canonicalMicroTime, canonicalTime } from '../formats/time.ts';
 import { structNamed } from './library.ts';
 import type { FieldType, ListType, MapType, ScalarType, Struct, VariantType } from './schema.ts';
@@ -231,10 +231,9 @@ class Walk {
       case 'Quantity': {
         const text = isJsonNumber(value) ? String(value) : value;
         if (typeof text !== 'string') return this.#report(quantityShapeMessage);
-        const canonical = canonicalQuantityText(text);
-        if (canonical !== undefined) return canonical;
-        const parsed = parseQuantity(text);
-        return parsed.ok ? undefined : this.#report(parsed.error);
+        // `withoutEmptyLists` must keep a stored quantity that is too long for a request.
+        if (!this.#keepsEmptyLists) return canonicalQuantityText(text) ?? text;
+        return canonicalQuantityText(text) ?? this.#report(quantityProblem(text));
       }
       case 'IntOrString':
         return typeof value === 'string' || isInt32(value) ? value : this.#fail(value, owner, 'int32');

@@ -120,12 +120,16 @@ function decodeValue(
   return ok({ object: canonical.value.value, warnings: mode === 'Warn' ? strictErrors : [] });
 }
 
+/** A larger body can contain a million numbers, so it is not searched. */
+const searchedBytesMax = 256 * 1024;
+
 /**
  * Restores the original text of an out-of-range number in an error message, because parsing has rounded it.
  */
 function withNumberAsSent(problem: string, bytes: Uint8Array): string {
   const number = / unmarshal number (-?\d\S*) into /.exec(problem)?.[1];
-  if (number === undefined || Number.isSafeInteger(Number(number))) return problem;
+  if (number === undefined || Number.isSafeInteger(Number(number)) || bytes.length > searchedBytesMax)
+    return problem;
   const sent = decodeUtf8(bytes)
     .match(/-?\d[\d.eE+-]*/g)
     ?.find((text) => Number(text) === Number(number));

@@ -3,6 +3,8 @@ import type { Result } from '../../base/result.ts';
 import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { exactNumber } from '../formats/large-integers.ts';
 import { nestingMax } from '../formats/nesting.ts';
+import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { setOwn } from '../formats/json.ts';
 
 /**
  * A JSON reader that does what JSON.parse does not: it reports duplicate fields, keeps 64-bit integers exact,
@@ -56,19 +58,35 @@ export function forEachField(text: string, onField: FieldListener): void {
 }
 
 /**
- * Matches a surrogate pair, a lone surrogate (captured) or any other escape, so that a `u` after `\\` is not
- * misread.
- */
-const escape =
-  /\\u[dD][89abAB][\da-fA-F]{2}\\u[dD][c-fC-F][\da-fA-F]{2}|(\\u[dD][89a-fA-F][\da-fA-F]{2})|\\./g;
-
-/**
  * Replaces lone surrogates with U+FFFD, as Go does. They can only come from escapes, because UTF-8 cannot
  * encode them.
  */
 function withoutLoneSurrogates(text: string): string {
   if (!text.includes('\\') || !/\\u[dD]/.test(text)) return text;
-  return text.replace(escape, (whole, half?: string) => (half === undefined ? whole : '\\ufffd'));
+  // The text is edited as bytes, because it can have half a million escapes.
+  const bytes = encodeUtf8(text);
+  for (let at = 0; at < bytes.length; at++) {
+    if (bytes[at] !== backslash) continue;
+    const half = escapedUnitAt(bytes, at) & surrogateMask;
+    const next = at + replacement.length;
+    if (half === highSurrogate && (escapedUnitAt(bytes, next) & surrogateMask) === lowSurrogate) at = next;
+    else if (half === highSurrogate || half === lowSurrogate) bytes.set(replacement, at);
+    // Skip the escaped character, which may be a backslash.
+    at++;
+  }
+  return decodeUtf8(bytes);
+}
+
+const replacement = encodeUtf8('\\ufffd');
+const [surrogateMask, highSurrogate, lowSurrogate] = [0xfc00, 0xd800, 0xdc00];
+const hexDigits = Array.from({ length: 256 }, (_, code) => Number.parseInt(String.fromCharCode(code), 16));
+
+/** Returns the code unit of the `\uXXXX` escape at an offset, or NaN if there is none. */
+function escapedUnitAt(bytes: Uint8Array, at: number): number {
+  if (bytes[at] !== backslash || bytes[at + 1] !== replacement[1]) return Number.NaN;
+  let unit = 0;
+  for (let i = 2; i < replacement.length; i++) unit = unit * 16 + hexDigits[bytes[at + i] ?? 0]!;
+  return unit;
 }
 
 /** Counts the colons outside strings. In valid JSON, each follows one key. */
@@ -108,6 +126,9 @@ const colon = 0x3a;
 function isSpace(code: number): boolean {
   return code === 0x20 || code === 0x0a || code === 0x0d || code === 0x09;
 }
+
+/** Matches part of a string. The repetition is bounded, because each one takes stack space. */
+const validText = /(?:[ !#-[\]-\uffff]+|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,1000}/y;
 
 type FieldListener = (path: string, isDuplicate: boolean, depth: number) => void;
 
@@ -182,7 +203,7 @@ class Reader {
       this.#onField?.(here, isDuplicate, depth);
       const value = this.#value(here, depth + 1);
       if (this.#problem !== '') return undefined;
-      Object.defineProperty(result, key, { value, enumerable: true, writable: true, configurable: true });
+      setOwn(result, key, value);
       this.#skipSpace();
       const next = this.#text[this.#at];
       if (next !== ',' && next !== '}') return this.#fail('after object key:value pair');
@@ -212,7 +233,8 @@ class Reader {
 
   #string(): string | undefined {
     const start = this.#at;
-    for (this.#at++; this.#text[this.#at] !== '"'; this.#at++) {
+    this.#at++;
+    for (this.#skipValidText(); this.#text[this.#at] !== '"'; this.#at++) {
       const code = this.#text.charCodeAt(this.#at);
       if (Number.isNaN(code) || code < 0x20) return this.#fail('in string literal');
       if (code === backslash) {
@@ -229,6 +251,12 @@ class Reader {
     }
     this.#at++;
     return JSON.parse(this.#text.slice(start, this.#at)) as string;
+  }
+
+  /** Skips to the end of a string, or to its first error. */
+  #skipValidText(): void {
+    validText.lastIndex = this.#at;
+    while (validText.test(this.#text)) this.#at = validText.lastIndex;
   }
 
   #literal(word: string, value: unknown): unknown {

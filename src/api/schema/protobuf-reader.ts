@@ -3,7 +3,7 @@ import { decodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError, ProtoReader, wire } from '../../base/protobuf.ts';
 import { setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { canonicalQuantityText, quantityShapeMessage } from '../formats/quantity.ts';
+import { canonicalQuantityText, parseQuantity, quantityShapeMessage } from '../formats/quantity.ts';
 import { roundingMessage } from '../formats/rounded-integers.ts';
 import { formatTime } from '../formats/time.ts';
 import { readJson } from './json-reader.ts';
@@ -216,6 +216,8 @@ function readQuantity(reader: ProtoReader): string {
     else reader.skip();
   }
   const quantity = canonicalQuantityText(text === '' ? '0' : text);
+  // A stored quantity may be longer than a request's.
+  if (quantity === undefined && !isExact && parseQuantity(text).ok) return text;
   if (quantity === undefined) throw new ProtoError(quantityShapeMessage);
   return quantity;
 }

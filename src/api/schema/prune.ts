@@ -1,6 +1,6 @@
 import { BoundedErrorList } from '../validation/bounded-error-list.ts';
 import { fieldErrorText } from '../validation/field-error.ts';
-import { isMap, mapOf, setOwn } from '../formats/json.ts';
+import { copyMap, isMap, mapOf, setOwn } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { canonicalize } from './canonical.ts';
 import type { FieldType, Scalar, Struct } from './schema.ts';
@@ -33,21 +33,20 @@ export function prune(object: JsonMap, struct: Struct): Pruned {
 }
 
 function pruneStruct(object: JsonMap, struct: Struct, path: string, found: Findings): JsonMap {
-  const result: Record<string, unknown> = {};
-  let isSame = true;
-  for (const [key, value] of Object.entries(object)) {
+  if (struct.keepsUnknown && struct.fields.length === 0) return object;
+  let result: Record<string, unknown> | undefined;
+  for (const key of Object.keys(object)) {
     const here = path === '' ? key : `${path}.${key}`;
     const field = struct.byName.get(key);
-    if (field === undefined && !struct.keepsUnknown) {
+    if (field !== undefined) {
+      const kept = pruneValue(object[key], field.type, here, found);
+      if (kept !== object[key]) setOwn((result ??= copyMap(object)), key, kept);
+    } else if (!struct.keepsUnknown) {
       found.unknownFields.add(here);
-      isSame = false;
-      continue;
+      delete (result ??= copyMap(object))[key];
     }
-    const kept = field === undefined ? value : pruneValue(value, field.type, here, found);
-    if (kept !== value) isSame = false;
-    setOwn(result, key, kept);
   }
-  return isSame ? object : result;
+  return result ?? object;
 }
 
 /**
@@ -100,14 +99,13 @@ function pruneValue(value: unknown, type: FieldType, path: string, found: Findin
     }
     case 'map': {
       if (!isMap(value)) return withoutFields(value, path, found);
-      const result: Record<string, unknown> = {};
-      let isSame = true;
-      for (const [key, item] of Object.entries(value)) {
+      let result: Record<string, unknown> | undefined;
+      for (const key of Object.keys(value)) {
+        const item = value[key];
         const kept = pruneValue(item, type.element, `${path}.${key}`, found);
-        if (kept !== item) isSame = false;
-        setOwn(result, key, kept);
+        if (kept !== item) setOwn((result ??= copyMap(value)), key, kept);
       }
-      return isSame ? value : result;
+      return result ?? value;
     }
   }
 }

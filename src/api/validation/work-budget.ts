@@ -18,7 +18,7 @@ class BudgetExceededError extends Error {
 /**
  * Runs `work` under a new budget. Returns its result, or undefined if it exceeded the budget and was aborted.
  */
-export function withinBudget<T extends object>(work: () => T): T | undefined {
+export function withinBudget<T extends object>(work: () => T | undefined): T | undefined {
   const outer = budget;
   budget = { left: workMax, paid: new Set() };
   try {

@@ -4,6 +4,7 @@ import { isJsonNumber } from '../formats/large-integers.ts';
 import { nestingMax } from '../formats/nesting.ts';
 import { YamlError, type YamlMapping, type YamlNode, type YamlScalar } from './node.ts';
 import { formatNumericKey, resolvePlain, type Dialect, type ScalarValue } from './scalars.ts';
+import { setOwn } from '../formats/json.ts';
 
 /** The most nodes that a request may have, or that aliases may add to a file. */
 export const nodesMax = 120_000;
@@ -63,7 +64,6 @@ export class ValueBuilder {
     const mergeReplaces = this.#options.dialect === 'kubernetes';
     const ownNames = isMerged || entries.some(({ key }) => isMergeKey(key)) ? new Set<string>() : undefined;
     const earlierNames = isMerged && !mergeReplaces ? new Set(Object.keys(map)) : undefined;
-    let isSparse = false;
     for (const { key, value } of entries) {
       this.#charge(key, depth);
       if (isMergeKey(key)) {
@@ -85,14 +85,7 @@ export class ValueBuilder {
         (this.#options.onDuplicate ?? rejectDuplicate)(name, key.line);
       ownNames?.add(name);
       if (earlierNames?.has(name) === true) continue;
-      if (!isSparse && name.charCodeAt(0) <= digitNine) {
-        makeSparse(map);
-        isSparse = true;
-      }
-      // Without an own property, the assignment would set the prototype.
-      if (name === '__proto__')
-        Object.defineProperty(map, name, { enumerable: true, writable: true, configurable: true });
-      map[name] = this.#build(value, map, name, depth + 1);
+      setOwn(map, name, this.#build(value, map, name, depth + 1));
     }
   }
 
@@ -144,16 +137,6 @@ export class ValueBuilder {
     if (--this.#nodesLeft < 0 || this.#lengthLeft < 0)
       throw new YamlError('EXCESSIVE_ALIASING', node.line, 'document contains excessive aliasing');
   }
-}
-
-const digitNine = 0x39;
-const indexMax = 2 ** 32 - 2;
-
-/** V8 allocates 12 kB for an object with the key "1000", unless the object has ever had a very large index. */
-function makeSparse(map: Record<string, unknown>): void {
-  if (indexMax in map) return;
-  map[indexMax] = null;
-  delete map[indexMax];
 }
 
 function rejectDuplicate(_key: string, line: number): never {

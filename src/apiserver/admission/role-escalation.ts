@@ -12,6 +12,7 @@ import { rbacGroup } from '../authorization/rbac/rule-resolver.ts';
 import type { Binding } from '../authorization/rbac/rule-resolver.ts';
 import type { AdmissionContext, AdmissionPlugin } from './plugin.ts';
 import type { ObjectRequest } from './attributes.ts';
+import { withinBudget } from '../../api/validation/work-budget.ts';
 
 const allPermissions: readonly PolicyRule[] = [
   { verbs: ['*'], apiGroups: ['*'], resources: ['*'] },
@@ -41,8 +42,8 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
   ): string | undefined => {
     const { granted, errors } = authorization.rules.grantsOf(user, namespace);
     const owned = granted.map(({ rule }) => rule);
-    if (isTooWide(owned, rules)) return 'too many RBAC permissions to compare with those currently held';
-    const missing = missingRules(owned, rules);
+    const missing = withinBudget(() => (isTooWide(owned, rules) ? undefined : missingRules(owned, rules)));
+    if (missing === undefined) return 'too many RBAC permissions to compare with those currently held';
     if (missing.length === 0) return undefined;
     const shown = [...new Set(compactRules(missing).map(ruleText))].toSorted(compareStrings).join('\n');
     const subject = `user ${JSON.stringify(user.name)} (groups=${quotedList(user.groups)})`;
@@ -57,7 +58,9 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     const object = request.object as unknown as JsonMap;
     // The object has not been validated yet. A rule without verbs grants nothing.
     const rules = listOf(object['rules']).filter((rule) => listOf(mapOf(rule)['verbs']).length > 0);
-    const problem = escalationProblem(user, namespace, rules as readonly PolicyRule[]);
+    const problem = await request.runStep(() =>
+      escalationProblem(user, namespace, rules as readonly PolicyRule[]),
+    );
     if (problem !== undefined) throw forbidden(resource, name, problem);
     // An aggregated role can acquire any rule, so it requires all permissions.
     const aggregates = [object, request.old as unknown as JsonMap | undefined].some((role) =>
@@ -68,14 +71,14 @@ export function roleEscalation({ authorization }: AdmissionContext): AdmissionPl
     }
   };
 
-  const checkBinding = async ({ resource, name, namespace = '', user, object }: ObjectRequest) => {
+  const checkBinding = async ({ resource, name, namespace = '', user, object, runStep }: ObjectRequest) => {
     const { roleRef } = object as Binding;
     const bound = roleRef.kind === 'Role' ? 'roles' : 'clusterroles';
     const role = { user, resource: bound, subresource: '', namespace, name: roleRef.name };
     if (await isAllowed({ verb: 'bind', ...role })) return;
     const rules = authorization.rules.rulesOf(roleRef, namespace);
     if (rules === undefined) throw notFound({ group: rbacGroup, resource: bound }, roleRef.name);
-    const problem = escalationProblem(user, namespace, rules);
+    const problem = await runStep(() => escalationProblem(user, namespace, rules));
     if (problem !== undefined) throw forbidden(resource, name, problem);
   };
 

@@ -13,6 +13,7 @@ import type { Registry } from '../registry/registry.ts';
 import { writerOf } from '../registry/writer.ts';
 import { ownWrites } from '../requests/write-options.ts';
 import type { FlowSchema } from './flow-schema.ts';
+import { finish } from '../../base/sliced.ts';
 
 const retryMillis = 1000;
 const writing = {
@@ -76,7 +77,7 @@ function withApplied(object: ApiObject, condition: Condition, struct: Struct, wr
   const after = withCondition(before, condition, writer.time);
   if (after === before) return object;
   const conditions = listOf(after['conditions']).filter((one) => mapOf(one)['type'] === condition.type);
-  const result = applyConfiguration(mapOf(object), { status: { conditions } }, struct, writer, true);
+  const result = finish(applyConfiguration(mapOf(object), { status: { conditions } }, struct, writer, true));
   assert(result.ok, 'a forced apply cannot conflict');
   return result.value as unknown as ApiObject;
 }

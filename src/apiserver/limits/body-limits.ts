@@ -7,7 +7,10 @@ import type { HttpRequest } from '../../platform/http.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
-import { growthStep, managedValuesMax, tooManyValues, valuesMaxOf } from './object-limits.ts';
+import { growthStep, tooManyValues, valuesMaxOf } from './object-limits.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
+import { readYaml } from '../../api/yaml/request-body.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
 
 /** The limits of one request's body, which depend on what the request is for. */
 export interface BodyLimits {
@@ -27,8 +30,12 @@ const messageSubresources: ReadonlySet<string | undefined> = new Set([
   'token',
 ]);
 
-/** A JSON patch may have 10,000 operations, and each has up to four values of its own. */
-const patchValuesMin = 50_000;
+/** What a body may have beyond its object's limit: a status, managedFields, or the directives of a patch. */
+const extraValuesMax = 10_000;
+/** A JSON patch may have 10,000 operations, and each has four values of its own. */
+const jsonPatchValuesMin = 50_000;
+/** More values than fit into a stored object. */
+const countedValuesMax = 800_000;
 
 /** Returns the limits of a request for a stored resource. */
 export function bodyLimitsOf(
@@ -38,39 +45,50 @@ export function bodyLimitsOf(
 ): BodyLimits {
   const hasObject = verb === 'create' || verb === 'update' || verb === 'patch';
   if (!hasObject || messageSubresources.has(subresource)) return { ...messageLimits, stored };
-  const own = valuesMaxOf(resource);
-  // The body may also have managedFields.
-  const valuesMax = Math.max(patchValuesMin, own + Math.min(own, managedValuesMax));
-  return { bytesMax: requestBodyBytesMax, valuesMax, stored };
+  return { bytesMax: requestBodyBytesMax, valuesMax: valuesMaxOf(resource) + extraValuesMax, stored };
 }
 
 /** For a resource that is not known yet, because its definition may have been created a moment ago. */
 export const customLimits: BodyLimits = {
   bytesMax: requestBodyBytesMax,
-  valuesMax: valuesMaxOf({ kind: '', isCustom: true }) + managedValuesMax,
+  valuesMax: valuesMaxOf({ kind: '', isCustom: true }) + extraValuesMax,
 };
 
 /** Checks a body before it is decoded. Throws ApiError RequestEntityTooLarge. */
 export function checkBody(request: HttpRequest, { bytesMax, valuesMax, stored }: BodyLimits): void {
   if (request.body.length > bytesMax) throw requestEntityTooLarge(bytesMax);
-  if (hasAtMost(request, valuesMax)) return;
-  const storedMax = stored === undefined ? 0 : countValues(stored.object) + growthStep;
-  if (storedMax <= valuesMax || !hasAtMost(request, storedMax))
-    throw tooManyValues('the body of this request', valuesMax);
+  const isJsonPatch = mediaTypeOf(request.headers['content-type']) === 'application/json-patch+json';
+  const max = isJsonPatch ? Math.max(valuesMax, jsonPatchValuesMin) : valuesMax;
+  const count = upperBoundOfValues(request, max);
+  if (count > max && count > roundTripValuesMax(stored?.object, max))
+    throw tooManyValues('the body of this request', max);
+}
+
+/** Returns the limit for a client that sends back what it has read, with some changes. */
+function roundTripValuesMax(stored: ApiObject | undefined, valuesMax: number): number {
+  return Math.max(countValues(stored) + growthStep, valuesMax + countValues(stored?.metadata.managedFields));
 }
 
 /** Reports whether a body that is only forwarded, and therefore not limited, may be decoded all the same. */
 export function isCheapToDecode(request: HttpRequest): boolean {
-  return hasAtMost(request, customLimits.valuesMax);
+  return upperBoundOfValues(request, customLimits.valuesMax) <= customLimits.valuesMax;
 }
 
-function hasAtMost({ body, headers }: HttpRequest, valuesMax: number): boolean {
-  if (body.length <= valuesMax) return true;
-  if (startsWithMagic(body)) return countProtobufValues(body, valuesMax) <= valuesMax;
-  // The values of YAML are known only after parsing, which has limits of its own.
-  if (mediaTypeOf(headers['content-type']).endsWith('yaml') && !startsLikeJson(body)) return true;
-  return countJsonValues(body) <= valuesMax;
+/** Returns the number of values in a body, or an estimate if that shows that there are at most `max`. */
+function upperBoundOfValues({ body, headers }: HttpRequest, max: number): number {
+  const isYaml = mediaTypeOf(headers['content-type']).endsWith('yaml');
+  const mayHaveAliases = isYaml && body.includes(anchorMark) && body.includes(aliasMark);
+  if (body.length <= max && !mayHaveAliases) return body.length;
+  if (!isYaml)
+    return startsWithMagic(body) ? countProtobufValues(body, countedValuesMax) : countJsonValues(body);
+  // YAML must be parsed to be counted. Its parser has limits of its own, but its fast path for JSON has none.
+  const jsonCount = startsLikeJson(body) ? countJsonValues(body) : 0;
+  if (jsonCount > max) return jsonCount;
+  const read = readYaml(decodeUtf8(body));
+  return read.ok ? countValues(read.value.value) : 0;
 }
+
+const [anchorMark, aliasMark] = ['&'.charCodeAt(0), '*'.charCodeAt(0)];
 
 function startsLikeJson(body: Uint8Array): boolean {
   const first = String.fromCharCode(body.find((code) => code > 0x20 && code < 0x80) ?? 0);

@@ -10,7 +10,7 @@ import { isCompacted, isFutureRevision } from '../storage/etcd-failure.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import type { Page, PageRequest, Storage } from '../storage/storage.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
-import type { StepRunner } from '../flow-control/step-pacer.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
 
 /** The minimum number of objects to read at once when a selector filters the page. */
 const selectivePageMin = 200;

@@ -20,6 +20,8 @@ import { withoutRepeatedOwners } from './owner-references.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import { writerOf } from './writer.ts';
+import type { Sliced } from '../../base/sliced.ts';
+import { runSliced } from '../../platform/step-pacer.ts';
 
 /**
  * The part of the submitted object that an update applies: everything but the status, only the status, the
@@ -86,7 +88,6 @@ export class Preparation {
     namespace: string | undefined,
     options: UpdateOptions,
   ): Promise<ApiObject> {
-    const { strategy } = this.#resource;
     const { runStep } = options;
     const defaulted = await runStep(() => this.#withDefaults(this.#asNew(body, name, namespace)));
     const given = await this.#withManagedFields(undefined, defaulted, options);
@@ -96,10 +97,8 @@ export class Preparation {
     const mutated = await this.#admission.mutate(
       this.#requestOf({ ...place, name: displayName || name }, options, given),
     );
-    const object = await runStep(() =>
-      strategy.prepareForCreate(this.#admitted(mutated, given, options), this.#contextOf(options)),
-    );
-    await runStep(() => this.#throwIfInvalid(object, strategy.validate(object)));
+    const admitted = await runStep(() => this.#admitted(mutated, given, options));
+    const object = await runSliced(runStep, this.#prepareCreate(admitted, options));
     await this.#admission.validate(this.#requestOf(place, options, object));
     return object;
   }
@@ -114,14 +113,13 @@ export class Preparation {
     const metadata = preserveSystemMetadata(next.metadata, current.metadata);
     const defaulted = await runStep(() => this.#withDefaults({ ...next, metadata }, current));
     const given = await this.#withManagedFields(current, defaulted, options);
-    if (options.isAdmitted === true) return runStep(() => this.#prepareUpdate(given, current, options));
+    if (options.isAdmitted === true) return runSliced(runStep, this.#prepareUpdate(given, current, options));
     const mutated = view.into(
       given,
       await this.#admission.mutate(this.#requestOf(place, options, view.of(given), old)),
     );
-    const object = await runStep(() =>
-      this.#prepareUpdate(this.#admitted(mutated, given, options), current, options),
-    );
+    const admitted = await runStep(() => this.#admitted(mutated, given, options));
+    const object = await runSliced(runStep, this.#prepareUpdate(admitted, current, options));
     await this.#admission.validate(this.#requestOf(place, options, view.of(object), old));
     return object;
   }
@@ -225,14 +223,34 @@ export class Preparation {
     };
     const live = current as unknown as JsonMap | undefined;
     const owned = await conversions.settled(() =>
-      options.runStep(() => trackUpdate(live, object, resource.schema, writer)),
+      runSliced(options.runStep, trackUpdate(live, object, resource.schema, writer)),
     );
     // As when the object is too large for the store, the write succeeds without managedFields.
     const isTooLarge = await options.runStep(() => hasTooManyManagedFields(owned, live));
     return (isTooLarge ? withEntries(owned, []) : owned) as unknown as ApiObject;
   }
 
-  #prepareUpdate(object: ApiObject, current: ApiObject, options: UpdateOptions): ApiObject {
+  *#prepareCreate(object: ApiObject, options: UpdateOptions): Sliced<ApiObject> {
+    const { strategy } = this.#resource;
+    const prepared = strategy.prepareForCreate(object, this.#contextOf(options));
+    yield;
+    this.#throwIfInvalid(prepared, yield* this.#withRuleErrors(strategy.validate(prepared), prepared));
+    return prepared;
+  }
+
+  /** Adds the errors of the kind's CEL rules to those of its other validation. */
+  *#withRuleErrors(
+    errors: readonly FieldError[],
+    object: ApiObject,
+    old?: ApiObject,
+    warn?: WriteOptions['warn'],
+  ): Sliced<readonly FieldError[]> {
+    const { strategy } = this.#resource;
+    yield;
+    return strategy.validateRules ? yield* strategy.validateRules(errors, object, old, warn) : errors;
+  }
+
+  *#prepareUpdate(object: ApiObject, current: ApiObject, options: UpdateOptions): Sliced<ApiObject> {
     const { scope = 'object', subresource = '', warn } = options;
     const { strategy } = this.#resource;
     if (scope === 'raw') return object;
@@ -248,15 +266,23 @@ export class Preparation {
         'a kind with a status must implement prepareForStatusUpdate',
       );
       const prepared = strategy.prepareForStatusUpdate(object, current, this.#contextOf(options));
+      yield;
+      const errors = strategy.validateStatusUpdate?.(prepared, current) ?? [];
       this.#throwIfInvalidUpdate(
         prepared,
         current,
-        strategy.validateStatusUpdate?.(prepared, current, warn) ?? [],
+        yield* this.#withRuleErrors(errors, prepared, current, warn),
       );
       return prepared;
     }
     const prepared = strategy.prepareForUpdate(object, current);
-    this.#throwIfInvalidUpdate(prepared, current, strategy.validateUpdate(prepared, current, warn));
+    yield;
+    const errors = strategy.validateUpdate(prepared, current);
+    this.#throwIfInvalidUpdate(
+      prepared,
+      current,
+      yield* this.#withRuleErrors(errors, prepared, current, warn),
+    );
     return prepared;
   }
 

@@ -38,7 +38,7 @@ import type { Change, Claims } from '../storage/claims.ts';
 import type { WatchCache } from '../watch/watch-cache.ts';
 import type { WriteOptions } from '../requests/write-options.ts';
 import type { RegistryHooks } from '../storage/claims.ts';
-import { runAtOnce } from '../flow-control/step-pacer.ts';
+import { runAtOnce } from '../../platform/step-pacer.ts';
 
 /** The number of generated names to try before returning a conflict. */
 const generateNameAttemptsMax = 8;

@@ -10,13 +10,13 @@ import type { Resource } from '../../api/meta/resource.ts';
 import { canonicalizeAs } from '../../api/schema/custom-object.ts';
 import { structNamed } from '../../api/schema/library.ts';
 import type { TypeReference } from '../../api/schema/schema.ts';
-import type { Decoded } from '../../api/schema/decode.ts';
 import { readYaml } from '../../api/yaml/request-body.ts';
-import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { cannotUnmarshal } from './patch-body.ts';
 import type { WriteParameters } from './write-options.ts';
+import type { Sliced } from '../../base/sliced.ts';
+import type { Patcher } from './patch-body.ts';
 
 export const applyPatchType = 'application/apply-patch+yaml';
 
@@ -33,12 +33,12 @@ interface Target {
  * Parses an apply patch. Returns a function that applies it to the current object and updates managedFields.
  * Throws ApiError.
  */
-export function applyPatchOf(
+export function* applyPatchOf(
   request: HttpRequest,
   { kind, type, resource, name }: Target,
   writer: Writer,
   { force, fieldValidation }: WriteParameters,
-): (current: ApiObject | undefined) => Decoded {
+): Sliced<Patcher> {
   const schema = typeof type === 'string' ? structNamed(type) : type;
   const read = readYaml(decodeUtf8(request.body));
   if (!read.ok) throw badRequest(`error decoding YAML: error converting YAML to JSON: ${read.error}`);
@@ -53,12 +53,14 @@ export function applyPatchOf(
   const metadata = mapOf(applied['metadata']);
   if ((metadata['managedFields'] ?? null) !== null) throw badRequest('metadata.managedFields must be nil');
   const place = `${textOf(metadata['namespace'])}/${textOf(metadata['name'])}; ${given}`;
+  yield;
   const problem = typedProblemOf(applied, schema);
   if (problem !== undefined) throw unclassified(`failed to create typed patch object (${place}): ${problem}`);
   const strictly = fieldValidation === 'Strict' && duplicates.length > 0;
-  return (current) => {
+  return function* (current) {
     const live = current as unknown as JsonMap | undefined;
-    const result = applyConfiguration(live, applied, schema, writer, force);
+    const result = yield* applyConfiguration(live, applied, schema, writer, force);
+    yield;
     if (!result.ok) throw applyConflict(result.error);
     if (strictly) {
       const lines = duplicates.map((one) => `\n  ${one}`).join('');

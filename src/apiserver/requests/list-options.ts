@@ -8,6 +8,9 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { integerParameter } from './query-parameters.ts';
 import { isTrue } from './request-info.ts';
 
+/** A watch evaluates its selectors for every event, and a list for every object. */
+const selectorTermsMax = 1_000;
+
 /** The validated meta/v1 ListOptions of a list or a watch. */
 export interface ListOptions {
   /**
@@ -40,6 +43,8 @@ export function parseListOptions(
 ): ListOptions {
   const labelText = query.get('labelSelector') ?? '';
   const fieldText = query.get('fieldSelector') ?? '';
+  if (`${labelText},${fieldText}`.split(',').filter((term) => term !== '').length > selectorTermsMax)
+    throw badRequest(`selectors may have at most ${selectorTermsMax} requirements and values in total`);
   const labels = parseLabelSelector(labelText);
   if (!labels.ok) throw badRequest(labels.error);
   const fields = parseFieldSelector(fieldText, resource);

@@ -7,7 +7,7 @@ import {
   unsupportedMediaType,
   unsupportedPatchType,
 } from '../../api/meta/errors.ts';
-import { isMap, textOf } from '../../api/formats/json.ts';
+import { isMap, setOwn, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { applyOperations } from '../../api/patch/json-patch.ts';
 import { isJsonNumber, stringifyJson } from '../../api/formats/large-integers.ts';
@@ -29,9 +29,12 @@ import { assert } from '../../base/assert.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
+import type { Sliced } from '../../base/sliced.ts';
+import { checkObjectSize } from '../limits/object-limits.ts';
 
 /** Limits the work that one JSON patch can cause. */
 const operationsMax = 10_000;
+const pathSegmentsMax = 100_000;
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
@@ -48,6 +51,9 @@ interface Patch {
   /** Formats the patch for error messages. */
   format(result: unknown): string;
 }
+
+/** Applies a patch to the current object, and decodes the result like a full body. Throws ApiError. */
+export type Patcher = (current: ApiObject | undefined) => Sliced<Decoded>;
 
 export const strategicPatchType = 'application/strategic-merge-patch+json';
 
@@ -67,15 +73,21 @@ export function patchOf(
   kind: Kind,
   type: TypeReference,
   mode: FieldValidation,
-): (current: ApiObject | undefined) => Decoded {
+): Patcher {
   const patch = readPatch(request, kind, type);
   const problems = mode === 'Ignore' ? [] : patch.problems;
-  return (current) => {
+  return function* (current) {
     assert(current !== undefined, 'a patch requires an existing object');
     const before = current as unknown as JsonMap;
     const result = patch.apply(before);
+    yield;
+    if (isMap(result))
+      checkObjectSize({ kind: kind.kind, isCustom: typeof type !== 'string' }, result, before);
+    yield;
     const canonical = canonicalizeAs(normalizeManagedFieldsReset(result), type, before);
+    yield;
     const problem = patch.problemOf(result) ?? (canonical.ok ? undefined : canonical.error);
+    yield;
     if (problem !== undefined || !canonical.ok) throw invalidPatch(patch.format(result), problem ?? '');
     const { value, unknownFields } = canonical.value;
     const warnings = mode === 'Ignore' ? [] : [...problems, ...unknownFields.map(unknownFieldError)];
@@ -124,6 +136,14 @@ function jsonPatch({ value, duplicates }: PatchText, wanted: Kind | undefined): 
     const message = `The allowed maximum operations in a JSON patch is ${operationsMax}, got ${operations.length}`;
     throw requestEntityTooLargeBecause(message);
   }
+  let segmentsLeft = pathSegmentsMax;
+  for (const path of pathsOf(operations)) {
+    segmentsLeft -= path.split('/', segmentsLeft + 2).length - 1;
+    if (segmentsLeft < 0)
+      throw requestEntityTooLargeBecause(
+        `the paths of a JSON patch may have ${pathSegmentsMax} segments in total`,
+      );
+  }
   const unknown = operations.flatMap((operation, index) =>
     Object.keys(isMap(operation) ? operation : {})
       .filter((name) => !operationFields.has(name))
@@ -137,13 +157,7 @@ function jsonPatch({ value, duplicates }: PatchText, wanted: Kind | undefined): 
       return result.value;
     },
     problemOf: (result) => otherKindIn(result, wanted),
-    format: (result) =>
-      formatJson(
-        result,
-        operations.flatMap((operation) =>
-          isMap(operation) ? [operation['path'], operation['from']].map(containersOf) : [],
-        ),
-      ),
+    format: (result) => formatJson(result, containersOf(operations)),
   };
 }
 
@@ -154,7 +168,7 @@ function mergePatch({ value, duplicates }: PatchText, wanted: Kind | undefined):
     problems: duplicates.map(duplicateFieldError),
     apply: (current) => applyMergePatch(current, patch),
     problemOf: (result) => otherKindIn(result, wanted),
-    format: (result) => formatJson(result, mapsIn(patch)),
+    format: (result) => formatJson(result, patch),
   };
 }
 
@@ -205,36 +219,33 @@ function otherKindIn(result: unknown, kind: Kind | undefined): string | undefine
   return kindProblem(textOf(apiVersion ?? wanted.apiVersion), textOf(given ?? wanted.kind), wanted);
 }
 
-/** Returns the path of the container in which a JSON patch operation acts. */
-function containersOf(path: unknown): readonly string[] {
-  return typeof path === 'string' ? path.split('/').slice(1, -1) : [];
+function pathsOf(operations: readonly unknown[]): readonly string[] {
+  return operations.filter(isMap).flatMap(({ path, from }) => [textOf(path), textOf(from)]);
 }
 
-/** Returns the paths of all maps in a merge patch. */
-function mapsIn(patch: JsonMap, path: readonly string[] = []): (readonly string[])[] {
-  return [
-    path,
-    ...Object.entries(patch).flatMap(([key, value]) => (isMap(value) ? mapsIn(value, [...path, key]) : [])),
-  ];
-}
-
-/** Formats JSON as Go does after a patch, with sorted keys in the maps along the `opened` paths. */
-function formatJson(value: unknown, opened: readonly (readonly string[])[]): string {
-  const sort = (part: unknown, paths: readonly (readonly string[])[]): unknown => {
-    if (paths.length === 0 || typeof part !== 'object' || part === null) return part;
-    const byFirst = new Map<string | undefined, (readonly string[])[]>();
-    for (const [first, ...rest] of paths) {
-      if (!byFirst.has(first)) byFirst.set(first, []);
-      byFirst.get(first)?.push(rest);
+/** Returns the containers in which the operations of a JSON patch act, as nested maps. */
+function containersOf(operations: readonly unknown[]): JsonMap {
+  const root = {};
+  for (const path of pathsOf(operations)) {
+    let container: Record<string, unknown> = root;
+    for (const step of path.split('/').slice(1, -1)) {
+      if (!Object.hasOwn(container, step)) setOwn(container, step, {});
+      container = container[step] as Record<string, unknown>;
     }
-    const below = (key: string): (readonly string[])[] => byFirst.get(key) ?? [];
-    if (Array.isArray(part)) return part.map((item: unknown, index) => sort(item, below(String(index))));
-    const map = part as JsonMap;
-    return Object.fromEntries(
-      Object.keys(map)
-        .toSorted()
-        .map((key) => [key, sort(map[key], below(key))]),
-    );
-  };
-  return stringifyJson(sort(value, [[], ...opened]));
+  }
+  return root;
+}
+
+/** Formats JSON as Go does after a patch, with sorted keys wherever `opened` has a map. */
+function formatJson(value: unknown, opened: JsonMap): string {
+  return stringifyJson(sortOpened(value, opened));
+}
+
+function sortOpened(value: unknown, opened: unknown): unknown {
+  if (!isMap(opened)) return value;
+  if (Array.isArray(value)) return value.map((item: unknown, index) => sortOpened(item, opened[index]));
+  if (!isMap(value)) return value;
+  const sorted = {};
+  for (const key of Object.keys(value).toSorted()) setOwn(sorted, key, sortOpened(value[key], opened[key]));
+  return sorted;
 }

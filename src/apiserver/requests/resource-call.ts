@@ -38,10 +38,13 @@ import { managerOf, writeParametersOf } from './write-options.ts';
 import type { RequestObserver, WriteOptions, WriteParameters } from './write-options.ts';
 import { Conversions } from '../registry/conversions.ts';
 import { writerOf } from '../registry/writer.ts';
-import type { StepRunner } from '../flow-control/step-pacer.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
+import type { Sliced } from '../../base/sliced.ts';
+import { runSliced } from '../../platform/step-pacer.ts';
+import type { Patcher } from './patch-body.ts';
 
 /** Computes the new object from the current one, which is undefined if the write creates it. */
-export type Transform = (current: ApiObject | undefined) => ApiObject;
+type Transform = (current: ApiObject | undefined) => Promise<ApiObject>;
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
@@ -160,19 +163,20 @@ export class ResourceCall {
   }
 
   /** Returns the transform that a PUT or PATCH body applies to an object of `kind`. Throws ApiError. */
-  changeOf(kind: Kind): Transform {
+  async #changeOf(kind: Kind): Promise<Transform> {
+    const { runStep } = this;
     if (this.info.verb !== 'patch') {
-      const body = this.objectIn(kind, this.name);
-      return (current) => {
+      const body = await runStep(() => this.objectIn(kind, this.name));
+      return async (current) => {
         checkUid(this.registry.resource, body.metadata, current);
         return body as ApiObject;
       };
     }
-    const patch = this.isApply
-      ? this.#applicationOf(kind)
-      : patchOf(this.request, kind, schemaTypeOf(kind), this.parameters.fieldValidation);
-    return (current) => {
-      const decoded = patch(current);
+    const patch = await (this.isApply
+      ? runSliced(runStep, this.#applicationOf(kind))
+      : runStep(() => patchOf(this.request, kind, schemaTypeOf(kind), this.parameters.fieldValidation)));
+    return async (current) => {
+      const decoded = await runSliced(runStep, patch(current));
       this.#noteWarnings(decoded);
       return asObjectOf(kind, decoded.object, this.info) as ApiObject;
     };
@@ -183,7 +187,7 @@ export class ResourceCall {
     return typeof type === 'string' ? structNamed(type) : type;
   }
 
-  #applicationOf(kind: Kind): (current: ApiObject | undefined) => Decoded {
+  #applicationOf(kind: Kind): Sliced<Patcher> {
     const target = { kind, type: schemaTypeOf(kind), resource: this.registry.resource, name: this.name };
     return applyPatchOf(this.request, target, this.#writerOf(kind), this.parameters);
   }
@@ -199,29 +203,27 @@ export class ResourceCall {
    * Like `changeOf`, but also updates managedFields. It is for kinds such as Scale, which the registry cannot
    * track because they are not stored. Throws ApiError.
    */
-  ownedChangeOf(kind: Kind): Transform {
-    const change = this.changeOf(kind);
+  async ownedChangeOf(kind: Kind): Promise<Transform> {
+    const change = await this.#changeOf(kind);
     if (this.isApply) return change;
     const [schema, writer] = [this.#schemaOf(kind), this.#writerOf(kind)];
-    return (current) =>
-      trackUpdate(
-        current as unknown as JsonMap | undefined,
-        change(current) as unknown as JsonMap,
-        schema,
-        writer,
-      ) as unknown as ApiObject;
+    return async (current) => {
+      const live = current as unknown as JsonMap | undefined;
+      const tracking = trackUpdate(live, (await change(current)) as unknown as JsonMap, schema, writer);
+      return (await runSliced(this.runStep, tracking)) as unknown as ApiObject;
+    };
   }
 
   /** Performs a PUT or PATCH and responds with the result. */
   async write(options: Pick<UpdateOptions, 'scope' | 'subresource'> = {}): Promise<HttpResponse> {
-    const { info, registry, runStep } = this;
-    const next = await runStep(() => this.changeOf(registry.resource));
+    const { info, registry } = this;
+    const next = await this.#changeOf(registry.resource);
     const isWhole = (options.scope ?? 'object') === 'object';
     let old: ApiObject | undefined;
     const change = async (current: ApiObject | undefined): Promise<ApiObject> => {
       if (current === undefined) await this.#requireCreation();
       old = current;
-      return this.#conversions.settled(() => runStep(() => next(current)));
+      return this.#conversions.settled(() => next(current));
     };
     const { object, created } = await registry.update(info.namespace, this.name, change, {
       ...this.writeOptions,
@@ -231,7 +233,7 @@ export class ResourceCall {
         (this.isApply || (info.verb === 'update' && registry.resource.strategy.allowCreateOnUpdate)),
       owners: this.isApply ? 'given' : 'tracked',
     });
-    if (isWhole) await runStep(() => this.addWarningsFor(object.object, old));
+    if (isWhole) await this.addWarningsFor(object, old);
     return this.respond(object, created ? 201 : 200);
   }
 
@@ -267,10 +269,10 @@ export class ResourceCall {
   }
 
   /** Adds the kind's warnings for an object that replaced `old`. */
-  addWarningsFor(object: ApiObject, old?: ApiObject): void {
-    for (const message of this.registry.resource.strategy.warningsOf?.(object, old) ?? []) {
-      this.warnings.add(message);
-    }
+  async addWarningsFor(written: EncodedObject, old?: ApiObject): Promise<void> {
+    const object = await this.runStep(() => written.object);
+    const warnings = await this.runStep(() => this.registry.resource.strategy.warningsOf?.(object, old));
+    for (const message of warnings ?? []) this.warnings.add(message);
   }
 
   async respond(object: EncodedObject, status = 200): Promise<HttpResponse> {

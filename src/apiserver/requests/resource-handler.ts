@@ -126,7 +126,7 @@ export class ResourceHandler {
       case 'create': {
         const body = await call.runStep(() => call.objectIn(resource));
         const object = await registry.create(body, info.namespace, call.writeOptions);
-        await call.runStep(() => call.addWarningsFor(object.object));
+        await call.addWarningsFor(object);
         return call.respond(object, 201);
       }
       case 'update':

@@ -6,8 +6,8 @@ import { superuser } from '../authentication/user.ts';
 import type { User } from '../authentication/user.ts';
 import type { Fence } from '../storage/fence.ts';
 import { isTrue } from './request-info.ts';
-import { runAtOnce } from '../flow-control/step-pacer.ts';
-import type { StepRunner } from '../flow-control/step-pacer.ts';
+import { runAtOnce } from '../../platform/step-pacer.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
 
 /** The user and the options of a write. */
 export interface WriteOptions extends RequestObserver {

@@ -23,7 +23,7 @@ export function encodeContinueToken({ revision, start }: ContinueToken): string 
 }
 
 export function decodeContinueToken(text: string): Result<ContinueToken, string> {
-  const unpadded = text.replace(/=+$/, '');
+  const unpadded = text.replace(/(?<!=)=+$/, '');
   const bytes = /^[\w-]*$/.test(unpadded) ? decodeBase64(unpadded) : undefined;
   if (bytes === undefined) return err('continue key is not valid: illegal base64 data');
   const read = readJson(decodeUtf8(bytes));

@@ -11,8 +11,8 @@ import type { Fence } from './fence.ts';
 import { EncodedObject } from '../serialization/encoded-object.ts';
 import type { ValueCodec } from './stored-value.ts';
 import type { Claims, Change } from './claims.ts';
-import { runAtOnce } from '../flow-control/step-pacer.ts';
-import type { StepRunner } from '../flow-control/step-pacer.ts';
+import { runAtOnce } from '../../platform/step-pacer.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
 
 /** The number of attempts at a read-modify-write before the client gets a conflict. */
 export const updateAttemptsMax = 64;

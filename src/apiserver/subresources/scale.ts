@@ -49,7 +49,7 @@ export const scale: SubresourceHandler = async (call, kind) => {
     mediaTypeOf(call.request.headers['content-type']) === strategicPatchType
   )
     throw unsupportedMediaType(customPatchTypes);
-  const change = await call.runStep(() => call.ownedChangeOf(kind));
+  const change = await call.ownedChangeOf(kind);
   const { object } = await registry.update(
     info.namespace,
     call.name,
@@ -60,12 +60,10 @@ export const scale: SubresourceHandler = async (call, kind) => {
         ...(lacksReplicas(scaled) && { spec: { replicas: unset } }),
       };
       const owners = scaled.metadata.managedFields ?? [];
-      const wanted = (await call.runStep(() =>
-        change({
-          ...view,
-          metadata: { ...view.metadata, managedFields: ownersOfScale(owners, scaling.specReplicas) },
-        }),
-      )) as Scale;
+      const wanted = (await change({
+        ...view,
+        metadata: { ...view.metadata, managedFields: ownersOfScale(owners, scaling.specReplicas) },
+      })) as Scale;
       // A missing value is 0, as in Go's decoder.
       const replicas = (wanted as Partial<Scale>).spec?.replicas ?? 0;
       if (replicas === unset && lacksReplicas(scaled)) throw badRequest(`${field} cannot be empty`);

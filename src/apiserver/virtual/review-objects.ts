@@ -9,6 +9,7 @@ import { typeName } from '../../api/schema/schema.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import { assert } from '../../base/assert.ts';
 import { schemaTypeOf } from '../requests/body.ts';
+import { finish } from '../../base/sliced.ts';
 
 type Kind = Pick<Resource, 'group' | 'version' | 'kind'>;
 
@@ -22,13 +23,15 @@ export function withFieldManager(
   caller: { readonly manager: string; readonly subresource: string; readonly nowMillis: number },
 ): JsonMap {
   const { manager, subresource, nowMillis } = caller;
-  return trackUpdate(undefined, review, structNamed(typeName(kind.group, kind.version, kind.kind)), {
-    manager,
-    subresource,
-    apiVersion: apiVersionOf(kind),
-    time: formatTime(nowMillis),
-    resetFields: new FieldSet(),
-  });
+  return finish(
+    trackUpdate(undefined, review, structNamed(typeName(kind.group, kind.version, kind.kind)), {
+      manager,
+      subresource,
+      apiVersion: apiVersionOf(kind),
+      time: formatTime(nowMillis),
+      resetFields: new FieldSet(),
+    }),
+  );
 }
 
 /** Adds the fields that are always present in objects of the kind. */

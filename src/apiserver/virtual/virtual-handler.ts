@@ -14,10 +14,7 @@ import { managerOf, writeParametersOf } from '../requests/write-options.ts';
 import { completeObject, withFieldManager } from './review-objects.ts';
 import { readObjects } from './read-objects.ts';
 import type { ReviewResource, VirtualResource } from './virtual-resource.ts';
-import type { StepRunner } from '../flow-control/step-pacer.ts';
-import { countValues } from '../../api/schema/value-count.ts';
-import { messageLimits } from '../limits/body-limits.ts';
-import { tooManyValues } from '../limits/object-limits.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
 
 /** Serves HTTP requests for virtual resources. */
 export class VirtualHandler {
@@ -82,9 +79,6 @@ export class VirtualHandler {
     const representation = negotiate(request, query, { shape: 'object', isCustom: false, hasTable: false });
     const { fieldValidation, fieldManager } = writeParametersOf(query, 'create');
     const decoded = decodeBody(request, schemaTypeOf(served), fieldValidation);
-    // YAML could not be counted before it was decoded.
-    if (countValues(decoded.object) > messageLimits.valuesMax)
-      throw tooManyValues('a review', messageLimits.valuesMax);
     const submitted = asObjectOf(served, decoded.object, { namespace }) as unknown as JsonMap;
     const nowMillis = this.#platform.clock.wallMillis();
     const manager = fieldManager || managerOf(request.headers['user-agent']);

@@ -60,7 +60,23 @@ export function reconcileSlices(
 
 /** Resolves the Service's ports for a pod. A named port that the pod lacks is omitted. */
 export function portsOf(service: Service, pod: Pod): SlicePorts {
-  return (service.spec.ports ?? []).flatMap((port) => resolvePort(port, pod));
+  const ports = service.spec.ports ?? [];
+  const named = ports.some(({ targetPort }) => typeof targetPort === 'string')
+    ? namedPortsOf(pod)
+    : undefined;
+  return ports.flatMap((port) => resolvePort(port, named));
+}
+
+/** Maps `NAME/PROTOCOL` to the number of the first such container port. */
+function namedPortsOf({ spec: { containers, initContainers = [] } }: Pod): ReadonlyMap<string, number> {
+  const ports = [...containers, ...initContainers.filter(isSidecar)].flatMap(
+    (container) => container.ports ?? [],
+  );
+  return new Map(
+    ports
+      .toReversed()
+      .map(({ name = '', protocol = 'TCP', containerPort }) => [`${name}/${protocol}`, containerPort]),
+  );
 }
 
 /** Returns the Service's IP families. A Service that predates dual stack has the family of its cluster IP. */
@@ -108,21 +124,15 @@ function hintsOf(
   };
 }
 
-function resolvePort(port: ServicePort, pod: Pod): SlicePorts {
+function resolvePort(port: ServicePort, named: ReadonlyMap<string, number> | undefined): SlicePorts {
   const { name = '', protocol = 'TCP', appProtocol } = port;
   const at = (number: number): SlicePorts => [
     { name, port: number, protocol, ...(appProtocol !== undefined && { appProtocol }) },
   ];
   const target = port.targetPort ?? port.port;
   if (typeof target === 'number') return at(target === 0 ? port.port : target);
-  const { initContainers = [], containers } = pod.spec;
-  for (const container of [...containers, ...initContainers.filter(isSidecar)]) {
-    const found = container.ports?.find(
-      (each) => each.name === target && (each.protocol ?? 'TCP') === protocol,
-    );
-    if (found !== undefined) return at(found.containerPort);
-  }
-  return [];
+  const found = named?.get(`${target}/${protocol}`);
+  return found === undefined ? [] : at(found);
 }
 
 function labelsOf(service: Service): Readonly<Record<string, string>> {

@@ -11,6 +11,7 @@ import { trackUpdate } from '../../../src/api/managed/tracking.ts';
 import type { Writer } from '../../../src/api/managed/tracking.ts';
 import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';
+import { finish } from '../../../src/base/sliced.ts';
 
 const pod = structNamed('v1.Pod');
 const configMap = structNamed('v1.ConfigMap');
@@ -75,14 +76,16 @@ describe('server-side apply on a map', () => {
         const model = new Model();
         // One manager always owns a field, because apply treats objects without managedFields specially.
         const first = { metadata: { labels: { kept: 'yes' } }, data: {} };
-        let object: JsonMap = trackUpdate(undefined, first, configMap, writer('keeper'));
+        let object: JsonMap = finish(trackUpdate(undefined, first, configMap, writer('keeper')));
         for (const { manager, data: desired, force, isApply } of list) {
           const entries = new Map(Object.entries(desired));
           // Update and Apply operations under the same name count as different managers.
           const name = `${manager} ${isApply ? 'Apply' : 'Update'}`;
           if (isApply) {
             const expected = model.apply(name, entries, force);
-            const result = applyConfiguration(object, { data: desired }, configMap, writer(manager), force);
+            const result = finish(
+              applyConfiguration(object, { data: desired }, configMap, writer(manager), force),
+            );
             const fields = result.ok
               ? []
               : result.error.flatMap((conflict) => [...conflict.fields.paths()].map(pathText));
@@ -92,7 +95,7 @@ describe('server-side apply on a map', () => {
             if (result.ok) object = result.value;
           } else {
             model.update(name, entries);
-            object = trackUpdate(object, { ...object, data: desired }, configMap, writer(manager));
+            object = finish(trackUpdate(object, { ...object, data: desired }, configMap, writer(manager)));
           }
           expect(new Map(Object.entries((object['data'] ?? {}) as Record<string, string>))).toEqual(
             model.values,
@@ -123,7 +126,7 @@ describe('server-side apply on lists', () => {
     const applied = {
       spec: { containers: [container('c', '2'), container('b', '1', ['y']), container('new', '1')] },
     };
-    const result = apply(live, applied, pod, new Map(), 'me Apply');
+    const result = finish(apply(live, applied, pod, new Map(), 'me Apply'));
     expect(result.ok && result.value.object).toEqual({
       spec: {
         containers: [
@@ -139,12 +142,14 @@ describe('server-side apply on lists', () => {
   it('removes an item only when its last owner stops applying it', () => {
     const applied = { spec: { containers: [container('a', '1'), container('b', '1')] } };
     const less = { spec: { containers: [container('a', '1')] } };
-    const first = apply({}, applied, pod, new Map(), 'x Apply');
-    const second = first.ok && apply(first.value.object, applied, pod, first.value.managers, 'y Apply');
+    const first = finish(apply({}, applied, pod, new Map(), 'x Apply'));
+    const second =
+      first.ok && finish(apply(first.value.object, applied, pod, first.value.managers, 'y Apply'));
     const third =
-      second && second.ok && apply(second.value.object, less, pod, second.value.managers, 'x Apply');
+      second && second.ok && finish(apply(second.value.object, less, pod, second.value.managers, 'x Apply'));
     expect(third && third.ok && third.value.object).toEqual(applied);
-    const fourth = third && third.ok && apply(third.value.object, less, pod, third.value.managers, 'y Apply');
+    const fourth =
+      third && third.ok && finish(apply(third.value.object, less, pod, third.value.managers, 'y Apply'));
     expect(fourth && fourth.ok && fourth.value.object).toEqual(less);
   });
 
@@ -159,7 +164,7 @@ describe('server-side apply on lists', () => {
 it('gives the creator ownership of all fields, including their parent maps', () => {
   const canonical = canonicalize({ metadata: { labels: { a: '1' } }, data: { k: 'v' } }, configMap);
   if (!canonical.ok) throw new Error('failed to canonicalize the test object');
-  const [entry] = entriesOf(trackUpdate(undefined, canonical.value.value, configMap, writer('me')));
+  const [entry] = entriesOf(finish(trackUpdate(undefined, canonical.value.value, configMap, writer('me'))));
   expect(entry?.fieldsV1).toEqual({
     'f:data': { '.': {}, 'f:k': {} },
     'f:metadata': { 'f:labels': { '.': {}, 'f:a': {} } },

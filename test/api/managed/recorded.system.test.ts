@@ -13,6 +13,7 @@ import { withDefaults } from '../../../src/api/schema/defaults.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';
 import type { Struct } from '../../../src/api/schema/schema.ts';
 import { describeRecorded, recordedText } from '../recorded.ts';
+import { finish } from '../../../src/base/sliced.ts';
 
 interface Case {
   readonly id: string;
@@ -74,12 +75,12 @@ describeRecorded('managedFields compared with recorded kube-apiserver responses'
         const patched = one.method === 'PATCH' ? applyMergePatch(before, one.body) : one.body;
         states.set(
           key,
-          trackUpdate(before, canonicalWithDefaults(patched as JsonMap, struct), struct, writer),
+          finish(trackUpdate(before, canonicalWithDefaults(patched as JsonMap, struct), struct, writer)),
         );
       } else {
         // An apply to the main resource ignores the status.
         const { status: _, ...applied } = one.body ?? {};
-        const result = applyConfiguration(before, applied, struct, writer, force);
+        const result = finish(applyConfiguration(before, applied, struct, writer, force));
         if (!result.ok) {
           expect(response?.status).toBe(409);
           const causes = (mapOf(response?.body?.['details'])['causes'] as JsonMap[]).map(

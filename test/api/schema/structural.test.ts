@@ -7,6 +7,7 @@ import { fieldSetOf } from '../../../src/api/managed/comparison.ts';
 import { withDefaults } from '../../../src/api/schema/defaults.ts';
 import { prune } from '../../../src/api/schema/prune.ts';
 import { structFromOpenApi } from '../../../src/api/schema/structural.ts';
+import { finish } from '../../../src/base/sliced.ts';
 
 const widget = structFromOpenApi(
   {
@@ -103,9 +104,9 @@ describe('the schema of a custom resource', () => {
       '.spec.parts[id="a",zone="z"].n',
       '.spec.size',
     ]);
-    const first = apply({}, object, widget, new Map(), 'x');
+    const first = finish(apply({}, object, widget, new Map(), 'x'));
     const second =
-      first.ok && apply(first.value.object, { spec: { size: 2 } }, widget, first.value.managers, 'y');
+      first.ok && finish(apply(first.value.object, { spec: { size: 2 } }, widget, first.value.managers, 'y'));
     expect(second && !second.ok && [...second.error.keys()]).toEqual(['x']);
   });
 

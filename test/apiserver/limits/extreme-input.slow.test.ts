@@ -76,9 +76,10 @@ it('rejects very many containers before validating each one', async () => {
   expect((await api.patch(`${pods}/a`, { spec })).status).toBe(413);
 });
 
-it('rejects very many invalid labels', async () => {
+it('rejects very many invalid annotations', async () => {
   expect(
-    (await api.respond('POST', configMaps, configMap('a', {}, { labels: manyKeys('-', 24_000) }))).status,
+    (await api.respond('POST', configMaps, configMap('a', {}, { annotations: manyKeys('-', 24_000) })))
+      .status,
   ).toBe(422);
 });
 

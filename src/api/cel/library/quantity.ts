@@ -13,6 +13,7 @@ import { intMax, intMin } from '../lexer.ts';
 import { bool, double, int, opaque, string } from '../types.ts';
 import type { TypeOf } from '../types.ts';
 import { Foreign } from '../values.ts';
+import { spend } from '../effort.ts';
 
 const nanosPerUnit = 1_000_000_000n;
 const typeName = 'kubernetes.Quantity';
@@ -35,7 +36,7 @@ const withInt = [quantityType, int] as const;
 
 export const quantityLibrary: Library = {
   quantity: [global([string], quantityType, quantityOf, traversal(0))],
-  isQuantity: [global([string], bool, (text) => parseQuantity(text).ok, traversal(0))],
+  isQuantity: [global([string], bool, (text) => parseMetered(text).ok, traversal(0))],
   sign: [global([quantityType], int, sign), member([quantityType], int, sign)],
   isInteger: [member([quantityType], bool, (value) => wholeOf(value) !== undefined)],
   asInteger: [
@@ -61,9 +62,19 @@ export const quantityLibrary: Library = {
   ],
 };
 
+/** Converting a digit to binary takes far longer than reading it. */
+const effortPerDigit = 20;
+/** The cost of the call covers an ordinary quantity. */
+const coveredLength = 64;
+
+function parseMetered(text: string): ReturnType<typeof parseQuantity> {
+  spend(Math.max(0, text.length - coveredLength) * effortPerDigit);
+  return parseQuantity(text);
+}
+
 /** @throws EvaluationError */
 export function quantityOf(text: string): QuantityValue {
-  const parsed = parseQuantity(text);
+  const parsed = parseMetered(text);
   if (!parsed.ok) throw new EvaluationError(parsed.error);
   return new QuantityValue(parsed.value);
 }

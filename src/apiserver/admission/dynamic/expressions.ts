@@ -14,6 +14,8 @@ import type { ApiObject } from '../../../api/types/meta.ts';
 import type { AdmissionRequest } from '../attributes.ts';
 import { reviewedObject, reviewOf } from './request-review.ts';
 import type { AccessChecks } from './access-checks.ts';
+import type { Sliced } from '../../../base/sliced.ts';
+import { runSliced } from '../../../platform/step-pacer.ts';
 
 /** The variables available to the CEL expressions of webhooks and policies. */
 const names = ['object', 'oldObject', 'request', 'params', 'namespaceObject', 'variables'] as const;
@@ -99,10 +101,19 @@ export class Expressions {
 
   /** Calls `evaluate` repeatedly until all of its authorizer checks are resolved, and returns its result. */
   settled<T>(evaluate: () => T): Promise<T> {
+    return this.#settled(() => this.#runStep(evaluate));
+  }
+
+  /** Like `settled`, for an evaluation that yields between its expressions. */
+  settledInSlices<T>(evaluate: () => Sliced<T>): Promise<T> {
+    return this.#settled(() => runSliced(this.#runStep, evaluate()));
+  }
+
+  #settled<T>(evaluate: () => T | Promise<T>): Promise<T> {
     return this.#inputs.accessChecks.settled(() => {
       // Evaluation restarts after each authorizer check.
       this.#budget = budgetMax;
-      return this.#runStep(evaluate);
+      return evaluate();
     });
   }
 

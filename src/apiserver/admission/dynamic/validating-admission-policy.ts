@@ -9,6 +9,7 @@ import type { Expressions } from './expressions.ts';
 import { isExemptFromPolicies } from './matching.ts';
 import { actionsOf, boundPolicies, failsOpen, policyKinds } from './policies.ts';
 import type { BoundPolicy } from './policies.ts';
+import type { Sliced } from '../../../base/sliced.ts';
 
 const codes: Readonly<Record<string, number>> = {
   Unauthorized: 401,
@@ -67,7 +68,7 @@ interface Evaluation {
 async function evaluatePolicy(bound: BoundPolicy): Promise<Evaluation> {
   const { expressions } = bound;
   if (!expressions.ok) return { violations: failure(bound, expressions.error), notes: [] };
-  return expressions.value.settled(() => evaluateValidations(bound, expressions.value));
+  return expressions.value.settledInSlices(() => evaluateValidations(bound, expressions.value));
 }
 
 /** An evaluation error is a violation, unless the policy fails open. */
@@ -75,21 +76,24 @@ function failure(bound: BoundPolicy, message: string, index = 0): readonly Viola
   return failsOpen(bound) ? [] : [{ index, message, reason: 'Invalid' }];
 }
 
-function evaluateValidations(bound: BoundPolicy, expressions: Expressions): Evaluation {
+function* evaluateValidations(bound: BoundPolicy, expressions: Expressions): Sliced<Evaluation> {
   const { spec } = bound;
   const isMet = expressions.matchesConditions(spec['matchConditions']);
   if (!isMet.ok) return { violations: failure(bound, isMet.error), notes: [] };
   if (!isMet.value) return { violations: [], notes: [] };
-  const violations = listOf(spec['validations']).flatMap((item, index) => {
-    const validation = mapOf(item);
+  const violations: Violation[] = [];
+  for (const [index, validation] of listOf(spec['validations']).map(mapOf).entries()) {
+    yield;
     const result = expressions.run(textOf(validation['expression']));
-    if (!result.ok) return failure(bound, result.error, index);
-    if (result.value === true) return [];
-    const reason = textOf(validation['reason']) || 'Invalid';
-    return [{ index, message: messageOf(expressions, validation), reason }];
-  });
+    if (!result.ok) violations.push(...failure(bound, result.error, index));
+    else if (result.value !== true) {
+      const reason = textOf(validation['reason']) || 'Invalid';
+      violations.push({ index, message: messageOf(expressions, validation), reason });
+    }
+  }
   const notes: (readonly [string, string])[] = [];
   for (const annotation of listOf(spec['auditAnnotations']).map(mapOf)) {
+    yield;
     const result = expressions.run(textOf(annotation['valueExpression']));
     if (!result.ok) violations.push(...failure(bound, result.error));
     else if (typeof result.value === 'string' && result.value.trim() !== '') {

@@ -1,5 +1,6 @@
 import type { PolicyRule } from '../../../api/types/rbac.ts';
 import type { Attributes } from '../authorizer.ts';
+import { charge } from '../../../api/validation/work-budget.ts';
 
 export function ruleAllows(rule: PolicyRule, attributes: Attributes): boolean {
   if (!has(rule.verbs, attributes.verb)) return false;
@@ -55,24 +56,32 @@ export function quotedList(values: readonly string[]): string {
   return `[${values.map((value) => JSON.stringify(value)).join(' ')}]`;
 }
 
+/** The work of comparing two strings, which counts when a role is checked for escalation. */
+const workPerItem = 0.02;
+
+function includes(set: readonly string[], value: string): boolean {
+  charge((1 + set.length) * workPerItem);
+  return set.includes(value);
+}
+
 function has(set: readonly string[], value: string): boolean {
-  return set.includes(value) || set.includes('*');
+  return includes(set, value) || includes(set, '*');
 }
 
 /** An empty `wanted` means all names, which a list of names cannot cover. */
 function areNamed(owned: readonly string[], wanted: readonly string[]): boolean {
-  return wanted.length > 0 && wanted.every((name) => owned.includes(name));
+  return wanted.length > 0 && wanted.every((name) => includes(owned, name));
 }
 
 function hasAll(set: readonly string[], values: readonly string[]): boolean {
-  return set.includes('*') || values.every((value) => set.includes(value));
+  return includes(set, '*') || values.every((value) => includes(set, value));
 }
 
 function hasResource(resources: readonly string[], resource: string, subresource: string): boolean {
   if (subresource === '') return has(resources, resource);
-  return has(resources, `${resource}/${subresource}`) || resources.includes(`*/${subresource}`);
+  return has(resources, `${resource}/${subresource}`) || includes(resources, `*/${subresource}`);
 }
 
 function pathCovers(pattern: string, path: string): boolean {
-  return pattern === path || (pattern.endsWith('*') && path.startsWith(pattern.replace(/\*+$/, '')));
+  return pattern === path || (pattern.endsWith('*') && path.startsWith(pattern.replace(/(?<!\*)\*+$/, '')));
 }

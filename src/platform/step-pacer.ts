@@ -1,5 +1,6 @@
-import { Fifo } from '../../base/fifo.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
+import { Fifo } from '../base/fifo.ts';
+import type { Clock, Timer } from './clock.ts';
+import type { Sliced } from '../base/sliced.ts';
 
 /** Runs one synchronous step of a request, such as decoding or validation, at once or when its turn comes. */
 export type StepRunner = <T>(step: () => T | Promise<T>) => T | Promise<T>;
@@ -7,17 +8,27 @@ export type StepRunner = <T>(step: () => T | Promise<T>) => T | Promise<T>;
 /** The runner for work that is not paced, such as the server's own writes. */
 export const runAtOnce: StepRunner = (step) => step();
 
+/** Runs each slice of an operation as a step. */
+export async function runSliced<T>(runStep: StepRunner, operation: Sliced<T>): Promise<T> {
+  const resume = (): IteratorResult<void, T> => operation.next();
+  for (;;) {
+    const pending = runStep(resume);
+    const slice = pending instanceof Promise ? await pending : pending;
+    if (slice.done === true) return slice.value;
+  }
+}
+
 /** After steps have run for this long, further ones wait for the next event loop iteration. */
-const sliceMillis = 25;
+export const sliceMillis = 25;
 /** The longest pause after a slow step. It is long enough for a TLS handshake and a write to the store. */
 const pauseMillisMax = 100;
 
 /**
- * Shares the event loop among the steps of executing requests. A step that takes longer than a slice makes its
+ * Shares the event loop among requests or reconciles. A step that takes longer than a slice makes its
  * flow slow. Slow flows take turns, and all of them pause after each slow step. Other work therefore waits for
  * one slow step, even if it needs many iterations. A flow is no longer slow once it has no step for its turn.
  *
- * A request has one step at a time, so the number of executing requests bounds the queues. Steps take no
+ * A caller has one step at a time, so the number of seats or workers bounds the queues. Steps take no
  * simulated time, so in simulation they always run at once.
  */
 export class StepPacer {

@@ -1,0 +1,64 @@
+import { beforeEach, expect, it } from 'vitest';
+
+import { StepPacer } from '../../src/platform/step-pacer.ts';
+import { ManualClock, settle } from '../apiserver/test-platform.ts';
+
+/** A clock on which steps take the time that the test assigns to them. */
+class BusyClock extends ManualClock {
+  busyMillis = 0;
+
+  override monotonicMillis(): number {
+    return super.monotonicMillis() + this.busyMillis;
+  }
+}
+
+let clock: BusyClock;
+let pacer: StepPacer;
+let done: string[];
+beforeEach(() => {
+  clock = new BusyClock();
+  pacer = new StepPacer(clock);
+  done = [];
+});
+
+function run(flow: string, millis: number, count = 1): void {
+  for (let i = 0; i < count; i++) {
+    void pacer.runnerOf(flow)(() => {
+      clock.busyMillis += millis;
+      done.push(flow);
+    });
+  }
+}
+
+it('runs short steps at once until a slice is full, and the rest without a pause', async () => {
+  run('a', 10, 9);
+  expect(done).toHaveLength(3);
+  await settle();
+  expect(done).toHaveLength(9);
+});
+
+it('pauses a slow flow after each step, while other flows go on', async () => {
+  run('slow', 200, 3);
+  run('lease', 1);
+  await clock.advance(99);
+  run('lease', 1);
+  expect(done).toEqual(['slow', 'lease', 'lease']);
+  await clock.advance(1);
+  expect(done).toEqual(['slow', 'lease', 'lease', 'slow']);
+});
+
+it('lets slow flows take turns, and forgets them when they are done', async () => {
+  run('a', 200, 4);
+  run('b', 200, 3);
+  await clock.advance(1_000);
+  expect(done.join('')).toBe('abababa');
+  expect(pacer.runnerOf('a')(() => 1)).toBe(1);
+});
+
+it('rejects with the exception of a queued step, and runs the next one', async () => {
+  run('a', 200);
+  const failed = pacer.runnerOf('b')(() => JSON.parse('{'));
+  run('b', 1);
+  await expect(failed).rejects.toThrow(SyntaxError);
+  expect(done).toEqual(['a', 'b']);
+});
