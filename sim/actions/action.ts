@@ -2,6 +2,7 @@ import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { Result } from '../../src/base/result.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
+import { type Schema, objectSchema, labelsSchema, either } from '../cluster/input/schema.ts';
 import type { FactSink } from '../cluster/observations.ts';
 import { selectorKeys, type Role } from '../cluster/roles.ts';
 import type { GuestLookup } from '../guests/scenario-guest.ts';
@@ -10,9 +11,6 @@ import type { Host } from '../core/host.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { World } from '../core/world.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
-
-/** A JSON Schema (draft 7) fragment. Validation errors quote its `description` as the expected value. */
-export type Schema = Readonly<Record<string, unknown>>;
 
 /**
  * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
@@ -137,24 +135,6 @@ export const operation = {
   roles: (): readonly Role[] => [],
 } as const;
 
-/** The scenario cannot continue as written. This does not indicate a bug in the cluster. */
-export class ScenarioError extends Error {
-  override readonly name = 'ScenarioError';
-}
-
-/** Returns the schema of an object that has only the given properties. */
-export function objectSchema(properties: Schema, required: readonly string[] = []): Schema {
-  return { type: 'object', properties, required, additionalProperties: false };
-}
-
-export const labelsSchema: Schema = {
-  type: 'object',
-  additionalProperties: {
-    type: 'string',
-    description: 'text, in quotes if it looks like a number or true or false',
-  },
-};
-
 export const podSelectorProperties = {
   pod: { type: 'string' },
   pods: labelsSchema,
@@ -203,35 +183,6 @@ export const manifestSchema: Schema = either(
     description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
   },
 );
-
-/**
- * Returns a schema that applies `yes` to values that match `test` and `no` to all others. Unlike `anyOf`, it
- * reports errors from the relevant branch only.
- */
-export function either(test: Schema, yes: Schema, no: Schema): Schema {
-  const branches = [
-    { if: test, else: no },
-    { if: { not: test }, else: yes },
-  ];
-  return { allOf: branches, description: no['description'] };
-}
-
-/** A duration such as `10s`, `250ms` or `1.5m`. */
-export const durationSchema: Schema = {
-  type: 'string',
-  pattern: '^[0-9]+(\\.[0-9]+)?(ms|s|m)$',
-  description: 'a duration such as 250ms, 10s or 1.5m',
-};
-
-const millisPerUnit: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
-
-export function durationMillis(text: string): number {
-  const [, amount, unit] = /^([0-9.]+)(ms|s|m)$/.exec(text) ?? [];
-  const perUnit = millisPerUnit[unit ?? ''];
-  if (perUnit === undefined)
-    throw new ScenarioError(`invalid duration "${text}": expected a value such as 250ms, 10s or 1.5m`);
-  return Number(amount) * perUnit;
-}
 
 /** Normalizes a role or a list of roles to a list. */
 export function rolesOf(value: unknown): readonly Role[] {

@@ -1,11 +1,5 @@
-import {
-  hostsOf,
-  rolesOf,
-  rolesSchema,
-  ScenarioError,
-  supportedOnHosts,
-  type PortableAction,
-} from './action.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { hostsOf, rolesOf, rolesSchema, supportedOnHosts, type PortableAction } from './action.ts';
 
 /**
  * `change-address: agent-1` replaces the address of a host, as DHCP does. An agent has to notice it. A server is

@@ -1,4 +1,5 @@
-import { either, hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { either } from '../cluster/input/schema.ts';
+import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
 import {
   sampleMillis,
   sampleNumber,

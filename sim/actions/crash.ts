@@ -1,4 +1,5 @@
-import { either, hostsOf, rolesOf, rolesSchema, selectorTest, type PortableAction } from './action.ts';
+import { either } from '../cluster/input/schema.ts';
+import { hostsOf, rolesOf, rolesSchema, selectorTest, type PortableAction } from './action.ts';
 import { countRangeSchema, sampleCount, stepRandom } from './ranges.ts';
 
 interface Crash {

@@ -1,11 +1,5 @@
-import {
-  either,
-  supportedEverywhere,
-  roleSchema,
-  rolesOf,
-  selectorTest,
-  type PortableAction,
-} from './action.ts';
+import { either } from '../cluster/input/schema.ts';
+import { supportedEverywhere, roleSchema, rolesOf, selectorTest, type PortableAction } from './action.ts';
 import { roleText, type Role } from '../cluster/roles.ts';
 
 interface OneWay {

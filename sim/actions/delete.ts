@@ -2,19 +2,12 @@ import { isMap, mapOf } from '../../src/api/formats/json.ts';
 import { err, ok } from '../../src/base/result.ts';
 import type { PropagationPolicy } from '../../src/client/api-client.ts';
 import { pods } from '../../src/client/resources.ts';
+import { durationMillis, durationSchema, either, objectSchema } from '../cluster/input/schema.ts';
 import { readReference, referenceSchema, type NamedObject } from '../operator/object-reference.ts';
 import { readPods } from '../operator/pod-selection.ts';
 import { deleteObject, get, type DeleteOptions } from '../operator/requests.ts';
 import { validateSelector } from '../scenario/scenario-scope.ts';
-import {
-  durationMillis,
-  durationSchema,
-  either,
-  objectSchema,
-  operation,
-  podSelectorProperties,
-  type PortableAction,
-} from './action.ts';
+import { operation, podSelectorProperties, type PortableAction } from './action.ts';
 import type { PodSelector } from '../cluster/roles.ts';
 
 const policies: Readonly<Record<string, PropagationPolicy>> = {

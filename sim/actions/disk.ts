@@ -1,14 +1,13 @@
+import { either, type Schema } from '../cluster/input/schema.ts';
 import type { DiskFaults } from '../disk/host-disk.ts';
 import type { Host } from '../core/host.ts';
 import type { RandomStream } from '../core/random-streams.ts';
 import {
-  either,
   hostsOf,
   supportedOnHosts,
   rolesOf,
   rolesSchema,
   type PartlyPortableAction,
-  type Schema,
   type SimulationContext,
 } from './action.ts';
 import {

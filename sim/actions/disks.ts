@@ -1,5 +1,6 @@
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Host } from '../core/host.ts';
-import { hostsOf, roleSchema, rolesOf, rolesSchema, ScenarioError, type Action } from './action.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type Action } from './action.ts';
 import { roleText } from '../cluster/roles.ts';
 
 /** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */

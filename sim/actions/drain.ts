@@ -2,6 +2,7 @@ import { isNodeReady } from '../../src/api/nodes/node-state.ts';
 import type { Node } from '../../src/api/types/node.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { nodes, pods } from '../../src/client/resources.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import { evictPods } from '../operator/evictions.ts';
 import { find, patchObject, type ObjectRef, type Operator } from '../operator/requests.ts';
 import {
@@ -9,7 +10,6 @@ import {
   operation,
   rolesOf,
   rolesSchema,
-  ScenarioError,
   type OperatorContext,
   type PortableAction,
 } from './action.ts';

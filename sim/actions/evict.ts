@@ -1,7 +1,8 @@
+import { objectSchema } from '../cluster/input/schema.ts';
 import { evictPods } from '../operator/evictions.ts';
 import { readPods } from '../operator/pod-selection.ts';
 import { validateSelector } from '../scenario/scenario-scope.ts';
-import { objectSchema, operation, podSelectorProperties, type PortableAction } from './action.ts';
+import { operation, podSelectorProperties, type PortableAction } from './action.ts';
 import type { PodSelector } from '../cluster/roles.ts';
 
 /** `evict: {pod: db-0}` evicts pods through the Eviction API, and retries while a disruption budget rejects it. */

@@ -1,4 +1,5 @@
-import { hostsOf, operation, rolesOf, rolesSchema, ScenarioError, type PortableAction } from './action.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { hostsOf, operation, rolesOf, rolesSchema, type PortableAction } from './action.ts';
 import { createJoinToken } from './join.ts';
 
 /**

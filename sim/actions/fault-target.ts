@@ -1,7 +1,6 @@
 import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 import type { PathFaults, RecurringFault } from '../network/path.ts';
-import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from '../core/random-streams.ts';
 
 /**
@@ -68,3 +67,6 @@ export interface TargetPath {
   addRecurringFault(fault: RecurringFault): void;
   resetConnections(): void;
 }
+
+/** Which of two consecutive releases a host runs. */
+export type Release = 'older' | 'newer';

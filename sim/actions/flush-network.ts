@@ -1,11 +1,5 @@
-import {
-  hostsOf,
-  objectSchema,
-  rolesOf,
-  rolesSchema,
-  supportedOnHosts,
-  type PortableAction,
-} from './action.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
+import { hostsOf, rolesOf, rolesSchema, supportedOnHosts, type PortableAction } from './action.ts';
 import { networkParts, type NetworkPart } from './fault-target.ts';
 
 interface Flush {

@@ -1,7 +1,8 @@
 import { pods } from '../../src/client/resources.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { noPodError, sampleOf, selectsPod } from '../operator/pod-selection.ts';
 import { validateContainer, validateSelector } from '../scenario/scenario-scope.ts';
-import { objectSchema, podSelectorProperties, type Action } from './action.ts';
+import { podSelectorProperties, type Action } from './action.ts';
 import type { PodSelector } from '../cluster/roles.ts';
 import { stepRandom } from './ranges.ts';
 

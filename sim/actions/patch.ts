@@ -8,6 +8,8 @@ import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { strategicMerge } from '../../src/api/patch/strategic-merge-patch.ts';
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { mayCreatePod, podTemplateOf } from '../manifests/pod-templates.ts';
 import {
   manifestOf,
@@ -17,7 +19,7 @@ import {
 } from '../operator/object-reference.ts';
 import { patchObject, refText } from '../operator/requests.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
-import { objectSchema, operation, ScenarioError, type PortableAction } from './action.ts';
+import { operation, type PortableAction } from './action.ts';
 
 const types = ['merge', 'strategic', 'json'] as const;
 

@@ -1,4 +1,5 @@
-import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext, type Schema } from './action.ts';
+import type { Schema } from '../cluster/input/schema.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type TargetContext } from './action.ts';
 import { roleText, type Role } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
 

@@ -1,3 +1,5 @@
+import { must } from '../../src/base/assert.ts';
+import { perturbationsOf } from '../perturbations/perturbations.ts';
 import { perturbationAction, validateDurations, type PerturbationStep } from './perturbation-step.ts';
 import { durationRangeSchema, millisBounds, sampleMillis } from './ranges.ts';
 
@@ -15,7 +17,7 @@ const lagInformer = perturbationAction<InformerStep & { by?: string }>({
   check: (value) => validateDurations({ for: value.for, by: value.by }),
   start({ for: duration, by }, selection, { world }, random) {
     const byMillis = by === undefined ? Infinity : sampleMillis(by, random);
-    world.perturbations.lag(selection, byMillis, sampleMillis(duration, random));
+    must(perturbationsOf(world)).lag(selection, byMillis, sampleMillis(duration, random));
   },
 });
 
@@ -30,8 +32,8 @@ const skipEvents = perturbationAction<InformerStep>({
   start({ for: duration }, selection, { world }, random) {
     const millis = sampleMillis(duration, random);
     // The lag outlasts the watch, so that no held event is delivered just before the expiry.
-    world.perturbations.lag(selection, Infinity, millis + 1);
-    world.perturbations.expireWatches(selection, millis);
+    must(perturbationsOf(world)).lag(selection, Infinity, millis + 1);
+    must(perturbationsOf(world)).expireWatches(selection, millis);
   },
 });
 
@@ -52,8 +54,8 @@ const staleList = perturbationAction<InformerStep & { 'relist-after'?: string }>
       : undefined),
   start({ for: duration, 'relist-after': after }, selection, { world }, random) {
     const millis = sampleMillis(duration, random);
-    world.perturbations.freezeCache(selection, millis);
-    world.perturbations.expireWatches(
+    must(perturbationsOf(world)).freezeCache(selection, millis);
+    must(perturbationsOf(world)).expireWatches(
       selection,
       after === undefined ? millis / 2 : sampleMillis(after, random),
     );

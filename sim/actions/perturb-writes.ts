@@ -1,7 +1,9 @@
+import { must } from '../../src/base/assert.ts';
+import type { Schema } from '../cluster/input/schema.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import { writeVerbs, type WritePerturbation } from '../perturbations/perturbations.ts';
+import { writeVerbs, type WritePerturbation, perturbationsOf } from '../perturbations/perturbations.ts';
 import * as faults from '../perturbations/write-faults.ts';
-import type { Schema, SimulatedAction, SimulationContext } from './action.ts';
+import type { SimulatedAction, SimulationContext } from './action.ts';
 import { perturbationAction, validateDurations, type PerturbationStep } from './perturbation-step.ts';
 import { countRangeSchema, durationRangeSchema, millisBounds, sampleCount, sampleMillis } from './ranges.ts';
 
@@ -29,7 +31,7 @@ function writeAction<V extends WriteStep>(definition: {
     check: (value) =>
       validateCount('nth', value.nth) ?? validateCount('count', value.count) ?? definition.check?.(value),
     start(value, selection, context, random) {
-      context.world.perturbations.perturbWrites({
+      must(perturbationsOf(context.world)).perturbWrites({
         selection,
         verb: value.verb,
         skip: sampleCount(value.nth ?? 1, random) - 1,

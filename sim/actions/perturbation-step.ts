@@ -2,20 +2,17 @@
 
 import { suggestion } from '../../src/base/nearest.ts';
 import * as resources from '../../src/client/resources.ts';
-import { managerAccount } from '../../src/controllers/controller.ts';
 import { controllers } from '../../src/controllers/registry.ts';
+import { objectSchema, type Schema } from '../cluster/input/schema.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import { clientComponents, type Selection } from '../perturbations/selection.ts';
-import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import {
-  hostsOf,
-  objectSchema,
-  rolesOf,
-  rolesSchema,
-  type Schema,
-  type SimulatedAction,
-  type SimulationContext,
-} from './action.ts';
+  clientComponents,
+  type Selection,
+  controllerAccounts,
+  builtInComponents,
+} from '../perturbations/selection.ts';
+import type { ScenarioScope } from '../scenario/scenario-scope.ts';
+import { hostsOf, rolesOf, rolesSchema, type SimulatedAction, type SimulationContext } from './action.ts';
 import { millisBounds, stepRandom, validateRange } from './ranges.ts';
 
 export interface PerturbationStep {
@@ -23,16 +20,6 @@ export interface PerturbationStep {
   readonly host?: unknown;
   readonly resource?: string;
 }
-
-/** The service account of each controller, by the controller's name without `-controller`. */
-const controllerAccounts: ReadonlyMap<string, string> = new Map(
-  controllers
-    .map(({ name, account = name }) => [name.replace(/-controller$/, ''), account] as const)
-    .filter(([, account]) => account !== managerAccount),
-);
-
-/** The names that `component` accepts in every scenario. */
-export const builtInComponents: readonly string[] = [...clientComponents, ...controllerAccounts.keys()];
 
 const builtInResources = Object.values(resources).map(({ resource }) => resource);
 const subresources = ['status', 'binding', 'eviction', 'scale', 'finalize', 'approval', 'token'];

@@ -1,5 +1,6 @@
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { durationMillis, either, type Schema } from '../cluster/input/schema.ts';
 import type { RandomStream } from '../core/random-streams.ts';
-import { durationMillis, either, ScenarioError, type Schema } from './action.ts';
 import type { FaultTarget, TargetHost } from './fault-target.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { ApiError } from '../../src/api/meta/status.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Task } from '../operator/task.ts';
-import { ScenarioError } from './action.ts';
 
 /** The limit for a caller without a task, and so without a timeout. */
 const attemptsMax = 300;

@@ -3,9 +3,11 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import { err, ok } from '../../src/base/result.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
 import { controllerRevisions, replicaSets } from '../../src/client/resources.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { readReference, referenceSchema, type NamedObject } from '../operator/object-reference.ts';
 import { get, patchObject, refText, scopeOf, type Operator } from '../operator/requests.ts';
-import { objectSchema, operation, ScenarioError, type PortableAction } from './action.ts';
+import { operation, type PortableAction } from './action.ts';
 import { retry } from './retry.ts';
 
 interface Rollout {

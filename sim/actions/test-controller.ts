@@ -1,5 +1,7 @@
 import { err, ok } from '../../src/base/result.ts';
 import { defaultRestartBackoff } from '../../src/kubelet/container/restart-backoff.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { objectSchema, type Schema } from '../cluster/input/schema.ts';
 import type { Change, ControllerWebhooks } from '../controller-test/controller-test.ts';
 import type { TestCluster } from '../controller-test/executor.ts';
 import { faultSchema, type Disruption } from '../controller-test/plan.ts';
@@ -8,13 +10,7 @@ import { runPlan, symptomsOf } from '../controller-test/run/run-plan.ts';
 import type { RunRecord, RunRequest } from '../controller-test/run/run-record.ts';
 import { connectWebhooks } from '../controller-test/webhooks.ts';
 import { GuestError } from '../guests/guest-error.ts';
-import {
-  objectSchema,
-  ScenarioError,
-  type Schema,
-  type SimulatedAction,
-  type SimulationContext,
-} from './action.ts';
+import type { SimulatedAction, SimulationContext } from './action.ts';
 import { heal } from './heal.ts';
 import { network } from './network.ts';
 import { reset } from './reset.ts';

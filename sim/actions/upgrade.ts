@@ -1,5 +1,5 @@
-import type { Release } from '../cluster/releases.ts';
 import { hostsOf, supportedOnHosts, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import type { Release } from './fault-target.ts';
 
 /** `upgrade: server-1` restarts the host with the newer release on the same data. Pods keep running. */
 export const upgrade: PortableAction = installAction('upgrade', 'newer');

@@ -4,11 +4,11 @@ import { readDocument } from '../../src/api/yaml/document.ts';
 import { lineOf, type YamlPath } from '../../src/api/yaml/node.ts';
 import { mapOf } from '../../src/api/formats/json.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
-import { objectSchema } from '../actions/action.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
 import { validateBehaviours } from '../cluster/containers/validate-behaviours.ts';
+import { objectSchema, formatPath } from '../cluster/input/schema.ts';
 import { scopeOf } from '../scenario/scenario-scope.ts';
-import { formatPath, schemaErrors } from '../scenario/schema-errors.ts';
+import { schemaErrors } from '../scenario/schema-errors.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';
 

@@ -1,8 +1,8 @@
-import { durationMillis } from '../actions/action.ts';
 import { fullMillisOf } from '../availability/outage-tracker.ts';
 import { neverAnsweredName } from '../availability/service-bounds.ts';
 import type { Measurement, Outage } from '../availability/service-report.ts';
 import { targetLabel } from '../availability/service-workload.ts';
+import { durationMillis } from '../cluster/input/schema.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { SimulationReport } from '../scenario/report.ts';

@@ -1,10 +1,15 @@
 /** The conditions and assertions of a scenario file: their types, schemas and validation. */
 
 import type { YamlPath } from '../../src/api/yaml/node.ts';
-import { durationMillis, durationSchema, objectSchema, type Schema } from '../actions/action.ts';
 import { PodsRunning, type PodsRunningOptions } from '../checkers/pods-running.ts';
+import {
+  durationMillis,
+  durationSchema,
+  objectSchema,
+  type Schema,
+  formatPath,
+} from '../cluster/input/schema.ts';
 import { validateLabels, type ScenarioScope } from '../scenario/scenario-scope.ts';
-import { formatPath } from '../scenario/schema-errors.ts';
 import { CelMonitor, validateExpression } from './cel-monitor.ts';
 import type { Monitor } from './monitor.ts';
 

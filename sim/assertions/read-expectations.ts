@@ -1,11 +1,19 @@
 /** The `expect` section of a scenario file: its type, schema and validation. */
 
-import { durationMillis, durationSchema, either, objectSchema, type Schema } from '../actions/action.ts';
+import type { Release } from '../actions/fault-target.ts';
 import { bounds, type Bounds } from '../checkers/bounds.ts';
 import { checkers, storeCheckers, type CheckerName } from '../checkers/registry.ts';
+import {
+  durationMillis,
+  durationSchema,
+  either,
+  objectSchema,
+  type Schema,
+  type Report,
+} from '../cluster/input/schema.ts';
 import type { Checker } from '../cluster/observations.ts';
-import { releases, type Release } from '../cluster/releases.ts';
-import { withinMillisDefault, type Report } from '../scenario/read-timeline.ts';
+import { releases } from '../cluster/releases.ts';
+import { withinMillisDefault } from '../scenario/read-timeline.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { Expectations, FinalExpectation } from '../scenario/scenario.ts';
 import {

@@ -1,7 +1,7 @@
 import type { ApiObject, NewObject } from '../../src/api/types/meta.ts';
 import type { Service, ServicePort } from '../../src/api/types/service.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
-import { durationMillis, durationSchema, objectSchema, type Schema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema, type Schema } from '../cluster/input/schema.ts';
 
 /** One entry of `workload.service`: a client that sends requests to a Service at a fixed interval. */
 export interface ServiceTarget {

@@ -1,8 +1,8 @@
 import type { NewObject } from '../../src/api/types/meta.ts';
 import type { Service } from '../../src/api/types/service.ts';
 import { suggestion } from '../../src/base/nearest.ts';
+import type { Report } from '../cluster/input/schema.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
-import type { Report } from '../scenario/read-timeline.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import {
   everyMillisOf,

@@ -1,5 +1,5 @@
-import { durationMillis, durationSchema, type Schema } from '../actions/action.ts';
 import { availabilityBound, longestOutageBound } from '../availability/service-bounds.ts';
+import { durationMillis, durationSchema, type Schema } from '../cluster/input/schema.ts';
 import type { Checker } from '../cluster/observations.ts';
 import { LeaderChanges } from './leader-changes.ts';
 import { StoreLists } from './store-lists.ts';

@@ -1,5 +1,6 @@
 import { isOlder } from '../../src/etcd/membership/cluster-version.ts';
-import { releases, type Release } from '../cluster/releases.ts';
+import type { Release } from '../actions/fault-target.ts';
+import { releases } from '../cluster/releases.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
 import { FinalState } from './final-state.ts';
 

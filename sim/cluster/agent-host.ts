@@ -21,6 +21,7 @@ import { AddressBlock } from '../../src/kubelet/network/address-block.ts';
 import type { MachineUsage } from '../../src/kubelet/node/usage.ts';
 import { checkStaticPod } from '../../src/kubelet/pod/static-pod-validation.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import type { Release } from '../actions/fault-target.ts';
 import type { Host } from '../core/host.ts';
 import type { World } from '../core/world.ts';
 import type { ClusterContainers } from './containers/cluster-containers.ts';
@@ -33,7 +34,7 @@ import { SimulatedCertificates } from './credentials/simulated-certificates.ts';
 import { createSimulatedProof } from './credentials/simulated-pki.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
-import { releases, type Release } from './releases.ts';
+import { releases } from './releases.ts';
 import type { ServerObservers } from './server-host.ts';
 
 const kubeletPort = 10_250;

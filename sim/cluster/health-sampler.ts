@@ -1,6 +1,7 @@
 import { clockFaultKinds, requestFaultKinds } from '../core/fault-hits.ts';
 import type { Host } from '../core/host.ts';
 import type { World } from '../core/world.ts';
+import { perturbationsOf } from '../perturbations/perturbations.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterHealth } from './cluster-health.ts';
 
@@ -40,7 +41,7 @@ export class HealthSampler {
     return {
       fault,
       disturbedAtMillis: this.#disturbedAtMillis,
-      informersLagUntilMillis: this.#world.perturbations.lagsUntilMillis,
+      informersLagUntilMillis: perturbationsOf(this.#world)?.lagsUntilMillis ?? 0,
       upAgents: new Set(agents.filter(({ isUp }) => isUp).map(({ name }) => name)),
       downAgents: agents.filter(({ isUp }) => !isUp).map(({ name }) => name),
       hasTrueClocks: clockFaultKinds.every((kind) => !hits.counts.has(kind)),

@@ -9,5 +9,3 @@ export const releases = {
   older: { etcd: '3.5.21', kubernetes: 'v1.35.0+drydock' },
   newer: { etcd: etcdVersion, kubernetes: 'v1.36.0+drydock' },
 } as const;
-
-export type Release = keyof typeof releases;

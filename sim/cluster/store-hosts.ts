@@ -14,12 +14,12 @@ import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import { WalError } from '../../src/wal/wal.ts';
+import type { Release } from '../actions/fault-target.ts';
 import { SharedBytes, SharingEtcdClient } from '../backend/shared-bytes.ts';
 import type { FaultAtlas } from '../core/fault-atlas.ts';
 import type { Host } from '../core/host.ts';
-import { releases, type Release } from './releases.ts';
+import { releases } from './releases.ts';
 import { startService } from './store-service.ts';
-import type { MembershipControl } from '../workloads/workload.ts';
 import type { World } from '../core/world.ts';
 import { differences } from './differences.ts';
 import { withDiskObservations } from './disk-observations.ts';
@@ -341,4 +341,18 @@ function whileAlive(host: Host, observer: MemberObserver): MemberObserver {
 
 export function serverMemberOf({ name }: Host): ServerMember {
   return { name, peerAddress: { host: name, port: peerPort }, user: serverUser(name) };
+}
+
+/** Starts and stops members on spare hosts, for workloads that change the membership. */
+export interface MembershipControl {
+  /** Returns the names of the hosts that are free for a new member. */
+  hostsForMembers(): readonly string[];
+  /** Returns the peer URLs of a future member on `host`, which must be added to the cluster first. */
+  peerUrls(host: string): readonly string[];
+  /** Returns the hosts of the peers that the member on `host` knew when it last ran. */
+  peersKnownTo(host: string): readonly string[];
+  /** Boots a member with an empty disk on `host`, which joins the running cluster. */
+  join(host: string): void;
+  /** Permanently stops the host's member. The host becomes free once its disk is empty. */
+  retire(host: string): void;
 }

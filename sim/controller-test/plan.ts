@@ -1,6 +1,6 @@
 /** A plan is the list of faults of one run. It is plain data, and also the syntax of `--plan`. */
 
-import { objectSchema, type Schema } from '../actions/action.ts';
+import { objectSchema, type Schema } from '../cluster/input/schema.ts';
 
 /**
  * Names an object's change within a change of the user, as `VERB KIND N`: `delete StatefulSet 2` is the second

@@ -3,7 +3,7 @@ import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import { noContainment } from '../../src/platform/containment.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { HostFaultCommands } from '../actions/fault-target.ts';
+import type { HostFaultCommands, Release } from '../actions/fault-target.ts';
 import { HostClock, SimulatedClock, type ClockSettings } from './clock.ts';
 import { HostDisk, type DiskOptions } from '../disk/host-disk.ts';
 import { SimulatedDisk } from '../disk/simulated-disk.ts';
@@ -20,9 +20,7 @@ import { ServiceRules } from '../network/service-rules.ts';
 import { SimulatedHttp } from '../network/simulated-http.ts';
 import { SimulatedNetwork } from '../network/simulated-network.ts';
 import { ProcessTable, SimulatedProcesses, type ProcessHost } from './processes.ts';
-import type { Perturbations } from '../perturbations/perturbations.ts';
 import type { Program } from '../cluster/programs.ts';
-import type { Release } from '../cluster/releases.ts';
 import type { RandomStreams } from './random-streams.ts';
 
 /**
@@ -31,6 +29,14 @@ import type { RandomStreams } from './random-streams.ts';
  */
 export type HostMain = (platform: Platform, signal: AbortSignal) => void | Promise<void>;
 
+/** Injects faults that depend on a protocol, which the engine does not know. */
+export interface Interceptor {
+  /** Returns the platform to use in place of `platform` for a process that presents `identity`. */
+  intercept(platform: Platform, host: Host, identity: Identity | undefined): Platform;
+  /** Clears the faults of a host. */
+  clear(host: Host): void;
+}
+
 /** State shared by all hosts. */
 export interface HostWorld {
   readonly loop: EventLoop;
@@ -38,7 +44,7 @@ export interface HostWorld {
   readonly fabric: Fabric;
   readonly hits: FaultHits;
   readonly logs: LogBuffer;
-  readonly perturbations: Perturbations;
+  readonly interceptor: Interceptor | undefined;
   readonly programs: ReadonlyMap<string, Program>;
 }
 
@@ -136,7 +142,11 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     const { platform } = this;
     const http = new SimulatedHttp(must(this.#incarnation), this, this.#world.fabric, identity);
     const network = { ...platform.network, http };
-    return this.#world.perturbations.intercept({ ...platform, network }, this, identity);
+    return this.#intercept({ ...platform, network }, identity);
+  }
+
+  #intercept(platform: Platform, identity: Identity | undefined): Platform {
+    return this.#world.interceptor?.intercept(platform, this, identity) ?? platform;
   }
 
   /**
@@ -148,7 +158,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.#epoch++;
     this.#hasPower = true;
     const incarnation = new Incarnation(this.name, this, this.#world.loop);
-    const platform = this.#world.perturbations.intercept(this.platformOf(incarnation), this, this.identity);
+    const platform = this.#intercept(this.platformOf(incarnation), this.identity);
     const stopping = new AbortController();
     this.#incarnation = incarnation;
     this.#platform = platform;

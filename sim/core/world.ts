@@ -20,6 +20,7 @@
 import { assert, must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 import type { Identity } from '../../src/platform/network.ts';
+import type { Release } from '../actions/fault-target.ts';
 import type { ClockSettings } from './clock.ts';
 import { defaultDiskOptions, type DiskOptions } from '../disk/host-disk.ts';
 import {
@@ -33,15 +34,13 @@ import {
 } from './event-loop.ts';
 import { FaultAtlas } from './fault-atlas.ts';
 import { FaultHits } from './fault-hits.ts';
-import { Host } from './host.ts';
+import { Host, type Interceptor } from './host.ts';
 import { LogBuffer } from './logger.ts';
 import type { LogLevel } from '../../src/platform/logger.ts';
 import { Fabric } from '../network/fabric.ts';
 import { defaultNetworkOptions, type NetworkOptions, type Path } from '../network/path.ts';
-import { Perturbations } from '../perturbations/perturbations.ts';
 import { defaultPrograms, type Program } from '../cluster/programs.ts';
 import { RandomStreams } from './random-streams.ts';
-import type { Release } from '../cluster/releases.ts';
 import { Trace, type RunRecord, type TraceOptions } from './trace.ts';
 
 export interface WorldOptions {
@@ -80,7 +79,8 @@ export class World {
   readonly hits = new FaultHits();
   /** Limits which hosts may lose durable data. */
   readonly atlas = new FaultAtlas(this.hits);
-  readonly perturbations = new Perturbations(this);
+  /** Applies to the hosts that boot after it is set. */
+  interceptor: Interceptor | undefined;
   readonly logs: LogBuffer;
   /** Programs that hosts can spawn, by name. Register a program before it is spawned. */
   readonly programs: Map<string, Program> = defaultPrograms();
@@ -191,7 +191,7 @@ export class World {
 
   /** Clears all network faults and perturbations. */
   healAll(): void {
-    for (const host of this.#hosts.values()) this.perturbations.clear(host);
+    for (const host of this.#hosts.values()) this.interceptor?.clear(host);
     for (const path of this.fabric.paths()) path.clearFaults(this.now);
   }
 
@@ -203,7 +203,7 @@ export class World {
     host.disk.clearFaults();
     host.clock.clearFaults();
     host.points.clearFaults();
-    this.perturbations.clear(host);
+    this.interceptor?.clear(host);
     host.crashCountdown = 0;
   }
 

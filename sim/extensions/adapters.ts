@@ -5,8 +5,9 @@
 
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { describeThrown, locationOf } from '../../src/scheduler/loading/modules.ts';
-import { ScenarioError, type Action, type SimulationContext } from '../actions/action.ts';
+import type { Action, SimulationContext } from '../actions/action.ts';
 import { retry } from '../actions/retry.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, FactSink, Violation } from '../cluster/observations.ts';
 import type { Role } from '../cluster/roles.ts';
 import { Host } from '../core/host.ts';

@@ -5,18 +5,18 @@ import { parseQuantity, quantityValue } from '../../src/api/formats/quantity.ts'
 import { must } from '../../src/base/assert.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { UserError } from '../../src/base/user-error.ts';
+import { matchesImage } from '../cluster/containers/behaviour.ts';
 import {
   durationMillis,
   durationSchema,
   labelsSchema,
   objectSchema,
   type Schema,
-} from '../actions/action.ts';
-import { builtInComponents } from '../actions/perturbation-step.ts';
-import { matchesImage } from '../cluster/containers/behaviour.ts';
+  type Report,
+} from '../cluster/input/schema.ts';
 import { namespaceOf } from '../manifests/manifest.ts';
 import { podTemplateOf } from '../manifests/pod-templates.ts';
-import type { Report } from '../scenario/read-timeline.ts';
+import { builtInComponents } from '../perturbations/selection.ts';
 import type { ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { GuestSpec } from './guest.ts';
 

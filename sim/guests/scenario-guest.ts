@@ -9,7 +9,8 @@ import { guestHeader } from '../cluster/api-request.ts';
 import type { Host } from '../core/host.ts';
 import type { Incarnation } from '../core/incarnation.ts';
 import type { World } from '../core/world.ts';
-import type { Sender } from '../perturbations/environment.ts';
+import { perturbationsOf } from '../perturbations/perturbations.ts';
+import type { Sender } from '../perturbations/selection.ts';
 import { accountDirectory, apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-route.ts';
 import { isClusterHost } from './cluster-hosts.ts';
 import { exposePort, listensOn } from './exposed-port.ts';
@@ -255,7 +256,8 @@ export class Guest {
     const { host, platform, sender, hostname } = place;
     const world = this.#world;
     const { name } = this.spec;
-    const { http } = world.perturbations.interceptGuest(platform, host, name, sender).network;
+    const { http } = (perturbationsOf(world)?.interceptGuest(platform, host, name, sender) ?? platform)
+      .network;
     const route = new ApiRoute(http, platform.random, this.#servers);
     const mounted = `Bearer ${decodeUtf8(place.files.get(`${accountDirectory}/token`) ?? emptyBytes)}`;
     return ({ method, headers, body, signal }, path) => {

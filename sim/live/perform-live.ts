@@ -1,5 +1,6 @@
-import { ScenarioError, isPartlyPortable, type TargetContext } from '../actions/action.ts';
+import { isPartlyPortable, type TargetContext } from '../actions/action.ts';
 import type { TargetHost } from '../actions/fault-target.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';

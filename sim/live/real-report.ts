@@ -1,5 +1,5 @@
-import { ScenarioError } from '../actions/action.ts';
 import type { CheckerName } from '../checkers/registry.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';
 import { AssertionError } from '../../src/base/assert.ts';

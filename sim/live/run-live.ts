@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { ScenarioError } from '../actions/action.ts';
 import type { TargetHost } from '../actions/fault-target.ts';
 import { boundCheckers } from '../checkers/bounds.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checkers/offline/supported-checkers.ts';

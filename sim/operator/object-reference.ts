@@ -3,7 +3,7 @@
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { suggestion } from '../../src/base/nearest.ts';
 import { err, ok, type Result } from '../../src/base/result.ts';
-import type { Schema } from '../actions/action.ts';
+import type { Schema } from '../cluster/input/schema.ts';
 import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
 import { validateRole, validateSelector, type ScenarioScope } from '../scenario/scenario-scope.ts';
 import type { ObjectRef } from './requests.ts';

@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/platform/clock.ts';
-import { ScenarioError } from '../actions/action.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import { Task } from './task.ts';
 
 /** How long the timeline waits for an operation before it checks whether a fault may be blocking it. */

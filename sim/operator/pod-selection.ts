@@ -3,7 +3,7 @@ import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
 import { isPodActive } from '../../src/api/pods/state.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { pods } from '../../src/client/resources.ts';
-import { ScenarioError } from '../actions/action.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import { roleText, type PodSelector } from '../cluster/roles.ts';
 import { stepRandom } from '../actions/ranges.ts';
 import { retry } from '../actions/retry.ts';

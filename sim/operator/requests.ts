@@ -5,14 +5,18 @@
 
 import { isApiError } from '../../src/api/meta/status.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
-import type { PatchType, PropagationPolicy, ResourceRef } from '../../src/client/api-client.ts';
+import type { PatchType, PropagationPolicy, ResourceRef, ApiClient } from '../../src/client/api-client.ts';
 import { mapOf, type JsonMap } from '../../src/api/formats/json.ts';
-import { ScenarioError, type OperatorContext } from '../actions/action.ts';
-import { retry } from '../actions/retry.ts';
+import type { FaultTarget } from '../actions/fault-target.ts';
+import { retry, type Sleeper } from '../actions/retry.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 
-export type Operator = Pick<OperatorContext, 'api' | 'sleep' | 'task' | 'notice'> & {
-  readonly world: Pick<OperatorContext['world'], 'random' | 'hosts'>;
-};
+export interface Operator extends Required<Sleeper> {
+  readonly api: ApiClient;
+  readonly world: Pick<FaultTarget, 'random' | 'hosts'>;
+  /** Adds a notice to the report. */
+  notice(text: string): void;
+}
 
 /** Names one object. `namespace` is undefined if the kind is cluster-scoped. */
 export interface ObjectRef<T extends ApiObject = ApiObject> {

@@ -5,15 +5,15 @@
  */
 
 import { parseRequestInfo } from '../../src/apiserver/requests/request-info.ts';
-import { must } from '../../src/base/assert.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import type { Http, HttpRequest, HttpRequestOptions, HttpResponse } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { PerturbedHost, PerturbedWorld, Sender } from './environment.ts';
+import type { Host, Interceptor } from '../core/host.ts';
+import type { World } from '../core/world.ts';
 import type { TapOptions } from '../network/simulated-http.ts';
 import { PerturbedWatch } from './perturbed-watch.ts';
-import { componentOf, selects, type ComponentRequest, type Selection } from './selection.ts';
+import { componentOf, selects, type ComponentRequest, type Selection, type Sender } from './selection.ts';
 import { failureResponse, type WriteFault } from './write-faults.ts';
 
 export const writeVerbs = ['create', 'update', 'patch', 'delete'] as const;
@@ -54,10 +54,15 @@ function withJsonEvents(request: HttpRequest): HttpRequest {
   return { ...request, headers: { ...request.headers, accept: kept.join(',') || 'application/json' } };
 }
 
+/** Returns undefined in a run without perturbation steps, which avoids the cost of intercepting requests. */
+export function perturbationsOf({ interceptor }: World): Perturbations | undefined {
+  return interceptor instanceof Perturbations ? interceptor : undefined;
+}
+
 /** The active perturbations of a run. */
-export class Perturbations {
-  readonly #world: PerturbedWorld;
-  #storeRevision: (() => number) | undefined;
+export class Perturbations implements Interceptor {
+  readonly #world: World;
+  readonly #storeRevision: () => number;
   #writes: WritePerturbation[] = [];
   #lags: Lag[] = [];
   #staleCaches: StaleCache[] = [];
@@ -65,16 +70,12 @@ export class Perturbations {
   readonly #watches = new Map<PerturbedWatch, { request: ComponentRequest; epoch: number }>();
   /** What runs when its time comes, or when the faults of one of its hosts are cleared. */
   readonly #pending = new Set<{
-    readonly hosts: Set<PerturbedHost>;
-    readonly run: (host: PerturbedHost) => void;
+    readonly hosts: Set<Host>;
+    readonly run: (host: Host) => void;
   }>();
 
-  constructor(world: PerturbedWorld) {
+  constructor(world: World, storeRevision: () => number) {
     this.#world = world;
-  }
-
-  /** Intercepts the requests of hosts that boot from now on. Runs without perturbations avoid that cost. */
-  enable(storeRevision: () => number): void {
     this.#storeRevision = storeRevision;
   }
 
@@ -111,13 +112,13 @@ export class Perturbations {
     this.#staleCaches = this.#staleCaches.filter(({ untilMillis }) => untilMillis > now);
     this.#staleCaches.push({
       selection,
-      revision: must(this.#storeRevision)(),
+      revision: this.#storeRevision(),
       untilMillis: now + forMillis,
     });
   }
 
   /** Ends the perturbations of a host. Its held writes and events are delivered at once. */
-  clear(host: PerturbedHost): void {
+  clear(host: Host): void {
     for (const { hosts, run } of this.#pending) if (hosts.has(host)) run(host);
     const active = [...this.#writes, ...this.#lags, ...this.#staleCaches].map(({ selection }) => selection);
     for (const { hosts } of [...active, ...this.#pending]) hosts.delete(host);
@@ -126,16 +127,15 @@ export class Perturbations {
   }
 
   /** Returns `platform` with an HTTP client that is subject to perturbations, if `identity` is a component's. */
-  intercept(platform: Platform, host: PerturbedHost, identity: Identity | undefined): Platform {
-    if (this.#storeRevision === undefined || identity === undefined) return platform;
+  intercept(platform: Platform, host: Host, identity: Identity | undefined): Platform {
+    if (identity === undefined) return platform;
     const component = componentOf(identity);
     if (component === undefined) return platform;
     return this.#intercept(platform, { host, sender: host, component }, identity);
   }
 
   /** Like `intercept`, for a process of the scenario's controller `name`. It authenticates with a token. */
-  interceptGuest(platform: Platform, host: PerturbedHost, name: string, sender: Sender): Platform {
-    if (this.#storeRevision === undefined) return platform;
+  interceptGuest(platform: Platform, host: Host, name: string, sender: Sender): Platform {
     return this.#intercept(platform, { host, sender, component: name }, { user: name, groups: [] });
   }
 
@@ -260,7 +260,7 @@ export class Perturbations {
   }
 
   /** Calls `run` for each of `hosts` after `millis`, or when that host's faults are cleared. */
-  #later(hosts: Set<PerturbedHost>, millis: number, run: (host: PerturbedHost) => void): void {
+  #later(hosts: Set<Host>, millis: number, run: (host: Host) => void): void {
     const pending = { hosts, run };
     this.#pending.add(pending);
     this.#world.schedule(millis, 'perturbation', () => {

@@ -3,7 +3,9 @@ import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json
 import type { ResourceRequest } from '../../src/apiserver/requests/request-info.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
-import type { PerturbedHost, Sender } from './environment.ts';
+import { managerAccount } from '../../src/controllers/controller.ts';
+import { controllers } from '../../src/controllers/registry.ts';
+import type { Host } from '../core/host.ts';
 
 /** The components that have their own API client and informers. */
 export const clientComponents = ['controller-manager', 'scheduler', 'kubelet', 'proxy'] as const;
@@ -11,7 +13,7 @@ type ClientComponent = (typeof clientComponents)[number];
 
 /** A request of a component to an API server. */
 export interface ComponentRequest {
-  readonly host: PerturbedHost;
+  readonly host: Host;
   readonly sender: Sender;
   /** A ClientComponent, or the name of one of the scenario's controllers. */
   readonly component: string;
@@ -22,7 +24,7 @@ export interface ComponentRequest {
 /** Selects the requests that a perturbation affects. */
 export interface Selection {
   /** A host is removed when its faults are cleared. */
-  readonly hosts: Set<PerturbedHost>;
+  readonly hosts: Set<Host>;
   readonly component: string;
   /** The service account of one controller. If undefined, all controllers are selected. */
   readonly account: string | undefined;
@@ -59,4 +61,23 @@ function accountOf({ headers }: HttpRequest): string | undefined {
   return textOf(unverifiedClaims(headers['authorization'] ?? '')['sub'])
     .split(':')
     .at(-1);
+}
+
+/** The service account of each controller, by the controller's name without `-controller`. */
+export const controllerAccounts: ReadonlyMap<string, string> = new Map(
+  controllers
+    .map(({ name, account = name }) => [name.replace(/-controller$/, ''), account] as const)
+    .filter(([, account]) => account !== managerAccount),
+);
+
+/** The names that `component` accepts in every scenario. */
+export const builtInComponents: readonly string[] = [...clientComponents, ...controllerAccounts.keys()];
+
+/** The process that sends a request: a host's main process, or a container. */
+export interface Sender {
+  readonly isUp: boolean;
+  /** The number of times that it has started. */
+  readonly epoch: number;
+  kill(): void;
+  restart(): void;
 }

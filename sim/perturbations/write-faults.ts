@@ -5,7 +5,9 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { HttpResponse } from '../../src/platform/http.ts';
-import type { PerturbedHost, PerturbedWorld, Sender } from './environment.ts';
+import type { Host } from '../core/host.ts';
+import type { World } from '../core/world.ts';
+import type { Sender } from './selection.ts';
 
 /** A write that a component is about to send. */
 interface PendingWrite {
@@ -16,7 +18,7 @@ interface PendingWrite {
   readonly signal: AbortSignal | undefined;
   send(): Promise<HttpResponse>;
   /** Sends the write from another host, with the sender's credentials, whatever has become of the sender. */
-  sendFrom(relay: PerturbedHost): Promise<HttpResponse>;
+  sendFrom(relay: Host): Promise<HttpResponse>;
   /** Calls `release` after `millis`, or earlier if the faults of the sender's host are cleared. */
   hold(millis: number, release: () => void): void;
 }
@@ -25,11 +27,7 @@ interface PendingWrite {
 export type WriteFault = (write: PendingWrite) => Promise<HttpResponse>;
 
 /** Kills the sender's process before the write is sent, or after it has taken effect. */
-export function crashSender(
-  world: PerturbedWorld,
-  when: 'before' | 'after',
-  restartAfterMillis?: number,
-): WriteFault {
+export function crashSender(world: World, when: 'before' | 'after', restartAfterMillis?: number): WriteFault {
   return async (write) => {
     const { sender } = write;
     if (when === 'after') await write.send();
@@ -48,12 +46,7 @@ export function crashSender(
  * Holds the write at `relay`, like a load balancer with a long queue. With `timeoutMillis`, the sender receives
  * status 504 after that time, and the write is still delivered.
  */
-export function delayWrite(
-  world: PerturbedWorld,
-  relay: PerturbedHost,
-  byMillis: number,
-  timeoutMillis?: number,
-): WriteFault {
+export function delayWrite(world: World, relay: Host, byMillis: number, timeoutMillis?: number): WriteFault {
   return (write) =>
     new Promise((resolve, reject) => {
       const { clock, signal } = write;
@@ -74,7 +67,7 @@ export function delayWrite(
 }
 
 /** Lets the server process the write, and resets the connection in place of the response. */
-export function loseResponse(world: PerturbedWorld): WriteFault {
+export function loseResponse(world: World): WriteFault {
   return async (write) => {
     await write.send();
     world.hits.hit('response-lost');
@@ -83,7 +76,7 @@ export function loseResponse(world: PerturbedWorld): WriteFault {
 }
 
 /** Responds with status 500 without processing the write, as a server does if an admission webhook is down. */
-export function rejectWrite(world: PerturbedWorld): WriteFault {
+export function rejectWrite(world: World): WriteFault {
   return async ({ clock }) => {
     world.hits.hit('write-rejected');
     await clock.sleep(1);

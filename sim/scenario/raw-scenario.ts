@@ -1,7 +1,7 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { Release } from '../actions/fault-target.ts';
 import type { RawExpectations } from '../assertions/read-expectations.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
-import type { Release } from '../cluster/releases.ts';
 import type { RawGuest } from '../guests/guest-spec.ts';
 import type { RawObject } from '../manifests/object-catalog.ts';
 import type { Workloads } from '../workloads/registry.ts';

@@ -3,9 +3,8 @@
 import { parseQuantity } from '../../src/api/formats/quantity.ts';
 import type { Taint } from '../../src/api/types/node.ts';
 import { labelValueProblems, qualifiedNameProblems } from '../../src/api/validation/names.ts';
-import { either, labelsSchema, objectSchema, type Schema } from '../actions/action.ts';
+import { either, labelsSchema, objectSchema, type Schema, type Report } from '../cluster/input/schema.ts';
 import { zoneLabel, type NodeTemplate } from '../cluster/node-groups.ts';
-import type { Report } from './read-timeline.ts';
 
 export interface RawServerGroup {
   /** Defaults to 1. */

@@ -1,7 +1,8 @@
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { ok } from '../../src/base/result.ts';
-import { durationMillis, type Action } from '../actions/action.ts';
+import type { Action } from '../actions/action.ts';
 import { readCondition, type RawCondition } from '../assertions/assertion.ts';
+import { durationMillis, type Report } from '../cluster/input/schema.ts';
 import { validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
 import type { Trigger, Step } from './scenario.ts';
 
@@ -10,9 +11,6 @@ export const withinMillisDefault = 60_000;
 
 /** Default timeout of an operation. */
 const timeoutMillisDefault = 120_000;
-
-/** Reports an error at a path. The message is appended directly to the text of the path. */
-export type Report = (path: YamlPath, message: string) => void;
 
 /** A schema-valid step, as written in YAML. */
 export interface RawStep {

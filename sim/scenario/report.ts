@@ -1,7 +1,7 @@
 import { AssertionError } from '../../src/base/assert.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
-import { ScenarioError } from '../actions/action.ts';
 import type { ServiceReport } from '../availability/service-report.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { RunFailure } from '../core/event-loop.ts';

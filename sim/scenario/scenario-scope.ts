@@ -13,7 +13,6 @@ import { zoneLabel, type NodeTemplate } from '../cluster/node-groups.ts';
 import { namespaceOf, type Manifest } from '../manifests/manifest.ts';
 import type { ObjectCatalog } from '../manifests/object-catalog.ts';
 import { labelsOf, mayCreatePod, podTemplateOf } from '../manifests/pod-templates.ts';
-import type { PodsRunningOptions } from '../checkers/pods-running.ts';
 
 /** The labels that controllers and admission add to pods. */
 const generatedLabel =
@@ -189,7 +188,11 @@ function nodeLabelsIn({ nodes, catalog }: ScenarioScope): readonly Labels[] {
 
 /** Returns an error if the labels match no pod of the scenario's objects, unless the expected count is 0. */
 export function validateLabels(
-  { labels = {}, count, namespace }: PodsRunningOptions,
+  {
+    labels = {},
+    count,
+    namespace,
+  }: { readonly labels?: Labels; readonly count?: number; readonly namespace?: string },
   scope: ScenarioScope,
 ): string | undefined {
   const { isComplete, versions } = scope.catalog;

@@ -1,11 +1,11 @@
 import type { Action } from '../actions/action.ts';
+import type { Release } from '../actions/fault-target.ts';
 import type { Bounds } from '../checkers/bounds.ts';
 import type { CheckerName } from '../checkers/registry.ts';
 import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
-import type { Release } from '../cluster/releases.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
 import type { GuestSpec } from '../guests/guest.ts';
 import type { Checker } from '../cluster/observations.ts';

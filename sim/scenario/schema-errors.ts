@@ -2,7 +2,7 @@ import type { ErrorObject } from 'ajv';
 
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { nearest, suggestion } from '../../src/base/nearest.ts';
-import type { Schema } from '../actions/action.ts';
+import { type Schema, formatPath } from '../cluster/input/schema.ts';
 
 /** A JSON Schema validation error with a readable message. */
 export interface SchemaError {
@@ -67,15 +67,6 @@ function schemaError(error: ErrorObject): SchemaError {
     default:
       return { path, message: `${where} is ${formatValue(error.data)}; expected ${describeSchema(schema)}` };
   }
-}
-
-/** Formats a path, such as `timeline[0].crash`. */
-export function formatPath(path: YamlPath): string {
-  if (path.length === 0) return 'the scenario';
-  return path
-    .map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`))
-    .join('')
-    .slice(1);
 }
 
 /** Describes the values that a schema accepts. */

@@ -12,6 +12,7 @@ import { ObservationBus, tickMillis, type Checker, type Violation } from '../clu
 import { podProblems } from '../cluster/pod-problems.ts';
 import { guestNotices } from '../guests/guest-report.ts';
 import { Guests, loadGuests, type LoadedGuest } from '../guests/guests.ts';
+import { Perturbations } from '../perturbations/perturbations.ts';
 import { Probes } from '../probes/probes.ts';
 import { Recorder } from '../recording/recorder.ts';
 import type { Recording } from '../recording/recording.ts';
@@ -181,7 +182,7 @@ class Simulation {
     });
     if (scenario.timeline.some(({ action }) => perturbationActions.includes(action))) {
       const { store } = this.#cluster;
-      this.world.perturbations.enable(() =>
+      this.world.interceptor = new Perturbations(this.world, () =>
         Math.max(...store.hosts.map((host) => store.member(host)?.store.revision ?? 0)),
       );
     }

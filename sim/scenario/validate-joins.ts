@@ -1,5 +1,5 @@
+import type { Report } from '../cluster/input/schema.ts';
 import type { RawScenario } from './raw-scenario.ts';
-import type { Report } from './read-timeline.ts';
 import type { ScenarioCluster } from './scenario.ts';
 
 /** Reports `join` steps whose host does not exist or is already a part of the cluster. */

@@ -1,7 +1,7 @@
 import { type RealDeployment } from '../actions/action.ts';
+import type { Report } from '../cluster/input/schema.ts';
 import { roleText, leaseRoles } from '../cluster/roles.ts';
 import type { RawScenario } from './raw-scenario.ts';
-import type { Report } from './read-timeline.ts';
 import type { Step } from './scenario.ts';
 
 const remedy = 'or remove `real` from `modes`';

@@ -1,4 +1,4 @@
-import { durationMillis } from '../actions/action.ts';
+import { durationMillis } from '../cluster/input/schema.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { formatMillis } from '../swarm/fault.ts';
 

@@ -5,7 +5,7 @@ import type { ResourceClient } from '../../src/client/api-client.ts';
 import { configMaps } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../cluster/input/schema.ts';
 import { actorsNamed, type Workload, type WorkloadContext } from './workload.ts';
 
 /**

@@ -5,7 +5,7 @@ import * as pb from '../../src/etcd/proto/rpc.ts';
 import { permissionTypes } from '../../src/mvcc/auth/auth-types.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { objectSchema } from '../actions/action.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { callMember, isTransient } from './grpc-call.ts';
 import { actorsNamed, Session, type Workload, type WorkloadContext } from './workload.ts';
 

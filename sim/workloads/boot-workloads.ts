@@ -4,9 +4,10 @@ import { GrpcEtcdClient } from '../../src/etcd/client/grpc-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
+import type { MembershipControl } from '../cluster/store-hosts.ts';
 import type { World } from '../core/world.ts';
 import { workloads, type Workloads } from './registry.ts';
-import type { Actor, MembershipControl, StoreConnection, Workload, WorkloadContext } from './workload.ts';
+import type { Actor, StoreConnection, Workload, WorkloadContext } from './workload.ts';
 
 /** The endpoints through which workload clients reach a cluster. */
 export interface StoreEndpoints {

@@ -1,5 +1,5 @@
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../cluster/input/schema.ts';
 import { callMember } from './grpc-call.ts';
 import { DefragmentRequest } from '../../src/etcd/proto/rpc.ts';
 import { Session, type Workload, type WorkloadContext } from './workload.ts';

@@ -1,7 +1,7 @@
 import type { LeaseId } from '../../src/etcd/client/client.ts';
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, objectSchema, type Schema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema, type Schema } from '../cluster/input/schema.ts';
 import type { KvOperation, KvStep } from '../history/kv-history.ts';
 import { LeaseHolder } from './leases.ts';
 import { watchRepeatedly } from './watch-loop.ts';

@@ -1,5 +1,5 @@
 import type { Platform } from '../../src/platform/platform.ts';
-import { objectSchema } from '../actions/action.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { LeaseHolder } from './leases.ts';
 import {
   actorsNamed,

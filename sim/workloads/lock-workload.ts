@@ -2,7 +2,7 @@ import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { prefixEnd, type LeaseId } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import { guardedPrefix, lockPrefix } from '../checkers/mutual-exclusion.ts';
-import { objectSchema } from '../actions/action.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { LeaseHolder } from './leases.ts';
 import {
   actorsNamed,

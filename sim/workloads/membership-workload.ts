@@ -8,9 +8,10 @@ import {
   MemberRemoveRequest,
 } from '../../src/etcd/proto/rpc.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../cluster/input/schema.ts';
+import type { MembershipControl } from '../cluster/store-hosts.ts';
 import { callMember } from './grpc-call.ts';
-import type { MembershipControl, Workload, WorkloadContext } from './workload.ts';
+import type { Workload, WorkloadContext } from './workload.ts';
 
 /**
  * Replaces members: it adds a learner, boots it, promotes it once it has caught up, and removes an old member.

@@ -1,5 +1,5 @@
-import { objectSchema, type Schema } from '../actions/action.ts';
 import { serviceWorkloadSchema, type ServiceTarget } from '../availability/service-workload.ts';
+import { objectSchema, type Schema } from '../cluster/input/schema.ts';
 import { apiWorkload, type ApiWorkload } from './api-workload.ts';
 import { authWorkload, type AuthWorkload } from './auth-workload.ts';
 import { compactWorkload, type CompactWorkload } from './compact-workload.ts';

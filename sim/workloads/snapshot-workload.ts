@@ -7,7 +7,7 @@ import { loadEntries } from '../../src/etcd/storage/snapshot-parser.ts';
 import { MemoryBackend } from '../../src/mvcc/memory-backend.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { durationMillis, durationSchema, objectSchema } from '../actions/action.ts';
+import { durationMillis, durationSchema, objectSchema } from '../cluster/input/schema.ts';
 import { readStream } from './grpc-call.ts';
 import type { Workload, WorkloadContext } from './workload.ts';
 

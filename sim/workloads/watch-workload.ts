@@ -1,6 +1,6 @@
 import { prefixEnd } from '../../src/etcd/client/client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { objectSchema } from '../actions/action.ts';
+import { objectSchema } from '../cluster/input/schema.ts';
 import { kvPrefix } from './kv-workload.ts';
 import { watchRepeatedly, type WatchPlan } from './watch-loop.ts';
 import { actorsNamed, clientSchema, type ClientKind, type Workload } from './workload.ts';

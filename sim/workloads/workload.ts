@@ -6,7 +6,8 @@ import type { EtcdCredentials } from '../../src/etcd/client/grpc-client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { Schema } from '../actions/action.ts';
+import type { Schema } from '../cluster/input/schema.ts';
+import type { MembershipControl } from '../cluster/store-hosts.ts';
 import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
 import type { FactSink } from '../cluster/observations.ts';
 import { performKvOperation } from './kv-operation.ts';
@@ -58,20 +59,6 @@ export interface WorkloadContext {
   readonly membership: MembershipControl | undefined;
   /** A Kubernetes API client, if the cluster has API servers. */
   readonly apiClient?: ApiClient | undefined;
-}
-
-/** Starts and stops members on spare hosts, for workloads that change the membership. */
-export interface MembershipControl {
-  /** Returns the names of the hosts that are free for a new member. */
-  hostsForMembers(): readonly string[];
-  /** Returns the peer URLs of a future member on `host`, which must be added to the cluster first. */
-  peerUrls(host: string): readonly string[];
-  /** Returns the hosts of the peers that the member on `host` knew when it last ran. */
-  peersKnownTo(host: string): readonly string[];
-  /** Boots a member with an empty disk on `host`, which joins the running cluster. */
-  join(host: string): void;
-  /** Permanently stops the host's member. The host becomes free once its disk is empty. */
-  retire(host: string): void;
 }
 
 export type StoreConnection = EtcdClient & {

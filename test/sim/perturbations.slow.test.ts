@@ -7,6 +7,7 @@ import { configMaps, leases, pods } from '../../src/client/resources.ts';
 import type { SimulationContext } from '../../sim/actions/action.ts';
 import { actions } from '../../sim/actions/registry.ts';
 import { World } from '../../sim/core/world.ts';
+import { Perturbations } from '../../sim/perturbations/perturbations.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';
@@ -16,7 +17,7 @@ const frozenRevision = 42;
 /** A scheduler's client, and a server that logs requests and sends a watch event every second. */
 async function setUp() {
   const world = new World({ seed: 1, engine });
-  world.perturbations.enable(() => frozenRevision);
+  world.interceptor = new Perturbations(world, () => frozenRevision);
   const server = world.addHost('api');
   const host = world.addHost('server-1', { identity: { user: 'system:kube-scheduler', groups: [] } });
   world.addHost('operator').boot();

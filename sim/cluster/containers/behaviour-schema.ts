@@ -1,5 +1,5 @@
-import { either, objectSchema, type Schema } from '../../actions/action.ts';
 import { durationRangeSchema } from '../../actions/ranges.ts';
+import { either, objectSchema, type Schema } from '../input/schema.ts';
 import { probeKinds } from './behaviour.ts';
 
 const behavioursMax = 200;

@@ -8,8 +8,8 @@ import { suggestion } from '../../../src/base/nearest.ts';
 import { millisBounds, validateRange } from '../../actions/ranges.ts';
 import type { Manifest } from '../../manifests/manifest.ts';
 import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
-import type { Report } from '../../scenario/read-timeline.ts';
 import { validateLabels, type ScenarioScope } from '../../scenario/scenario-scope.ts';
+import type { Report } from '../input/schema.ts';
 import { findBehaviour, type Behaviour, type Dependency, type PodLike } from './behaviour.ts';
 
 /** How many of the scenario's containers an error lists. */

@@ -1,5 +1,5 @@
 import { textOf } from '../../../src/api/formats/json.ts';
-import { ScenarioError } from '../../actions/action.ts';
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { namespaceOf } from '../../manifests/manifest.ts';
 import type { TestCluster } from '../executor.ts';
 import type { Fault } from '../plan.ts';

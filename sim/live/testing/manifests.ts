@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { JsonMap } from '../../../src/api/formats/json.ts';
 import { UserError } from '../../../src/base/user-error.ts';
-import { ScenarioError } from '../../actions/action.ts';
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { RandomStreams } from '../../core/random-streams.ts';
 import { ObjectCatalog, type RawObject } from '../../manifests/object-catalog.ts';
 import { fileReader } from '../../node/manifest-files.ts';

@@ -3,8 +3,8 @@
 import { Ajv } from 'ajv';
 import type { Command } from 'commander';
 
+import { objectSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseYaml } from '../../../api/yaml/document.ts';
-import { objectSchema } from '../../../../sim/actions/action.ts';
 import { strategies, type Strategy } from '../../../../sim/controller-test/generate-plans.ts';
 import {
   changesOf,

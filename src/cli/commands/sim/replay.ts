@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 
-import { durationMillis, ScenarioError } from '../../../../sim/actions/action.ts';
+import { ScenarioError } from '../../../../sim/cluster/input/scenario-error.ts';
+import { durationMillis } from '../../../../sim/cluster/input/schema.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
 import { failureRates, type FailureRate } from '../../../../sim/node/continuations.ts';

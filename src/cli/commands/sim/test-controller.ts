@@ -4,7 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, isAbsolute, join } from 'node:path';
 
-import { durationMillis } from '../../../../sim/actions/action.ts';
+import { durationMillis } from '../../../../sim/cluster/input/schema.ts';
 import {
   creationOf,
   defaultChanges,

@@ -3,10 +3,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { durationMillis, durationSchema } from '../../../../sim/actions/action.ts';
 import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
 import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
 import { bounds } from '../../../../sim/checkers/bounds.ts';
+import { durationMillis, durationSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { integerOption, usageError } from '../../../host/options.ts';

@@ -1,0 +1,4 @@
+/** The scenario cannot continue as written. This does not indicate a bug in the cluster. */
+export class ScenarioError extends Error {
+  override readonly name = 'ScenarioError';
+}
