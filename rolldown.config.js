@@ -58,15 +58,15 @@ function withSharedShapes(code, syntaxTree) {
 
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = {
-  'sim-api': 'sim/node/api.ts',
+  'sim-api': 'sim/runner/api.ts',
   'scheduling-api': 'bench/scheduling/api.ts',
-  'testing-api': 'sim/live/testing/api.ts',
+  'testing-api': 'sim/envtest/testing/api.ts',
 };
 
 /** The modules with public types that library entries may refer to, by output name. */
 const sharedTypes = {
   'queue-policy': 'src/scheduler/jobs/queue-policy.ts',
-  'sim-extension': 'sim/extensions/extension.ts',
+  'sim-extension': 'sim/scenario/extensions/extension.ts',
 };
 
 /**
@@ -102,9 +102,9 @@ const program = {
   input: {
     drydock: 'src/cli/drydock.ts',
     'store-thread': 'src/host/store/store-thread.ts',
-    'testing-process': 'sim/live/testing/testing-process.ts',
-    'sim-worker': 'sim/node/sim-worker.ts',
-    'controller-worker': 'sim/node/controller-worker.ts',
+    'testing-process': 'sim/envtest/testing/testing-process.ts',
+    'sim-worker': 'sim/runner/sim-worker.ts',
+    'controller-worker': 'sim/runner/controller-worker.ts',
     'bench-worker': 'bench/scheduling/bench-worker.ts',
     ...libraryEntries,
   },
@@ -181,7 +181,7 @@ const cachedSharedShapes = {
 export function mutantBundle(dir, plugins) {
   return {
     cwd: import.meta.dirname,
-    input: { trial: 'bench/mutants/trial.ts', 'sim-worker': 'sim/node/sim-worker.ts' },
+    input: { trial: 'bench/mutants/trial.ts', 'sim-worker': 'sim/runner/sim-worker.ts' },
     platform: 'node',
     external,
     plugins: [...plugins, cachedSharedShapes],

@@ -15,7 +15,7 @@ const components = inSrc(
     'network-policy linux streaming',
 );
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
-const allButCli = [...hostAndBelow, 'sim', 'sim/node', 'sim/live', 'bench/scheduling'];
+const allButCli = [...hostAndBelow, 'sim', 'sim/runner', 'sim/live', 'bench/scheduling'];
 
 /** The layers that each layer may import, besides itself and src/base. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
@@ -47,17 +47,17 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/cli': allButCli,
   'src/tools': inSrc('host'),
   sim: [...components, ...inSrc('cluster page')],
-  'sim/node': ['sim', ...inSrc('api host platform')],
-  'sim/live': [...hostAndBelow, 'sim', 'sim/node'],
+  'sim/runner': ['sim', ...inSrc('api host platform')],
+  'sim/live': [...hostAndBelow, 'sim', 'sim/runner'],
   'bench/scheduling': ['sim', ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
-  'bench/mutants': ['sim', 'sim/node', 'src/host'],
+  'bench/mutants': ['sim', 'sim/runner', 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
   ...inSrc('platform/os platform/browser host cli tools'),
-  'sim/node',
+  'sim/runner',
   'sim/live',
   'bench/scheduling',
   'bench/performance',
@@ -195,7 +195,7 @@ describe('the checks', () => {
     ['src/apiserver/a.ts', "import { Member } from '../etcd/member/member.ts';"],
     ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],
     ['src/host/a.ts', "const { flags } = await import('../cli/flags/flag.ts');"],
-    ['sim/core/a.ts', "import { Relay } from '../live/relay.ts';"],
+    ['sim/engine/core/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],
   ])('reject %s with: %s', (file, text) => {
     expect(findViolations(file, text)).toHaveLength(1);

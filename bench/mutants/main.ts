@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 
-import type { SwarmScope } from '../../sim/swarm/scopes.ts';
+import type { SwarmScope } from '../../sim/search/swarm/scopes.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 import { bundleSimulator } from './bundle.ts';
 import type { Mutant } from './mutant.ts';

@@ -3,8 +3,8 @@
 import { writeSync } from 'node:fs';
 
 import { must } from '../../src/base/assert.ts';
-import type { TimedReport } from '../../sim/node/scenario-run.ts';
-import { sweep } from '../../sim/node/sweep.ts';
+import type { TimedReport } from '../../sim/runner/scenario-run.ts';
+import { sweep } from '../../sim/runner/sweep.ts';
 import { runTrialSync, type Trial, type TrialResult } from './trial-process.ts';
 
 /** The budget is also checked during a run, because a mutant may loop forever. */

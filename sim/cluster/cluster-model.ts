@@ -1,5 +1,5 @@
 import type { Timing } from '../../src/cluster/timing.ts';
-import type { ServiceRules } from '../network/service-rules.ts';
+import type { ServiceRules } from '../engine/network/service-rules.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 
 /** What convergence depends on besides the objects and the containers. */

@@ -11,9 +11,9 @@ import { serverCommitMillis } from '../../src/etcd/member/options.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
-import type { Host, HostMain } from '../core/host.ts';
-import type { World } from '../core/world.ts';
-import type { GuestLookup } from '../guests/scenario-guest.ts';
+import type { Host, HostMain } from '../engine/host.ts';
+import type { World } from '../engine/world.ts';
+import type { GuestLookup } from './guests/scenario-guest.ts';
 import { AgentHost } from './agent-host.ts';
 import type { Behaviour } from './containers/behaviour.ts';
 import { ClusterContainers } from './containers/cluster-containers.ts';
@@ -21,7 +21,7 @@ import { JoinCommand } from './credentials/join-command.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import type { FactSink } from './observations.ts';
-import { helloServer } from './programs.ts';
+import { helloServer } from '../engine/core/programs.ts';
 import {
   apiAddressesFrom,
   moveServer,

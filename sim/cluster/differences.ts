@@ -1,5 +1,5 @@
-import { JournalBackends } from '../backend/journal-backend.ts';
-import { simulatedKeyRing } from '../core/simulated-key-ring.ts';
+import { JournalBackends } from '../engine/backend/journal-backend.ts';
+import { simulatedKeyRing } from '../engine/core/simulated-key-ring.ts';
 import { signSimulatedCertificate } from './credentials/simulated-pki.ts';
 
 /**

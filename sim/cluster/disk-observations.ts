@@ -4,10 +4,10 @@ import { backendDirectory, decodeEntry, recordTypes } from '../../src/etcd/stora
 import type { Entry, HardState, Index, MemberId, SnapshotMetadata, Term } from '../../src/raft/types.ts';
 import type { WalRecord } from '../../src/wal/frame.ts';
 import { metadataType } from '../../src/wal/segment.ts';
-import { decodeStep } from '../backend/step.ts';
-import type { Host } from '../core/host.ts';
-import { DurableRecords } from '../disk/durable-records.ts';
-import type { FileSystem } from '../disk/file-system.ts';
+import { decodeStep } from '../engine/backend/step.ts';
+import type { Host } from '../engine/host.ts';
+import { DurableRecords } from '../engine/disk/durable-records.ts';
+import type { FileSystem } from '../engine/disk/file-system.ts';
 import type { FactSink } from './observations.ts';
 
 /** The record of a snapshot, and the backend that holds its state. */

@@ -1,7 +1,7 @@
-import { clockFaultKinds, requestFaultKinds } from '../core/fault-hits.ts';
-import type { Host } from '../core/host.ts';
-import type { World } from '../core/world.ts';
-import { perturbationsOf } from '../perturbations/perturbations.ts';
+import { clockFaultKinds, requestFaultKinds } from '../engine/core/fault-hits.ts';
+import type { Host } from '../engine/host.ts';
+import type { World } from '../engine/world.ts';
+import { perturbationsOf } from './perturbations/perturbations.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterHealth } from './cluster-health.ts';
 

@@ -13,12 +13,12 @@ import type {
   SnapshotMetadata,
   Term,
 } from '../../src/raft/types.ts';
-import type { KvOperation, KvOutcome } from '../history/kv-history.ts';
+import type { KvOperation, KvOutcome } from './kv-history.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { ClusterHealth } from './cluster-health.ts';
 import type { ClusterModel } from './cluster-model.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
-import type { ServiceReport } from '../availability/service-report.ts';
+import type { ServiceReport } from './service-report.ts';
 import type { Violation } from './violation.ts';
 
 export type { InvolvedOperation, Violation } from './violation.ts';

@@ -7,9 +7,9 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
-import { clockFaultKinds } from '../core/fault-hits.ts';
-import type { World } from '../core/world.ts';
-import type { ExchangeEnded, HttpListener } from '../network/http-tap.ts';
+import { clockFaultKinds } from '../engine/core/fault-hits.ts';
+import type { World } from '../engine/world.ts';
+import type { ExchangeEnded, HttpListener } from '../engine/network/http-tap.ts';
 import {
   claimedUser,
   controllerUser,

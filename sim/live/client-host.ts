@@ -1,4 +1,4 @@
-import type { TargetHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
 import { assert } from '../../src/base/assert.ts';
 
 /** A host that only runs a client. Faults can affect its network paths, but never the host itself. */

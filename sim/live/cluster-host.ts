@@ -1,5 +1,5 @@
-import type { HostFaultCommands, TargetHost } from '../actions/fault-target.ts';
-import type { FaultHits } from '../core/fault-hits.ts';
+import type { HostFaultCommands, TargetHost } from '../engine/fault-target.ts';
+import type { FaultHits } from '../engine/core/fault-hits.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { JoinToken } from '../../src/cluster/join/join-token.ts';
 import { flushAndAwaitRepair } from './test-hosts/host-faults.ts';

@@ -1,5 +1,5 @@
-import type { TargetPath } from '../actions/fault-target.ts';
-import type { PathFaults, RecurringFault } from '../network/path.ts';
+import type { TargetPath } from '../engine/fault-target.ts';
+import type { PathFaults, RecurringFault } from '../engine/network/path.ts';
 
 /**
  * The network path from one test host to another. The switch between them can only drop packets. For TCP, a

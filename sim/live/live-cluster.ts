@@ -1,6 +1,6 @@
-import type { FaultTarget, TargetHost } from '../actions/fault-target.ts';
-import type { FaultHits } from '../core/fault-hits.ts';
-import type { Roles } from '../core/timeline.ts';
+import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
+import type { FaultHits } from '../engine/core/fault-hits.ts';
+import type { Roles } from '../scenario/timeline.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { RealMember } from './real-member.ts';

@@ -2,7 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { FaultHits } from '../core/fault-hits.ts';
+import type { FaultHits } from '../engine/core/fault-hits.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';

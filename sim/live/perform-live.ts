@@ -1,5 +1,5 @@
-import { isPartlyPortable, type TargetContext } from '../actions/action.ts';
-import type { TargetHost } from '../actions/fault-target.ts';
+import { isPartlyPortable, type TargetContext } from '../scenario/actions/action.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Step } from '../scenario/scenario.ts';
 import { must } from '../../src/base/assert.ts';

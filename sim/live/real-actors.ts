@@ -1,8 +1,8 @@
-import type { OfflineChecker } from '../checkers/offline/offline-checker.ts';
-import { compactionRequested } from '../checkers/offline/offline-checker.ts';
-import { connectForWorkload } from '../workloads/boot-workloads.ts';
-import { workloads, type Workloads } from '../workloads/registry.ts';
-import type { Actor, StoreConnection, WorkloadContext } from '../workloads/workload.ts';
+import type { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
+import { compactionRequested } from '../checks/checkers/offline/offline-checker.ts';
+import { connectForWorkload } from '../scenario/workloads/boot-workloads.ts';
+import { workloads, type Workloads } from '../scenario/workloads/registry.ts';
+import type { Actor, StoreConnection, WorkloadContext } from '../scenario/workloads/workload.ts';
 import { withOverrides } from '../../src/etcd/client/client.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';

@@ -1,6 +1,6 @@
-import { violationOf } from '../assertions/monitor.ts';
-import type { PodsRunning } from '../checkers/pods-running.ts';
-import { pickCore } from '../checkers/liveness.ts';
+import { violationOf } from '../checks/assertions/monitor.ts';
+import type { PodsRunning } from '../checks/assertions/pods-running.ts';
+import { pickCore } from '../checks/checkers/liveness.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { Expectations } from '../scenario/scenario.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
@@ -16,7 +16,7 @@ const hashMillisMax = 2000;
 
 /**
  * Clears the faults on a random majority, and on the paths among it and to all non-members
- * (sim/checkers/liveness.ts).
+ * (sim/checks/checkers/liveness.ts).
  */
 export function healCore(cluster: LiveCluster): readonly RealMember[] {
   const { members, hosts } = cluster;

@@ -1,4 +1,4 @@
-import type { TargetHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
 import type { MemberId } from '../../src/raft/types.ts';
 import type { MemberClient } from './member-client.ts';
 

@@ -1,4 +1,4 @@
-import type { CheckerName } from '../checkers/registry.ts';
+import type { CheckerName } from '../checks/checkers/registry.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Violation } from '../cluster/observations.ts';
 import type { SimulationReport } from '../scenario/report.ts';

@@ -1,6 +1,6 @@
-import type { FaultTarget, TargetHost, TargetPath } from '../actions/fault-target.ts';
-import { FaultHits } from '../core/fault-hits.ts';
-import { RandomStreams } from '../core/random-streams.ts';
+import type { FaultTarget, TargetHost, TargetPath } from '../engine/fault-target.ts';
+import { FaultHits } from '../engine/core/fault-hits.ts';
+import { RandomStreams } from '../engine/core/random-streams.ts';
 import { must } from '../../src/base/assert.ts';
 import type { Timer } from '../../src/platform/clock.ts';
 

@@ -1,7 +1,7 @@
-import type { TargetPath } from '../actions/fault-target.ts';
-import type { FaultHits } from '../core/fault-hits.ts';
-import type { PathFaults, RecurringFault } from '../network/path.ts';
-import type { RandomStream } from '../core/random-streams.ts';
+import type { TargetPath } from '../engine/fault-target.ts';
+import type { FaultHits } from '../engine/core/fault-hits.ts';
+import type { PathFaults, RecurringFault } from '../engine/network/path.ts';
+import type { RandomStream } from '../engine/core/random-streams.ts';
 
 const noFaults: Readonly<PathFaults> = {
   lossProbability: undefined,
@@ -9,7 +9,7 @@ const noFaults: Readonly<PathFaults> = {
   slowness: 1,
   bytesPerSecond: undefined,
 };
-/** The retransmission delay of a lost packet, as in sim/network/path.ts. */
+/** The retransmission delay of a lost packet, as in sim/engine/network/path.ts. */
 const retransmitMillis = 200;
 const retransmitsMax = 6;
 /** The base latency that `slowness` multiplies. */

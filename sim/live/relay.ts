@@ -20,7 +20,7 @@ export type Recognize = (bytes: Uint8Array) => PathPair | undefined;
 const waitingBytesMax = 256 * 1024;
 /**
  * A connection whose bytes are held longer than this breaks at the sender (TCP_USER_TIMEOUT, as in
- * sim/network).
+ * sim/engine/network).
  */
 const brokenAfterMillis = 5000;
 const loopback = '127.0.0.1';

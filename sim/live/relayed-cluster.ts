@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import type { TargetHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
 import { must } from '../../src/base/assert.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import type { Address } from '../../src/platform/network.ts';

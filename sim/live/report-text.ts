@@ -1,4 +1,4 @@
-import { verdictText, violationLines } from '../node/report-text.ts';
+import { verdictText, violationLines } from '../runner/report-text.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { RealReport } from './real-report.ts';
 

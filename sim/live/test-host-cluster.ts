@@ -1,7 +1,7 @@
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import type { TargetHost } from '../actions/fault-target.ts';
+import type { TargetHost } from '../engine/fault-target.ts';
 import type { ScenarioCluster } from '../scenario/scenario.ts';
 import { assert, must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';

@@ -1,8 +1,8 @@
 /** Compares two runs of one seed. */
 
 import type { Violation } from '../cluster/observations.ts';
-import { compareRuns, type TracedEvent } from '../core/trace.ts';
-import type { World } from '../core/world.ts';
+import { compareRuns, type TracedEvent } from '../engine/core/trace.ts';
+import type { World } from '../engine/world.ts';
 import type { SimulationReport } from './report.ts';
 
 /** Returns a violation for the first event that differs between the runs. */

@@ -1,7 +1,7 @@
 import { timingOf } from '../../src/cluster/timing.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import type { StoreHosts } from '../cluster/store-hosts.ts';
-import type { World } from '../core/world.ts';
+import type { World } from '../engine/world.ts';
 
 const pollMillis = 20;
 /** No election can start earlier with the `fast` profile, so an earlier step cannot expect a leader. */

@@ -1,6 +1,6 @@
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { RawScenario } from './raw-scenario.ts';
-import { validateLabels, type ScenarioScope } from './scenario-scope.ts';
+import { validateLabels, type ScenarioScope } from '../cluster/input/scenario-scope.ts';
 
 /**
  * Returns the settings that have no effect, each with the reason. They are notices instead of errors, because

@@ -1,14 +1,14 @@
 import type { PolicySource } from '../../src/scheduler/framework.ts';
-import { controllerTestTiming, isControllerTest } from '../actions/test-controller.ts';
+import { controllerTestTiming, isControllerTest } from './controller-run/test-controller.ts';
 import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
 import { observeMembers } from '../cluster/member-observations.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import { RequestTracker } from '../cluster/request-tracker.ts';
-import type { World } from '../core/world.ts';
-import type { Guests } from '../guests/guests.ts';
-import { withRaftTrace } from '../history/raft-trace.ts';
-import { needsGrpc } from '../workloads/registry.ts';
+import type { World } from '../engine/world.ts';
+import type { Guests } from '../cluster/guests/guests.ts';
+import { withRaftTrace } from '../checks/history/raft-trace.ts';
+import { needsGrpc } from './workloads/registry.ts';
 import type { Scenario } from './scenario.ts';
 import type { SimulationOptions } from './simulation-options.ts';
 

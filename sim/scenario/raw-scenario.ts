@@ -1,10 +1,10 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
-import type { Release } from '../actions/fault-target.ts';
-import type { RawExpectations } from '../assertions/read-expectations.ts';
+import type { Release } from '../engine/fault-target.ts';
+import type { RawExpectations } from './read-expectations.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
-import type { RawGuest } from '../guests/guest-spec.ts';
-import type { RawObject } from '../manifests/object-catalog.ts';
-import type { Workloads } from '../workloads/registry.ts';
+import type { RawGuest } from '../cluster/guests/guest-spec.ts';
+import type { RawObject } from '../cluster/manifests/object-catalog.ts';
+import type { Workloads } from './workloads/registry.ts';
 import type { RawNodeGroup, RawServerGroup } from './read-hosts.ts';
 import type { RawStep } from './read-timeline.ts';
 import type { Mode } from './scenario.ts';

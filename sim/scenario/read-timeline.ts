@@ -1,9 +1,9 @@
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { ok } from '../../src/base/result.ts';
-import type { Action } from '../actions/action.ts';
-import { readCondition, type RawCondition } from '../assertions/assertion.ts';
+import type { Action } from './actions/action.ts';
+import { readCondition, type RawCondition } from '../checks/assertions/assertion.ts';
 import { durationMillis, type Report } from '../cluster/input/schema.ts';
-import { validateRole, rolesIn, type ScenarioScope } from './scenario-scope.ts';
+import { validateRole, rolesIn, type ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import type { Trigger, Step } from './scenario.ts';
 
 /** Default timeout of a step's `when` and of the final expectations. */

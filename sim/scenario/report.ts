@@ -1,13 +1,13 @@
 import { AssertionError } from '../../src/base/assert.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
-import type { ServiceReport } from '../availability/service-report.ts';
+import type { ServiceReport } from '../cluster/service-report.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
-import type { RunFailure } from '../core/event-loop.ts';
-import { ExtensionError } from '../extensions/adapters.ts';
-import { GuestError } from '../guests/guest-error.ts';
-import type { GuestReport } from '../guests/guest-report.ts';
+import type { RunFailure } from '../engine/core/event-loop.ts';
+import { ExtensionError } from './extensions/adapters.ts';
+import { GuestError } from '../cluster/guests/guest-error.ts';
+import type { GuestReport } from '../cluster/guests/guest-report.ts';
 
 /** Occurrence counts by name. */
 export type Counts = Readonly<Record<string, number>>;
@@ -29,12 +29,12 @@ export interface SimulationReport {
   readonly traceHash: string;
   /** Completed timeline steps, by action. */
   readonly steps: Counts;
-  /** Faults that took effect, by kind (sim/core/fault-hits.ts). */
+  /** Faults that took effect, by kind (sim/engine/core/fault-hits.ts). */
   readonly faults: Counts;
   /** Crash points reached, and rare branches taken (src/platform/fault-points.ts). */
   readonly points: Counts;
   readonly branches: Counts;
-  /** Hit counts of the coverage probes (sim/probes). */
+  /** Hit counts of the coverage probes (sim/checks/probes). */
   readonly probes: Counts;
   /** What was skipped, or did not take effect as it would on a real cluster. */
   readonly notices: readonly string[];

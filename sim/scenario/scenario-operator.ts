@@ -1,13 +1,13 @@
 import type { Platform } from '../../src/platform/platform.ts';
-import type { RunExpectations } from '../assertions/run-expectations.ts';
-import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checkers/liveness.ts';
+import type { RunExpectations } from './run-expectations.ts';
+import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checks/checkers/liveness.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { FactSink, Violation } from '../cluster/observations.ts';
-import { Timeline } from '../core/timeline.ts';
-import type { World } from '../core/world.ts';
-import type { Guests } from '../guests/guests.ts';
-import type { Recorder } from '../recording/recorder.ts';
+import { Timeline } from './timeline.ts';
+import type { World } from '../engine/world.ts';
+import type { Guests } from '../cluster/guests/guests.ts';
+import type { Recorder } from './recording/recorder.ts';
 import { firstElectionGate } from './first-election.ts';
 import type { Scenario } from './scenario.ts';
 

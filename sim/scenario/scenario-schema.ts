@@ -1,12 +1,12 @@
-import { manifestSchema, schemaDefinitions, type Action } from '../actions/action.ts';
-import { actions } from '../actions/registry.ts';
-import { assertionNameSchema as name, conditionSchemas } from '../assertions/assertion.ts';
-import { expectationsSchemaWith, releaseSchema } from '../assertions/read-expectations.ts';
+import { manifestSchema, schemaDefinitions, type Action } from './actions/action.ts';
+import { actions } from './action-registry.ts';
+import { assertionNameSchema as name, conditionSchemas } from '../checks/assertions/assertion.ts';
+import { expectationsSchemaWith, releaseSchema } from './read-expectations.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
 import { durationSchema, objectSchema, type Schema } from '../cluster/input/schema.ts';
-import { Extensions } from '../extensions/extensions.ts';
-import { guestsSchema } from '../guests/guest-spec.ts';
-import { workloadsSchemaWith } from '../workloads/registry.ts';
+import { Extensions } from './extensions/extensions.ts';
+import { guestsSchema } from '../cluster/guests/guest-spec.ts';
+import { workloadsSchemaWith } from './workloads/registry.ts';
 import { agentsSchema, serversSchema } from './read-hosts.ts';
 import { modes } from './scenario.ts';
 

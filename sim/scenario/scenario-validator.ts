@@ -1,6 +1,6 @@
 import { Ajv, type ValidateFunction } from 'ajv';
 
-import type { Extensions } from '../extensions/extensions.ts';
+import type { Extensions } from './extensions/extensions.ts';
 import { scenarioSchemaWith } from './scenario-schema.ts';
 
 /** The last validator is cached, because compiling the schema takes longer than most swarm runs. */

@@ -1,17 +1,17 @@
-import type { Action } from '../actions/action.ts';
-import type { Release } from '../actions/fault-target.ts';
-import type { Bounds } from '../checkers/bounds.ts';
-import type { CheckerName } from '../checkers/registry.ts';
-import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../assertions/assertion.ts';
+import type { Action } from './actions/action.ts';
+import type { Release } from '../engine/fault-target.ts';
+import type { Bounds } from '../checks/checkers/bounds.ts';
+import type { CheckerName } from '../checks/checkers/registry.ts';
+import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../checks/assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
-import type { GuestSpec } from '../guests/guest.ts';
+import type { GuestSpec } from '../cluster/guests/guest.ts';
 import type { Checker } from '../cluster/observations.ts';
-import type { Extensions } from '../extensions/extensions.ts';
-import type { Manifest } from '../manifests/manifest.ts';
-import type { Workloads } from '../workloads/registry.ts';
+import type { Extensions } from './extensions/extensions.ts';
+import type { Manifest } from '../cluster/manifests/manifest.ts';
+import type { Workloads } from './workloads/registry.ts';
 import type { ScenarioPolicy } from './scenario-policy.ts';
 
 /** Where a scenario can run: in simulation, or on real processes on the local machine. */

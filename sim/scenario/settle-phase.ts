@@ -1,9 +1,9 @@
 import { timingOf } from '../../src/cluster/timing.ts';
-import { ClusterConverges } from '../checkers/cluster/cluster-converges.ts';
+import { ClusterConverges } from '../checks/checkers/cluster/cluster-converges.ts';
 import { HealthSampler } from '../cluster/health-sampler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Checker, FactSink } from '../cluster/observations.ts';
-import type { World } from '../core/world.ts';
+import type { World } from '../engine/world.ts';
 import type { ScenarioCluster } from './scenario.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
 import type { Checker } from '../cluster/observations.ts';
-import type { Engine } from '../core/event-loop.ts';
-import type { StoreConnection } from '../workloads/workload.ts';
+import type { Engine } from '../engine/core/event-loop.ts';
+import type { StoreConnection } from './workloads/workload.ts';
 
 export interface SimulationOptions {
   readonly seed: number;
@@ -17,12 +17,12 @@ export interface SimulationOptions {
    * detected.
    */
   readonly storeClient?: (etcd: StoreConnection) => StoreConnection;
-  /** Observers whose violations are ignored, such as the history recorder (sim/history). */
+  /** Observers whose violations are ignored, such as the history recorder (sim/checks/history). */
   readonly recorders?: readonly Checker[];
   /** Retains every event, for comparison with another run. */
   readonly keepEvents?: boolean;
   /**
-   * Called with one line for each Raft step that the TLA+ specification models (sim/history/raft-trace.ts).
+   * Called with one line for each Raft step that the TLA+ specification models (sim/checks/history/raft-trace.ts).
    */
   readonly raftTrace?: (line: string) => void;
   /** Called with each scheduling decision and its reasons. */

@@ -1,4 +1,4 @@
-import { type RealDeployment } from '../actions/action.ts';
+import { type RealDeployment } from './actions/action.ts';
 import type { Report } from '../cluster/input/schema.ts';
 import { roleText, leaseRoles } from '../cluster/roles.ts';
 import type { RawScenario } from './raw-scenario.ts';

@@ -1,7 +1,7 @@
 import { element } from '../../src/page/element.ts';
-import type { Measurement } from '../availability/service-report.ts';
-import type { Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { Measurement } from '../cluster/service-report.ts';
+import type { Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import { Tracks } from './tracks.ts';
 
 /** Returns a chart of the share of each Service's requests that succeeded, with its outages and their causes. */

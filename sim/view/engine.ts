@@ -1,4 +1,4 @@
-import type { Engine } from '../core/event-loop.ts';
+import type { Engine } from '../engine/core/event-loop.ts';
 
 /** Returns the simulator's engine for a Web Worker. It gives the same event order as Node. */
 export function workerEngine(): Engine {

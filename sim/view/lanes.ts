@@ -1,5 +1,5 @@
-import type { Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import type { Colors } from './colors.ts';
 import { lowerBound, memberAt } from './recording-queries.ts';
 

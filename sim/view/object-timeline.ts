@@ -1,6 +1,6 @@
 import { element } from '../../src/page/element.ts';
-import type { RecordedObject, Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { RecordedObject, Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import { lowerBound } from './recording-queries.ts';
 import { Tracks } from './tracks.ts';
 

@@ -1,4 +1,4 @@
-import type { Recording } from '../recording/recording.ts';
+import type { Recording } from '../scenario/recording/recording.ts';
 import type { Colors } from './colors.ts';
 import type { Span } from './lanes.ts';
 

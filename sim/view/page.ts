@@ -6,8 +6,8 @@
  * It uses only sim/ and the browser, never Node. It displays a Recording and runs recordSimulation.
  */
 
-import type { PageData, Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { PageData, Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import { colorsOf } from './colors.ts';
 import { element } from '../../src/page/element.ts';
 import { Lanes, type Span } from './lanes.ts';

@@ -1,5 +1,5 @@
-import type { Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 import { termColor, type Colors } from './colors.ts';
 import { element, table, type Child } from '../../src/page/element.ts';
 import { logAt, lowerBound, memberAt } from './recording-queries.ts';

@@ -1,4 +1,4 @@
-import type { RecordedProgress, RecordedRole, Recording } from '../recording/recording.ts';
+import type { RecordedProgress, RecordedRole, Recording } from '../scenario/recording/recording.ts';
 
 /** The state of a member at one time. */
 export interface MemberState {

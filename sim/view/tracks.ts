@@ -1,6 +1,6 @@
 import { element, type Child } from '../../src/page/element.ts';
-import type { Recording } from '../recording/recording.ts';
-import { secondsText } from '../core/seconds-text.ts';
+import type { Recording } from '../scenario/recording/recording.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
 
 /** A section of labelled rows, each with a track that spans the whole run. A click on a track moves the cursor. */
 export class Tracks {

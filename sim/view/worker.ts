@@ -1,11 +1,11 @@
 import { parseYaml } from '../../src/api/yaml/document.ts';
 import { formatYaml } from '../../src/api/yaml/format.ts';
-import { linkExtension } from '../extensions/extensions.ts';
-import type { ReadFile } from '../manifests/read-files.ts';
+import { linkExtension } from '../scenario/extensions/extensions.ts';
+import type { ReadFile } from '../cluster/manifests/read-files.ts';
 import { parseScenario } from '../scenario/parse-scenario.ts';
 import { linkScenarioPolicy } from '../scenario/scenario-policy.ts';
 import { recordSimulation } from '../scenario/simulation.ts';
-import type { PageData, Recording } from '../recording/recording.ts';
+import type { PageData, Recording } from '../scenario/recording/recording.ts';
 import { workerEngine } from './engine.ts';
 
 /** A request to run a scenario with a seed, optionally reseeded from some time on. */

@@ -1,5 +1,5 @@
 import type { AdmissionOptions } from '../../src/apiserver/admission/admission.ts';
-import { simulatedKeyRing } from '../../sim/core/simulated-key-ring.ts';
+import { simulatedKeyRing } from '../../sim/engine/core/simulated-key-ring.ts';
 import { ApiServer } from '../../src/apiserver/api-server.ts';
 import type { ApiServerOptions } from '../../src/apiserver/api-server.ts';
 import type { AuditOptions } from '../../src/apiserver/audit/audit.ts';

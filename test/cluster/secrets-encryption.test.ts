@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Host } from '../../sim/core/host.ts';
+import type { Host } from '../../sim/engine/host.ts';
 import { decodeUtf8, encodeUtf8 } from '../../src/base/bytes.ts';
 import { enablePath, encryptionPath, rotatePath } from '../../src/cluster/encryption/encryption-status.ts';
 import { keyringKey } from '../../src/cluster/encryption/keyring.ts';

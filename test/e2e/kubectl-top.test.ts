@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { simulatedKeyRing } from '../../sim/core/simulated-key-ring.ts';
+import { simulatedKeyRing } from '../../sim/engine/core/simulated-key-ring.ts';
 import { ApiServer } from '../../src/apiserver/api-server.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { pod, pods } from '../apiserver/harness.ts';

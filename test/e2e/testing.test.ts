@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { CoreV1Api, KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
-import { startControlPlane, type ControlPlane } from '../../sim/live/testing/api.ts';
+import { startControlPlane, type ControlPlane } from '../../sim/envtest/testing/api.ts';
 import { packageDirectory } from '../../src/host/program.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-testing-test-'));

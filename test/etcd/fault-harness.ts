@@ -3,8 +3,8 @@
 import { expect } from 'vitest';
 
 import type { ObservationBus } from '../../sim/cluster/observations.ts';
-import type { RandomStream } from '../../sim/core/random-streams.ts';
-import type { KvOperation } from '../../sim/history/kv-history.ts';
+import type { RandomStream } from '../../sim/engine/core/random-streams.ts';
+import type { KvOperation } from '../../sim/cluster/kv-history.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';

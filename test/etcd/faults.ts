@@ -3,12 +3,12 @@ import { prefixEnd, type Watch } from '../../src/etcd/client/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import type { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
-import { checkers } from '../../sim/checkers/registry.ts';
-import type { Host } from '../../sim/core/host.ts';
+import { checkers } from '../../sim/checks/checkers/registry.ts';
+import type { Host } from '../../sim/engine/host.ts';
 import { observeMembers } from '../../sim/cluster/member-observations.ts';
 import { ObservationBus } from '../../sim/cluster/observations.ts';
-import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
-import type { RandomStream } from '../../sim/core/random-streams.ts';
+import { performKvOperation } from '../../sim/scenario/workloads/kv-operation.ts';
+import type { RandomStream } from '../../sim/engine/core/random-streams.ts';
 import { StoreCluster } from './store-cluster.ts';
 import { keyPrefix, LeaseChecker, randomOperation, Violations } from './fault-harness.ts';
 

@@ -1,7 +1,7 @@
-import { JournalBackends } from '../../sim/backend/journal-backend.ts';
-import type { Host } from '../../sim/core/host.ts';
+import { JournalBackends } from '../../sim/engine/backend/journal-backend.ts';
+import type { Host } from '../../sim/engine/host.ts';
 import { startService } from '../../sim/cluster/store-service.ts';
-import type { World } from '../../sim/core/world.ts';
+import type { World } from '../../sim/engine/world.ts';
 import { must } from '../../src/base/assert.ts';
 import type { EtcdService } from '../../src/etcd/server/etcd-service.ts';
 import type { MemberOptions } from '../../src/etcd/member/options.ts';

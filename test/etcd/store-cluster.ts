@@ -1,8 +1,8 @@
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
-import { JournalBackends } from '../../sim/backend/journal-backend.ts';
-import type { Host } from '../../sim/core/host.ts';
-import { World } from '../../sim/core/world.ts';
+import { JournalBackends } from '../../sim/engine/backend/journal-backend.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import { World } from '../../sim/engine/world.ts';
 import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
 import { Member } from '../../src/etcd/member/member.ts';
 import type { MemberOptions } from '../../src/etcd/member/options.ts';

@@ -7,7 +7,7 @@ import { GrpcServer } from '../../src/grpc/server.ts';
 import type { GrpcMethod } from '../../src/grpc/service.ts';
 import type { GrpcError, GrpcStatus } from '../../src/grpc/status.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from '../sim/engine.ts';
 
 async function inWorld(seed: number, work: (a: Platform, b: Platform) => Promise<void>): Promise<void> {

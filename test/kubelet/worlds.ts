@@ -6,8 +6,8 @@ import { must } from '../../src/base/assert.ts';
 import type { Logger } from '../../src/platform/logger.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { Program as SimulatedProgram } from '../../sim/cluster/programs.ts';
-import { World as SimulatedWorld } from '../../sim/core/world.ts';
+import type { Program as SimulatedProgram } from '../../sim/engine/core/programs.ts';
+import { World as SimulatedWorld } from '../../sim/engine/world.ts';
 import type { Program, World } from '../platform/worlds.ts';
 import { engine } from '../sim/engine.ts';
 

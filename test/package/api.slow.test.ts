@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 
 import { listPolicies, runReplay, type Policy } from '../../bench/scheduling/api.ts';
-import { listScenarios, runScenario } from '../../sim/node/api.ts';
+import { listScenarios, runScenario } from '../../sim/runner/api.ts';
 import { packageDirectory, scriptPath } from '../../src/host/program.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'drydock-api-'));

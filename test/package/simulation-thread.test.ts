@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { SimulationThread } from '../../sim/node/simulation-thread.ts';
+import { SimulationThread } from '../../sim/runner/simulation-thread.ts';
 
 const text = 'name: idle\ncluster: {store: 1}\nexpect: {always: [election-safety]}\nduration: 1s\n';
 const source = { type: 'text', text, file: 'idle.yaml', directory: '.' } as const;

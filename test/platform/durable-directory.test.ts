@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { makeDurableDirectory } from '../../src/platform/durable-directory.ts';
 import { engine } from '../sim/engine.ts';
 

@@ -1,9 +1,9 @@
 import { must } from '../../src/base/assert.ts';
 import type { Identity } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import type { Host } from '../../sim/core/host.ts';
-import type { Program as SimulatedProgram } from '../../sim/cluster/programs.ts';
-import { World as SimulatedWorld } from '../../sim/core/world.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import type { Program as SimulatedProgram } from '../../sim/engine/core/programs.ts';
+import { World as SimulatedWorld } from '../../sim/engine/world.ts';
 import { engine } from '../sim/engine.ts';
 import { clockCompliance } from './clock.compliance.ts';
 import { diskCompliance } from './disk.compliance.ts';

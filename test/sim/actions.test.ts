@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { SimulationContext } from '../../sim/actions/action.ts';
+import type { SimulationContext } from '../../sim/scenario/actions/action.ts';
 import {
   sampleBytes,
   sampleBytesPerSecond,
@@ -9,11 +9,11 @@ import {
   sampleMillis,
   sampleNumber,
   sampleFraction,
-} from '../../sim/actions/ranges.ts';
-import { actions } from '../../sim/actions/registry.ts';
-import type { Host } from '../../sim/core/host.ts';
-import { RandomStream } from '../../sim/core/random-streams.ts';
-import { World } from '../../sim/core/world.ts';
+} from '../../sim/cluster/input/ranges.ts';
+import { actions } from '../../sim/scenario/action-registry.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import { RandomStream } from '../../sim/engine/core/random-streams.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { Cluster } from '../../sim/cluster/cluster.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { mapOf } from '../../src/api/formats/json.ts';
 import { ApiError } from '../../src/api/meta/status.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 
-import { applicationScenario } from '../../sim/application/application-scenario.ts';
-import { junitText } from '../../sim/application/junit.ts';
-import { planApplication, type TestPlan } from '../../sim/application/plan-application.ts';
-import { TestSummary, type TestReport } from '../../sim/application/test-report.ts';
-import type { Outage, ServiceReport } from '../../sim/availability/service-report.ts';
-import { ObjectCatalog, type RawObject } from '../../sim/manifests/object-catalog.ts';
-import { renderTest } from '../../sim/node/application-text.ts';
-import { loadScenario } from '../../sim/node/source.ts';
+import { applicationScenario } from '../../sim/search/application/application-scenario.ts';
+import { junitText } from '../../sim/search/application/junit.ts';
+import { planApplication, type TestPlan } from '../../sim/search/application/plan-application.ts';
+import { TestSummary, type TestReport } from '../../sim/search/application/test-report.ts';
+import type { Outage, ServiceReport } from '../../sim/cluster/service-report.ts';
+import { ObjectCatalog, type RawObject } from '../../sim/cluster/manifests/object-catalog.ts';
+import { renderTest } from '../../sim/runner/application-text.ts';
+import { loadScenario } from '../../sim/runner/source.ts';
 import {
   argumentsText,
   parseCluster,

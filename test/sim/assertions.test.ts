@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { Always } from '../../sim/assertions/always.ts';
-import { CelMonitor, validateExpression } from '../../sim/assertions/cel-monitor.ts';
-import { Eventually, type Start } from '../../sim/assertions/eventually.ts';
-import { Finally } from '../../sim/assertions/finally.ts';
-import { observerOf, type Monitor } from '../../sim/assertions/monitor.ts';
-import { PodsRunning } from '../../sim/checkers/pods-running.ts';
+import { Always } from '../../sim/checks/assertions/always.ts';
+import { CelMonitor, validateExpression } from '../../sim/checks/assertions/cel-monitor.ts';
+import { Eventually, type Start } from '../../sim/checks/assertions/eventually.ts';
+import { Finally } from '../../sim/checks/assertions/finally.ts';
+import { observerOf, type Monitor } from '../../sim/checks/assertions/monitor.ts';
+import { PodsRunning } from '../../sim/checks/assertions/pods-running.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
 import { podProblems } from '../../sim/cluster/pod-problems.ts';
 import type { Fact } from './checker-facts.ts';

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
-import { OutageTracker, type OutageExplainer } from '../../sim/availability/outage-tracker.ts';
-import { availabilityBound, longestOutageBound } from '../../sim/availability/service-bounds.ts';
-import type { Measurement } from '../../sim/availability/service-report.ts';
-import { tallyLines, tallyServices } from '../../sim/availability/service-tally.ts';
-import { serviceLines } from '../../sim/availability/service-text.ts';
-import { testedPort } from '../../sim/availability/service-workload.ts';
-import { validateServiceWorkload } from '../../sim/availability/validate-service-workload.ts';
+import { OutageTracker, type OutageExplainer } from '../../sim/checks/availability/outage-tracker.ts';
+import { availabilityBound, longestOutageBound } from '../../sim/checks/availability/service-bounds.ts';
+import type { Measurement } from '../../sim/cluster/service-report.ts';
+import { tallyLines, tallyServices } from '../../sim/checks/availability/service-tally.ts';
+import { serviceLines } from '../../sim/checks/availability/service-text.ts';
+import { testedPort } from '../../sim/checks/availability/service-workload.ts';
+import { validateServiceWorkload } from '../../sim/scenario/validate-service-workload.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
-import type { Workloads } from '../../sim/workloads/registry.ts';
+import type { Workloads } from '../../sim/scenario/workloads/registry.ts';
 
 const explainer: OutageExplainer = {
   partial: () => ({ reason: 'node-failure', cause: 'one is down', objects: [] }),

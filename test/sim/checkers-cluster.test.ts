@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { ApiConsistent } from '../../sim/checkers/api-consistent.ts';
-import { CachesForward } from '../../sim/checkers/caches-forward.ts';
-import { ClaimsKept } from '../../sim/checkers/claims-kept.ts';
-import { NoLostUpdate } from '../../sim/checkers/no-lost-update.ts';
-import { NoOvercommit } from '../../sim/checkers/no-overcommit.ts';
-import { QuotaKept } from '../../sim/checkers/quota-kept.ts';
+import { ApiConsistent } from '../../sim/checks/checkers/api-consistent.ts';
+import { CachesForward } from '../../sim/checks/checkers/caches-forward.ts';
+import { ClaimsKept } from '../../sim/checks/checkers/claims-kept.ts';
+import { NoLostUpdate } from '../../sim/checks/checkers/no-lost-update.ts';
+import { NoOvercommit } from '../../sim/checks/checkers/no-overcommit.ts';
+import { QuotaKept } from '../../sim/checks/checkers/quota-kept.ts';
 import { observeApiClient } from '../../sim/cluster/cluster-observations.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';

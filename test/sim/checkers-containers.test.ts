@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { AtMostOneRunning } from '../../sim/checkers/at-most-one-running.ts';
-import { EndpointsMatch } from '../../sim/checkers/cluster/endpoints-match.ts';
-import { NoOrphanContainers } from '../../sim/checkers/cluster/no-orphan-containers.ts';
-import { NoHotLoop } from '../../sim/checkers/no-hot-loop.ts';
+import { AtMostOneRunning } from '../../sim/checks/checkers/at-most-one-running.ts';
+import { EndpointsMatch } from '../../sim/checks/checkers/cluster/endpoints-match.ts';
+import { NoOrphanContainers } from '../../sim/checks/checkers/cluster/no-orphan-containers.ts';
+import { NoHotLoop } from '../../sim/checks/checkers/no-hot-loop.ts';
 import { controllerUser } from '../../sim/cluster/api-request.ts';
 import { firstViolation, type Fact } from './checker-facts.ts';
 import { caughtUp, container, objectOf, podOf, readyStatus, sampled, stored } from './cluster-facts.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { ClusterConverges } from '../../sim/checkers/cluster/cluster-converges.ts';
-import { restlessNamespaces } from '../../sim/checkers/cluster/convergence/restless.ts';
-import { Snapshot } from '../../sim/checkers/cluster/convergence/snapshot.ts';
+import { ClusterConverges } from '../../sim/checks/checkers/cluster/cluster-converges.ts';
+import { restlessNamespaces } from '../../sim/checks/checkers/cluster/convergence/restless.ts';
+import { Snapshot } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
 import { ClusterState } from '../../sim/cluster/cluster-state.ts';
 import type { ClusterHealth } from '../../sim/cluster/cluster-health.ts';
 import type { ApiObject, ObjectMeta } from '../../src/api/types/meta.ts';

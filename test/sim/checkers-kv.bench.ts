@@ -1,8 +1,8 @@
 import { bench, describe } from 'vitest';
 
-import { searchKv } from '../../sim/checkers/kv-search.ts';
-import { checkRevisions } from '../../sim/checkers/revision-order.ts';
-import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
+import { searchKv } from '../../sim/checks/checkers/kv-search.ts';
+import { checkRevisions } from '../../sim/checks/checkers/revision-order.ts';
+import type { KvCall, KvOperation, KvOutcome } from '../../sim/cluster/kv-history.ts';
 
 /** Benchmarks the linearizability checkers: `npx vitest bench --run test/sim/checkers-kv`. */
 const once = { iterations: 1, warmupIterations: 0, time: 0, warmupTime: 0 };

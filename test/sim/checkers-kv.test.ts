@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { searchKv } from '../../sim/checkers/kv-search.ts';
-import { Linearizable } from '../../sim/checkers/linearizable.ts';
-import { NoTimeTravel } from '../../sim/checkers/no-time-travel.ts';
-import { checkRevisions } from '../../sim/checkers/revision-order.ts';
-import type { KvCall, KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
-import { performKvOperation } from '../../sim/workloads/kv-operation.ts';
+import { searchKv } from '../../sim/checks/checkers/kv-search.ts';
+import { Linearizable } from '../../sim/checks/checkers/linearizable.ts';
+import { NoTimeTravel } from '../../sim/checks/checkers/no-time-travel.ts';
+import { checkRevisions } from '../../sim/checks/checkers/revision-order.ts';
+import type { KvCall, KvOperation, KvOutcome } from '../../sim/cluster/kv-history.ts';
+import { performKvOperation } from '../../sim/scenario/workloads/kv-operation.ts';
 import type { EtcdClient, ResponseHeader } from '../../src/etcd/client/client.ts';
 import { Store } from '../../src/mvcc/store.ts';
 import { noMember, term } from '../../src/raft/types.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { ValidPlacement } from '../../sim/checkers/cluster/valid-placement.ts';
-import { NoOvercommit } from '../../sim/checkers/no-overcommit.ts';
+import { ValidPlacement } from '../../sim/checks/checkers/cluster/valid-placement.ts';
+import { NoOvercommit } from '../../sim/checks/checkers/no-overcommit.ts';
 import type { Pod, PodSpec } from '../../src/api/types/pod.ts';
 import { firstViolation, type Fact } from './checker-facts.ts';
 import { caughtUp, hostname, nodeOf, objectOf, podOf, stored } from './cluster-facts.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { DurableBeforeAck } from '../../sim/checkers/durable-before-ack.ts';
-import { CommitRules } from '../../sim/checkers/raft/commit-rules.ts';
-import { ReadIndexRules } from '../../sim/checkers/raft/read-index-rules.ts';
-import { VoteRules } from '../../sim/checkers/raft/vote-rules.ts';
+import { DurableBeforeAck } from '../../sim/checks/checkers/durable-before-ack.ts';
+import { CommitRules } from '../../sim/checks/checkers/raft/commit-rules.ts';
+import { ReadIndexRules } from '../../sim/checks/checkers/raft/read-index-rules.ts';
+import { VoteRules } from '../../sim/checks/checkers/raft/vote-rules.ts';
 import type { Checker } from '../../sim/cluster/observations.ts';
 import { firstViolation, type Fact } from './checker-facts.ts';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { AuthRules } from '../../sim/checkers/auth-rules.ts';
-import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
-import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';
-import { SnapshotsTrue } from '../../sim/checkers/snapshots-true.ts';
-import { VersionRules } from '../../sim/checkers/version-rules.ts';
+import { AuthRules } from '../../sim/checks/checkers/auth-rules.ts';
+import { LeaseRules } from '../../sim/checks/checkers/lease-rules.ts';
+import { MutualExclusion } from '../../sim/checks/checkers/mutual-exclusion.ts';
+import { SnapshotsTrue } from '../../sim/checks/checkers/snapshots-true.ts';
+import { VersionRules } from '../../sim/checks/checkers/version-rules.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { LeaseId } from '../../src/etcd/client/client.ts';
 import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { WatchGuarantees } from '../../sim/checkers/watch-guarantees.ts';
+import { WatchGuarantees } from '../../sim/checks/checkers/watch-guarantees.ts';
 import { index } from '../../src/raft/types.ts';
 import { revision, type Event } from '../../src/mvcc/types.ts';
 import { a, applied, put, remove, firstViolation, type Fact } from './checker-facts.ts';

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { checkers } from '../../sim/checkers/registry.ts';
+import { checkers } from '../../sim/checks/checkers/registry.ts';
 import type { Checker } from '../../sim/cluster/observations.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts';
 import type { SimulationReport } from '../../sim/scenario/report.ts';
-import type { StoreConnection } from '../../sim/workloads/workload.ts';
+import type { StoreConnection } from '../../sim/scenario/workloads/workload.ts';
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { engine } from './engine.ts';
 

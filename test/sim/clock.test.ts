@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 function worldOf(rate = 1) {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { Cluster } from '../../sim/cluster/cluster.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import type { ReplicationController } from '../../src/api/types/core.ts';
 import * as resources from '../../src/client/resources.ts';
 import { engine } from './engine.ts';

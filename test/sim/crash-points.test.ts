@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { crashPoints, rareBranches, type RareBranch } from '../../src/platform/fault-points.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 const ignore = { message: () => {}, closed: () => {} };

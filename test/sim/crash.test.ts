@@ -2,7 +2,7 @@ import { expect, describe, it } from 'vitest';
 
 import type { Platform } from '../../src/platform/platform.ts';
 import type { LinkEvents } from '../../src/platform/links.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 function recorder(log: string[], name: string): LinkEvents {

@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 import type { DiskFile } from '../../src/platform/disk.ts';
 import type { DiskError } from '../../src/platform/errors.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { FileInode, sectorBytes } from '../../sim/disk/inode.ts';
-import type { Host } from '../../sim/core/host.ts';
-import { RandomStream } from '../../sim/core/random-streams.ts';
-import { World } from '../../sim/core/world.ts';
+import { FileInode, sectorBytes } from '../../sim/engine/disk/inode.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import { RandomStream } from '../../sim/engine/core/random-streams.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 /** Runs `main` on a host until it finishes. */

@@ -5,9 +5,9 @@ import { DiskError } from '../../src/platform/errors.ts';
 import { equalBytes } from '../../src/base/bytes.ts';
 import type { DiskFile } from '../../src/platform/disk.ts';
 import type { Platform } from '../../src/platform/platform.ts';
-import { FileInode, sectorBytes } from '../../sim/disk/inode.ts';
-import { RandomStream } from '../../sim/core/random-streams.ts';
-import { World } from '../../sim/core/world.ts';
+import { FileInode, sectorBytes } from '../../sim/engine/disk/inode.ts';
+import { RandomStream } from '../../sim/engine/core/random-streams.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 type Step =

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { DurableRecords } from '../../sim/disk/durable-records.ts';
-import { FileSystem } from '../../sim/disk/file-system.ts';
+import { DurableRecords } from '../../sim/engine/disk/durable-records.ts';
+import { FileSystem } from '../../sim/engine/disk/file-system.ts';
 import { FrameEncoder } from '../../src/wal/frame.ts';
 import { segmentPath } from '../../src/wal/segment.ts';
 

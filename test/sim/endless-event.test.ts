@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { runWatched } from '../../sim/node/watchdog.ts';
+import { runWatched } from '../../sim/runner/watchdog.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { engine } from './engine.ts';

@@ -1,5 +1,5 @@
-import type { Engine } from '../../sim/core/event-loop.ts';
-import { nodeEngine } from '../../sim/node/node-engine.ts';
+import type { Engine } from '../../sim/engine/core/event-loop.ts';
+import { nodeEngine } from '../../sim/runner/node-engine.ts';
 
 /** The Node.js engine. */
 export const engine: Engine = nodeEngine;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { assertScenario, runScenario, shrinkScenario, sweepScenario } from '../../sim/node/api.ts';
+import { assertScenario, runScenario, shrinkScenario, sweepScenario } from '../../sim/runner/api.ts';
 
 const baseDirectory = mkdtempSync(join(tmpdir(), 'drydock-extensions-'));
 afterAll(() => rmSync(baseDirectory, { recursive: true }));

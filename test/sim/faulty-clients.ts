@@ -1,5 +1,5 @@
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
-import type { StoreConnection } from '../../sim/workloads/workload.ts';
+import type { StoreConnection } from '../../sim/scenario/workloads/workload.ts';
 
 /** Returns `etcd` with some methods replaced. */
 export function changed(etcd: StoreConnection, changes: Partial<EtcdClient>): StoreConnection {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import { historyLines } from '../../sim/history/history-lines.ts';
-import { HistoryRecorder } from '../../sim/history/history-recorder.ts';
-import { jepsenEdn } from '../../sim/history/jepsen-edn.ts';
-import { porcupineJson } from '../../sim/history/porcupine-json.ts';
-import type { KvOperation, KvOutcome } from '../../sim/history/kv-history.ts';
+import { historyLines } from '../../sim/checks/history/history-lines.ts';
+import { HistoryRecorder } from '../../sim/checks/history/history-recorder.ts';
+import { jepsenEdn } from '../../sim/checks/history/jepsen-edn.ts';
+import { porcupineJson } from '../../sim/checks/history/porcupine-json.ts';
+import type { KvOperation, KvOutcome } from '../../sim/cluster/kv-history.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { firstViolation, type Fact } from './checker-facts.ts';

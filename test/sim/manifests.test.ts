@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
-import { titleOf } from '../../sim/manifests/manifest.ts';
-import { ObjectCatalog } from '../../sim/manifests/object-catalog.ts';
-import type { ReadFile } from '../../sim/manifests/read-files.ts';
-import { fileReader } from '../../sim/node/manifest-files.ts';
-import { rebaseManifests } from '../../sim/node/source.ts';
+import { titleOf } from '../../sim/cluster/manifests/manifest.ts';
+import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
+import type { ReadFile } from '../../sim/cluster/manifests/read-files.ts';
+import { fileReader } from '../../sim/runner/manifest-files.ts';
+import { rebaseManifests } from '../../sim/runner/source.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 
 function loadManifests(file: string, readFile: ReadFile) {

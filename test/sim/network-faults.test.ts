@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
 import type { Link } from '../../src/platform/links.ts';
-import type { Host } from '../../sim/core/host.ts';
-import { defaultNetworkOptions } from '../../sim/network/path.ts';
-import { World } from '../../sim/core/world.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import { defaultNetworkOptions } from '../../sim/engine/network/path.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 /** Starts a client that sends a timestamp to a server every 10 ms, and records each arrival. */

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { AssertionError } from '../../src/base/assert.ts';
 import type { Link } from '../../src/platform/links.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 /** Starts a server that collects messages on port 1, and a client with a link to it. */

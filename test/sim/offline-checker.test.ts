@@ -2,13 +2,13 @@ import { describe, expect, it } from 'vitest';
 
 import type { EtcdClient, WatchEvents, WatchRequest } from '../../src/etcd/client/client.ts';
 import { revision, type Event, type LeaseId } from '../../src/mvcc/types.ts';
-import { LeaseRules } from '../../sim/checkers/lease-rules.ts';
-import { MutualExclusion } from '../../sim/checkers/mutual-exclusion.ts';
-import { NoLostAck } from '../../sim/checkers/no-lost-ack.ts';
+import { LeaseRules } from '../../sim/checks/checkers/lease-rules.ts';
+import { MutualExclusion } from '../../sim/checks/checkers/mutual-exclusion.ts';
+import { NoLostAck } from '../../sim/checks/checkers/no-lost-ack.ts';
 import type { Checker, Fact, Observation } from '../../sim/cluster/observations.ts';
-import { OfflineChecker } from '../../sim/checkers/offline/offline-checker.ts';
-import { checkersForRealRun } from '../../sim/checkers/offline/supported-checkers.ts';
-import { HistoryCollector } from '../../sim/checkers/offline/history-collector.ts';
+import { OfflineChecker } from '../../sim/checks/checkers/offline/offline-checker.ts';
+import { checkersForRealRun } from '../../sim/checks/checkers/offline/supported-checkers.ts';
+import { HistoryCollector } from '../../sim/checks/checkers/offline/history-collector.ts';
 import { applied, put, remove } from './checker-facts.ts';
 
 const puts = (client: string, value: string): Fact => ({

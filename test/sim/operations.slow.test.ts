@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
-import type { PortableAction } from '../../sim/actions/action.ts';
-import { deleteAction } from '../../sim/actions/delete.ts';
-import { evict } from '../../sim/actions/evict.ts';
-import { patch } from '../../sim/actions/patch.ts';
-import { Task } from '../../sim/operator/task.ts';
+import type { PortableAction } from '../../sim/scenario/actions/action.ts';
+import { deleteAction } from '../../sim/scenario/actions/delete.ts';
+import { evict } from '../../sim/scenario/actions/evict.ts';
+import { patch } from '../../sim/scenario/actions/patch.ts';
+import { Task } from '../../sim/cluster/admin/task.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { ApiError } from '../../src/api/meta/status.ts';

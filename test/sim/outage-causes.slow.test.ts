@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it } from 'vitest';
 
-import type { Outage } from '../../sim/availability/service-report.ts';
-import { readScenario } from '../../sim/node/source.ts';
+import type { Outage } from '../../sim/cluster/service-report.ts';
+import { readScenario } from '../../sim/runner/source.ts';
 import type { SimulationReport } from '../../sim/scenario/report.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { service, workload, type WorkloadOptions } from './application-manifests.ts';

@@ -9,7 +9,7 @@ import {
   rebaseManifests,
   selectSource,
   sourceText,
-} from '../../sim/node/source.ts';
+} from '../../sim/runner/source.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { directoryWith } from '../host/policies/policy-directory.ts';
 import { engine } from './engine.ts';

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 
-import { loadRawScenario, loadScenario, readScenario } from '../../sim/node/source.ts';
+import { loadRawScenario, loadScenario, readScenario } from '../../sim/runner/source.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
-import { scenarioText } from '../../sim/swarm/generate-scenario.ts';
+import { scenarioText } from '../../sim/search/swarm/generate-scenario.ts';
 import { engine } from './engine.ts';
 
 const source = { type: 'file', file: `${import.meta.dirname}/printed-scenario.yaml` } as const;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { actions } from '../../sim/actions/registry.ts';
-import { checkers } from '../../sim/checkers/registry.ts';
+import { actions } from '../../sim/scenario/action-registry.ts';
+import { checkers } from '../../sim/checks/checkers/registry.ts';
 import { formatErrors, parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../sim/scenario/scenario-schema.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
-import type { SimulationContext } from '../../sim/actions/action.ts';
-import { actions } from '../../sim/actions/registry.ts';
+import type { SimulationContext } from '../../sim/scenario/actions/action.ts';
+import { actions } from '../../sim/scenario/action-registry.ts';
 import { durationMillis } from '../../sim/cluster/input/schema.ts';
-import type { Host } from '../../sim/core/host.ts';
+import type { Host } from '../../sim/engine/host.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 describe('parseScenario', () => {

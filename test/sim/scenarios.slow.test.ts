@@ -6,7 +6,7 @@ import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
 import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts';
 import type { SimulationReport } from '../../sim/scenario/report.ts';
-import type { StoreConnection } from '../../sim/workloads/kv-workload.ts';
+import type { StoreConnection } from '../../sim/scenario/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
 import { shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';

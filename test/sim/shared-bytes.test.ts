@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 
-import { SharedBytes } from '../../sim/backend/shared-bytes.ts';
+import { SharedBytes } from '../../sim/engine/backend/shared-bytes.ts';
 
 const record = (fill: number, length = 3000): Uint8Array => new Uint8Array(length).fill(fill);
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { shrinkFailure } from '../../sim/node/shrink-failure.ts';
+import { shrinkFailure } from '../../sim/runner/shrink-failure.ts';
 
 const timeline = [
   { at: '+1s', scale: { deployment: 'web', replicas: 3 } },

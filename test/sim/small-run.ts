@@ -1,4 +1,4 @@
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 /** Returns the trace hash of a short run, which another process must reproduce. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { RandomStreams } from '../../sim/core/random-streams.ts';
-import { seedsIn } from '../../sim/node/seeds.ts';
-import { Steering } from '../../sim/swarm/steering.ts';
+import { RandomStreams } from '../../sim/engine/core/random-streams.ts';
+import { seedsIn } from '../../sim/runner/seeds.ts';
+import { Steering } from '../../sim/search/swarm/steering.ts';
 
 /** A fifth of the scenarios have API servers, and a tenth have a `wipe` step. */
 function generate(seed: number) {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 
-import { perturbationActions } from '../../sim/actions/registry.ts';
-import { missedProbes } from '../../sim/node/report-text.ts';
-import { loadScenario, selectSource, sourceText } from '../../sim/node/source.ts';
-import type { SweepReport } from '../../sim/node/sweep.ts';
-import { probes, probesByScope } from '../../sim/probes/registry.ts';
+import { perturbationActions } from '../../sim/scenario/action-registry.ts';
+import { missedProbes } from '../../sim/runner/report-text.ts';
+import { loadScenario, selectSource, sourceText } from '../../sim/runner/source.ts';
+import type { SweepReport } from '../../sim/runner/sweep.ts';
+import { probes, probesByScope } from '../../sim/checks/probes/registry.ts';
 import { simulateTwice } from '../../sim/scenario/simulation.ts';
-import { generateScenario, scopeOf } from '../../sim/swarm/scopes.ts';
+import { generateScenario, scopeOf } from '../../sim/search/swarm/scopes.ts';
 import { engine } from './engine.ts';
 
 const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import type { Scenario } from '../../sim/scenario/scenario.ts';
 import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
-import { generateSwarmScenario, scenarioText } from '../../sim/swarm/generate-scenario.ts';
+import { generateSwarmScenario, scenarioText } from '../../sim/search/swarm/generate-scenario.ts';
 import { engine } from './engine.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 

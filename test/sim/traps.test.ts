@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { setTraps } from '../../sim/core/traps.ts';
-import { World } from '../../sim/core/world.ts';
+import { setTraps } from '../../sim/engine/core/traps.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine } from './engine.ts';
 
 const uses: Readonly<Record<string, () => unknown>> = {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { Cluster } from '../../sim/cluster/cluster.ts';
-import { World } from '../../sim/core/world.ts';
+import { World } from '../../sim/engine/world.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import * as resources from '../../src/client/resources.ts';
 import { findApiServers } from '../../src/cluster/api-servers.ts';

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
 
 import type { ApiClient } from '../../src/client/api-client.ts';
-import { actions } from '../../sim/actions/registry.ts';
-import type { SimulationContext } from '../../sim/actions/action.ts';
-import type { Engine } from '../../sim/core/event-loop.ts';
-import { compareRuns } from '../../sim/core/trace.ts';
-import { World } from '../../sim/core/world.ts';
+import { actions } from '../../sim/scenario/action-registry.ts';
+import type { SimulationContext } from '../../sim/scenario/actions/action.ts';
+import type { Engine } from '../../sim/engine/core/event-loop.ts';
+import { compareRuns } from '../../sim/engine/core/trace.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine, slowEngine } from './engine.ts';
 
 const names = ['a', 'b', 'c'];

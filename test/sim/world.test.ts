@@ -3,10 +3,10 @@ import { describe, expect, it } from 'vitest';
 
 import { AssertionError } from '../../src/base/assert.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
-import type { Engine } from '../../sim/core/event-loop.ts';
-import type { Host } from '../../sim/core/host.ts';
-import { compareRuns, type RunRecord } from '../../sim/core/trace.ts';
-import { World } from '../../sim/core/world.ts';
+import type { Engine } from '../../sim/engine/core/event-loop.ts';
+import type { Host } from '../../sim/engine/host.ts';
+import { compareRuns, type RunRecord } from '../../sim/engine/core/trace.ts';
+import { World } from '../../sim/engine/world.ts';
 import { engine, slowEngine } from './engine.ts';
 
 /**

@@ -1,13 +1,13 @@
 import { assert } from '../../../src/base/assert.ts';
-import { nodeEngine } from '../../../sim/node/node-engine.ts';
-import { EventLoop } from '../../../sim/core/event-loop.ts';
+import { nodeEngine } from '../../../sim/runner/node-engine.ts';
+import { EventLoop } from '../../../sim/engine/core/event-loop.ts';
 import type { Checker } from '../../../sim/cluster/observations.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
 import type { Scenario } from '../../../sim/scenario/scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
-import { generateSwarmScenario, scenarioText } from '../../../sim/swarm/generate-scenario.ts';
-import { Trace } from '../../../sim/core/trace.ts';
+import { generateSwarmScenario, scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
+import { Trace } from '../../../sim/engine/core/trace.ts';
 import type { BenchCase } from './bench-case.ts';
 import { clusterSeeds } from './cluster-seeds.ts';
 import { CpuTime } from './cpu-time.ts';

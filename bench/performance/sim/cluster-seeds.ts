@@ -1,7 +1,7 @@
 import { assert } from '../../../src/base/assert.ts';
-import { tuneEngineForSweeps } from '../../../sim/node/engine-tuning.ts';
-import { SimulationThread } from '../../../sim/node/simulation-thread.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
+import { tuneEngineForSweeps } from '../../../sim/runner/engine-tuning.ts';
+import { SimulationThread } from '../../../sim/runner/simulation-thread.ts';
+import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
 import type { BenchCase } from './bench-case.ts';
 import { CpuTime } from './cpu-time.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';

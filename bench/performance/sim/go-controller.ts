@@ -2,10 +2,10 @@ import { join } from 'node:path';
 
 import { assert } from '../../../src/base/assert.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
-import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
-import { readScenario } from '../../../sim/node/source.ts';
+import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
+import { readScenario } from '../../../sim/runner/source.ts';
 import type { RawScenario } from '../../../sim/scenario/raw-scenario.ts';
-import { scenarioText } from '../../../sim/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
 import type { BenchCase } from './bench-case.ts';
 import { CpuTime } from './cpu-time.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';

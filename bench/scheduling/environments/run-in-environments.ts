@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-import type { Engine } from '../../../sim/core/event-loop.ts';
+import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { appended } from '../../../src/base/lists.ts';
 import { policyNameOf } from '../../../src/host/policies/policy-text.ts';
 import { runPlan, type RunPlan } from '../replay/run.ts';

@@ -1,4 +1,4 @@
-import type { Engine } from '../../../sim/core/event-loop.ts';
+import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { restartFromZero } from '../../../src/scheduler/jobs/progress.ts';

@@ -1,4 +1,4 @@
-import { durationRangeSchema } from '../../actions/ranges.ts';
+import { durationRangeSchema } from '../input/ranges.ts';
 import { either, objectSchema, type Schema } from '../input/schema.ts';
 import { probeKinds } from './behaviour.ts';
 

@@ -1,5 +1,5 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
-import type { GuestLookup } from '../../guests/scenario-guest.ts';
+import type { GuestLookup } from '../guests/scenario-guest.ts';
 import type { ContainerProcess } from '../cluster-state.ts';
 import type { FactSink } from '../observations.ts';
 import type { Behaviour, UsageStep } from './behaviour.ts';

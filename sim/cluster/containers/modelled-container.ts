@@ -6,7 +6,7 @@ import type { Timer } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
-import type { ProgramProcess } from '../programs.ts';
+import type { ProgramProcess } from '../../engine/core/programs.ts';
 import { probeHeader } from './adapt-pod.ts';
 import type { Dependency, ProbeKind } from './behaviour.ts';
 import { isDuring, type RunPlan, type UsageLevel } from './run-plan.ts';

@@ -6,12 +6,12 @@ import { persistentVolumes, pods, services } from '../../../src/client/resources
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Address } from '../../../src/platform/network.ts';
-import type { Host } from '../../core/host.ts';
-import type { ProcessSupervisor, ProgramSpec } from '../../core/processes.ts';
-import type { RandomStream } from '../../core/random-streams.ts';
-import type { World } from '../../core/world.ts';
-import { runInContainer } from '../../guests/guest-container.ts';
-import type { Program } from '../programs.ts';
+import type { Host } from '../../engine/host.ts';
+import type { ProcessSupervisor, ProgramSpec } from '../../engine/core/processes.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
+import type { World } from '../../engine/world.ts';
+import { runInContainer } from '../guests/guest-container.ts';
+import type { Program } from '../../engine/core/programs.ts';
 import { adaptPersistentVolume, adaptPod } from './adapt-pod.ts';
 import { findBehaviour, type Behaviour, type Dependency } from './behaviour.ts';
 import type { ClusterContainers, RunningContainer } from './cluster-containers.ts';

@@ -3,8 +3,8 @@
 import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
-import { sampleMillis } from '../../actions/ranges.ts';
-import type { RandomStream } from '../../core/random-streams.ts';
+import { sampleMillis } from '../input/ranges.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
 import {
   probeKinds,
   type Behaviour,

@@ -2,7 +2,7 @@ import type { RuntimeImages } from '../../../src/kubelet/runtime/embedded-runtim
 import type { UnpackedImage } from '../../../src/kubelet/runtime/images/image-store.ts';
 import { RuntimeError, type PullOptions } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import { sampleMillis } from '../../actions/ranges.ts';
+import { sampleMillis } from '../input/ranges.ts';
 import type { Behaviour } from './behaviour.ts';
 import type { NodeContainers } from './node-containers.ts';
 import { isDuring, samplePeriod } from './run-plan.ts';

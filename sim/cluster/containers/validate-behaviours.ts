@@ -5,10 +5,10 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Container } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
-import { millisBounds, validateRange } from '../../actions/ranges.ts';
-import type { Manifest } from '../../manifests/manifest.ts';
-import { labelsOf, podTemplateOf } from '../../manifests/pod-templates.ts';
-import { validateLabels, type ScenarioScope } from '../../scenario/scenario-scope.ts';
+import { millisBounds, validateRange } from '../input/ranges.ts';
+import type { Manifest } from '../manifests/manifest.ts';
+import { labelsOf, podTemplateOf } from '../manifests/pod-templates.ts';
+import { validateLabels, type ScenarioScope } from '../input/scenario-scope.ts';
 import type { Report } from '../input/schema.ts';
 import { findBehaviour, type Behaviour, type Dependency, type PodLike } from './behaviour.ts';
 

@@ -11,9 +11,9 @@ import type { ApiClient, ResourceRef } from '../../../src/client/api-client.ts';
 import { configMaps, secrets } from '../../../src/client/resources.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { expandVariables, resolveEnvironment, sourcesOf } from '../../../src/kubelet/pod/environment.ts';
-import type { ControllerTest, TestedController } from '../../controller-test/controller-test.ts';
-import { argumentsOf } from '../../guests/guest-container.ts';
-import { fakeNodeCapacity } from '../control-plane/fake-nodes.ts';
+import type { ControllerTest, TestedController } from '../../scenario/controller-run/controller-test.ts';
+import { argumentsOf } from '../../cluster/guests/guest-container.ts';
+import { fakeNodeCapacity } from '../../envtest/control-plane/fake-nodes.ts';
 import { defaultMounts, readMounts, writeMounts, type Mounts, type TlsFiles } from './mounts.ts';
 import type { Launch } from './supervised-process.ts';
 

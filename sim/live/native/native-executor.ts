@@ -1,10 +1,10 @@
 /** sim/live/native performs the runs of `drydock sim test --controller` with a real process, in real time. */
 
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
-import type { ControllerTest } from '../../controller-test/controller-test.ts';
-import type { Executor, TestCluster } from '../../controller-test/executor.ts';
-import type { RunRecord, RunRequest } from '../../controller-test/run/run-record.ts';
-import { startTestControlPlane } from '../control-plane/control-plane.ts';
+import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
+import type { Executor, TestCluster } from '../../scenario/controller-run/executor.ts';
+import type { RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
+import { startTestControlPlane } from '../../envtest/control-plane/control-plane.ts';
 import { NativeCluster } from './native-cluster.ts';
 import { prepareProgram } from './program.ts';
 import type { Launch } from './supervised-process.ts';

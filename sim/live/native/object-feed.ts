@@ -2,7 +2,7 @@ import { assert } from '../../../src/base/assert.ts';
 import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import { prefixEnd, type EtcdClient, type Watch } from '../../../src/etcd/client/client.ts';
 import { objectChange } from '../../cluster/member-observations.ts';
-import type { RunObserver } from '../../controller-test/executor.ts';
+import type { RunObserver } from '../../scenario/controller-run/executor.ts';
 
 const objectKeys = { key: '/registry/', rangeEnd: prefixEnd('/registry/') };
 

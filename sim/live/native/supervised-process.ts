@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { UserError } from '../../../src/base/user-error.ts';
 import { signalGroup } from '../../../src/platform/os/process/signal-group.ts';
-import type { RunObserver } from '../../controller-test/executor.ts';
+import type { RunObserver } from '../../scenario/controller-run/executor.ts';
 import type { Workspace } from './workspace.ts';
 
 /** The pause before a restart. It doubles while the program keeps exiting by itself. */

@@ -1,5 +1,5 @@
-import { networkParts } from '../../actions/fault-target.ts';
-import { RandomStreams, type RandomStream } from '../../core/random-streams.ts';
+import { networkParts } from '../../engine/fault-target.ts';
+import { RandomStreams, type RandomStream } from '../../engine/core/random-streams.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
 

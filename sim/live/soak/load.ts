@@ -1,7 +1,7 @@
 import { encodeUtf8, decodeUtf8 } from '../../../src/base/bytes.ts';
 import type { EtcdClient, Event, KeyValue, LeaseId } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';
-import type { RandomStream } from '../../core/random-streams.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Change, Effect, History, Outcome } from './history.ts';
 
 /** The prefix of all keys that a soak run writes. */

@@ -5,11 +5,11 @@ import type { Command } from 'commander';
 
 import { runLive } from '../run-live.ts';
 import type { RealReport } from '../real-report.ts';
-import { renderFailures } from '../../node/report-text.ts';
+import { renderFailures } from '../../runner/report-text.ts';
 import { renderReal } from '../report-text.ts';
-import { parseSeeds } from '../../node/seeds.ts';
-import { loadScenario } from '../../node/source.ts';
-import { sweep, type SweepReport } from '../../node/sweep.ts';
+import { parseSeeds } from '../../runner/seeds.ts';
+import { loadScenario } from '../../runner/source.ts';
+import { sweep, type SweepReport } from '../../runner/sweep.ts';
 import { drydock, positive } from './options.ts';
 
 interface Options {

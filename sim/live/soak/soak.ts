@@ -8,7 +8,7 @@ import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { ConsoleLogger } from '../../../src/platform/os/console-logger.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { type RandomStream, RandomStreams } from '../../core/random-streams.ts';
+import { type RandomStream, RandomStreams } from '../../engine/core/random-streams.ts';
 import { type Change, History, Violation } from './history.ts';
 import { changeOf, heldChange, prefix, sleep, Worker } from './load.ts';
 import { Member } from './member.ts';

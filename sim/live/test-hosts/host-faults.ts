@@ -4,7 +4,7 @@ import { requestBytes } from '../../../src/api/certificates/request.ts';
 import { assert, must } from '../../../src/base/assert.ts';
 import { proxyComponent } from '../../../src/cluster/settings.ts';
 import { saveNodeCertificate } from '../../../src/host/pki/node-certificate-files.ts';
-import type { NetworkPart } from '../../actions/fault-target.ts';
+import type { NetworkPart } from '../../engine/fault-target.ts';
 import type { TestHost } from './test-host.ts';
 
 const dayMillis = 24 * 60 * 60 * 1000;

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
-import { fakeNodesDefault, fakeNodesMax } from '../../../sim/live/control-plane/fake-nodes.ts';
-import { writeAssets } from '../../../sim/live/envtest/assets.ts';
-import { createServerWithComponents } from '../../../sim/live/envtest/server-with-components.ts';
+import { fakeNodesDefault, fakeNodesMax } from '../../../sim/envtest/control-plane/fake-nodes.ts';
+import { writeAssets } from '../../../sim/envtest/assets.ts';
+import { createServerWithComponents } from '../../../sim/envtest/server-with-components.ts';
 import { integerOption, usageError } from '../../host/options.ts';
 import { containUnhandledRejections } from '../../platform/os/os-containment.ts';
 import { addApiServerCommand } from './apiserver.ts';

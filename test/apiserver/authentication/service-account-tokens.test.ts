@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
-import { simulatedKeyRing } from '../../../sim/core/simulated-key-ring.ts';
+import { simulatedKeyRing } from '../../../sim/engine/core/simulated-key-ring.ts';
 import { openKeyRing } from '../../../src/platform/os/crypto/key-ring.ts';
 import { Harness, pod, pods } from '../harness.ts';
 import type { Json } from '../harness.ts';

@@ -5,7 +5,7 @@ import { planPace } from '../../../bench/scheduling/environments/time-scale.ts';
 import type { ReplayReport } from '../../../bench/scheduling/replay/replay.ts';
 import type { RunPlan } from '../../../bench/scheduling/replay/run.ts';
 import type { Trace } from '../../../bench/scheduling/replay/trace.ts';
-import { nodeEngine } from '../../../sim/node/node-engine.ts';
+import { nodeEngine } from '../../../sim/runner/node-engine.ts';
 import { workspace } from '../bench-command.ts';
 import { traceOf } from './fixtures.ts';
 

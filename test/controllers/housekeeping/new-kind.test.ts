@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 
-import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
-import { readScenario } from '../../../sim/node/source.ts';
+import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
+import { readScenario } from '../../../sim/runner/source.ts';
 
 it('deletes the dependents of an owner that is deleted right after its kind was defined', async () => {
   const owner = { apiVersion: 'example.drydock.dev/v1', kind: 'Database' };

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
-import { simulatedKeyRing } from '../../../sim/core/simulated-key-ring.ts';
+import { simulatedKeyRing } from '../../../sim/engine/core/simulated-key-ring.ts';
 import type { Secret } from '../../../src/api/types/core.ts';
 import { serviceAccountToken } from '../../../src/controllers/identity/service-account-token.ts';
 import { meta } from '../builders.ts';

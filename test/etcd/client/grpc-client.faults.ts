@@ -1,12 +1,12 @@
 import { must, unreachable } from '../../../src/base/assert.ts';
-import { checkers } from '../../../sim/checkers/registry.ts';
-import type { Host } from '../../../sim/core/host.ts';
-import type { KvOutcome } from '../../../sim/history/kv-history.ts';
+import { checkers } from '../../../sim/checks/checkers/registry.ts';
+import type { Host } from '../../../sim/engine/host.ts';
+import type { KvOutcome } from '../../../sim/cluster/kv-history.ts';
 import { observeMembers } from '../../../sim/cluster/member-observations.ts';
 import { ObservationBus } from '../../../sim/cluster/observations.ts';
-import type { RandomStream } from '../../../sim/core/random-streams.ts';
-import { performKvOperation } from '../../../sim/workloads/kv-operation.ts';
-import { World } from '../../../sim/core/world.ts';
+import type { RandomStream } from '../../../sim/engine/core/random-streams.ts';
+import { performKvOperation } from '../../../sim/scenario/workloads/kv-operation.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { prefixEnd, type Watch } from '../../../src/etcd/client/client.ts';
 import { EtcdError } from '../../../src/etcd/errors.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import type { Host } from '../../../sim/core/host.ts';
-import { World } from '../../../sim/core/world.ts';
+import type { Host } from '../../../sim/engine/host.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { must } from '../../../src/base/assert.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Event } from '../../../src/etcd/client/client.ts';

@@ -8,8 +8,8 @@ import { withDefaults, type MemberOptions } from '../../../src/etcd/member/optio
 import type { Backend, Backends } from '../../../src/mvcc/backend.ts';
 import { decodeKeyValue } from '../../../src/mvcc/key-value-codec.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
-import type { Host } from '../../../sim/core/host.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
+import type { Host } from '../../../sim/engine/host.ts';
 import { StoreCluster } from '../store-cluster.ts';
 
 const names = ['a', 'b', 'c'];

@@ -2,7 +2,7 @@
 
 import { afterEach, expect, it, vi } from 'vitest';
 
-import { JournalBackend } from '../../../sim/backend/journal-backend.ts';
+import { JournalBackend } from '../../../sim/engine/backend/journal-backend.ts';
 import { emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Member } from '../../../src/etcd/member/member.ts';
 import * as pb from '../../../src/etcd/proto/rpc.ts';

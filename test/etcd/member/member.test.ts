@@ -1,4 +1,4 @@
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
 import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';

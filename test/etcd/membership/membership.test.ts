@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
-import type { Host } from '../../../sim/core/host.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
+import type { Host } from '../../../sim/engine/host.ts';
 import { MemberRemovedError } from '../../../src/etcd/storage/data-directory.ts';
 import { LocalEtcdClient } from '../../../src/etcd/client/local-client.ts';
 import { Member } from '../../../src/etcd/member/member.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
-import { World } from '../../../sim/core/world.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import { Member } from '../../../src/etcd/member/member.ts';
 import { engine } from '../../sim/engine.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 
-import { World } from '../../../sim/core/world.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { must } from '../../../src/base/assert.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import { engine } from '../../sim/engine.ts';

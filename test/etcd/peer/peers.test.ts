@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 
-import { World } from '../../../sim/core/world.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { Peers } from '../../../src/etcd/peer/peers.ts';
 import type { MemberId } from '../../../src/raft/types.ts';
 import { engine } from '../../sim/engine.ts';

@@ -15,7 +15,7 @@ import { DiskError } from '../../../src/platform/errors.ts';
 import { OsClock } from '../../../src/platform/os/os-clock.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import type { Entry, HardState, Index, MemberId, Term } from '../../../src/raft/types.ts';
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
 import { noFaultPoints } from '../../../src/platform/fault-points.ts';
 import { MemoryDisk } from '../../wal/memory-disk.ts';
 

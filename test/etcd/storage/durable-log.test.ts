@@ -7,8 +7,8 @@ import { Membership } from '../../../src/etcd/membership/membership.ts';
 import type { Backend } from '../../../src/mvcc/backend.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { index, memberId, term, type Entry, type SnapshotMetadata } from '../../../src/raft/types.ts';
-import { JournalBackends } from '../../../sim/backend/journal-backend.ts';
-import { World } from '../../../sim/core/world.ts';
+import { JournalBackends } from '../../../sim/engine/backend/journal-backend.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { engine } from '../../sim/engine.ts';
 
 const member = memberId('a');

@@ -6,8 +6,8 @@ import { ContainerLog, defaultLogBounds } from '../../../src/kubelet/runtime/con
 import { LogCursor } from '../../../src/kubelet/runtime/log-cursor.ts';
 import { DiskError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
-import type { ProgramProcess } from '../../../sim/cluster/programs.ts';
-import { World } from '../../../sim/core/world.ts';
+import type { ProgramProcess } from '../../../sim/engine/core/programs.ts';
+import { World } from '../../../sim/engine/world.ts';
 import { engine } from '../../sim/engine.ts';
 import { osWorld } from '../worlds.ts';
 import { openEmbedded } from './embedded.ts';

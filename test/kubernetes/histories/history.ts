@@ -1,4 +1,4 @@
-import { RandomStream } from '../../../sim/core/random-streams.ts';
+import { RandomStream } from '../../../sim/engine/core/random-streams.ts';
 import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';

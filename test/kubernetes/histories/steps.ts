@@ -1,4 +1,4 @@
-import type { RandomStream } from '../../../sim/core/random-streams.ts';
+import type { RandomStream } from '../../../sim/engine/core/random-streams.ts';
 import { isMap, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { Specimen } from '../../api/specimens/specimens.ts';

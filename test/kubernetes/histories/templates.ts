@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 
 import { parse } from 'yaml';
 
-import type { RandomStream } from '../../../sim/core/random-streams.ts';
+import type { RandomStream } from '../../../sim/engine/core/random-streams.ts';
 import { isMap, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { specimenOf, type Specimen } from '../../api/specimens/specimens.ts';
 

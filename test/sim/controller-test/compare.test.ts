@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 
-import { ObjectTracker } from '../../../sim/controller-test/run/object-tracker.ts';
-import { compareCheckpoint } from '../../../sim/controller-test/state/compare.ts';
-import { learnNoise } from '../../../sim/controller-test/state/noise.ts';
-import { referenceOf } from '../../../sim/controller-test/state/reference.ts';
+import { ObjectTracker } from '../../../sim/scenario/controller-run/object-tracker.ts';
+import { compareCheckpoint } from '../../../sim/scenario/controller-run/state/compare.ts';
+import { learnNoise } from '../../../sim/scenario/controller-run/state/noise.ts';
+import { referenceOf } from '../../../sim/scenario/controller-run/state/reference.ts';
 
 const object = (name: string, fields: object = {}, metadata: object = {}, kind = 'ConfigMap') => ({
   apiVersion: 'v1',

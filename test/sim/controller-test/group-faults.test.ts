@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { groupFaults } from '../../../sim/controller-test/group-faults.ts';
+import { groupFaults } from '../../../sim/search/controller-test/group-faults.ts';
 
 const crash = (change: number, number = 1) => ({ fault: 'crash', change, after: `create Pod ${number}` });
 const hide = (change: number) => ({ fault: 'hide', change });

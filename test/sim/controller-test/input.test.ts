@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-import { defaultChanges, placeController } from '../../../sim/controller-test/assemble-test.ts';
-import { changeTitle } from '../../../sim/controller-test/explain.ts';
-import { parseChanges } from '../../../sim/controller-test/parse-changes.ts';
-import { faultText } from '../../../sim/controller-test/plan.ts';
-import { ObjectCatalog } from '../../../sim/manifests/object-catalog.ts';
-import { fileReader } from '../../../sim/node/manifest-files.ts';
+import { defaultChanges, placeController } from '../../../sim/search/controller-test/assemble-test.ts';
+import { changeTitle } from '../../../sim/search/controller-test/explain.ts';
+import { parseChanges } from '../../../sim/search/controller-test/parse-changes.ts';
+import { faultText } from '../../../sim/scenario/controller-run/plan.ts';
+import { ObjectCatalog } from '../../../sim/cluster/manifests/object-catalog.ts';
+import { fileReader } from '../../../sim/runner/manifest-files.ts';
 import { parsePlan } from '../../../src/cli/commands/sim/controller-options.ts';
 import { clientConfig, testWithWebhook } from './webhook-manifests.ts';
 

@@ -1,10 +1,10 @@
 /** A small operator as a scripted guest, with optional bugs. It costs far less than a Go program. */
 import { decodeUtf8, readAllBytes } from '../../../src/base/bytes.ts';
-import type { ControllerTest } from '../../../sim/controller-test/controller-test.ts';
-import { Search, type SearchOptions } from '../../../sim/controller-test/search.ts';
-import { testScenario } from '../../../sim/controller-test/test-scenario.ts';
-import type { GuestEnvironment } from '../../../sim/guests/guest.ts';
-import { simulateRequest } from '../../../sim/node/controller-simulation.ts';
+import type { ControllerTest } from '../../../sim/scenario/controller-run/controller-test.ts';
+import { Search, type SearchOptions } from '../../../sim/search/controller-test/search.ts';
+import { testScenario } from '../../../sim/search/controller-test/test-scenario.ts';
+import type { GuestEnvironment } from '../../../sim/cluster/guests/guest.ts';
+import { simulateRequest } from '../../../sim/runner/controller-simulation.ts';
 import { account, configMapsPath, parseScripted, send, type Script } from '../guests/scripted-guest.ts';
 
 const request = (size: string) => ({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { searchJunit } from '../../../sim/controller-test/search-report.ts';
-import { testScenario } from '../../../sim/controller-test/test-scenario.ts';
-import { simulateRequest } from '../../../sim/node/controller-simulation.ts';
+import { searchJunit } from '../../../sim/search/controller-test/search-report.ts';
+import { testScenario } from '../../../sim/search/controller-test/test-scenario.ts';
+import { simulateRequest } from '../../../sim/runner/controller-simulation.ts';
 import { account, configMapsPath, listConfigMaps, parseScripted, send } from '../guests/scripted-guest.ts';
 import { create, operator, remove, searchOf, shrink, syncParts } from './scripted-operator.ts';
 import { request, testWithWebhook } from './webhook-manifests.ts';

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { actorOf, electedComponentOf } from '../../../sim/cluster/api-request.ts';
-import { apiPathOf } from '../../../sim/guests/api-route.ts';
-import { GuestOutput } from '../../../sim/guests/guest-output.ts';
+import { apiPathOf } from '../../../sim/cluster/guests/api-route.ts';
+import { GuestOutput } from '../../../sim/cluster/guests/guest-output.ts';
 import {
   account,
   configMapsPath,

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
-import { loadTestScenario, simulateRequest } from '../../../sim/node/controller-simulation.ts';
-import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
-import { readScenario } from '../../../sim/node/source.ts';
+import { loadTestScenario, simulateRequest } from '../../../sim/runner/controller-simulation.ts';
+import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
+import { readScenario } from '../../../sim/runner/source.ts';
 import { requires } from '../../requirements.ts';
 import { request, testWithWebhook } from '../controller-test/webhook-manifests.ts';
 import { scenarioWith } from './scripted-guest.ts';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
-import { runTimedSimulation } from '../../../sim/node/scenario-run.ts';
-import { readScenario } from '../../../sim/node/source.ts';
+import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
+import { readScenario } from '../../../sim/runner/source.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
 import { scenarioWith } from './scripted-guest.ts';
 

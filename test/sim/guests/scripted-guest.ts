@@ -3,8 +3,8 @@ import { stringify } from 'yaml';
 
 import { decodeUtf8, emptyBytes, encodeUtf8, readAllBytes } from '../../../src/base/bytes.ts';
 import type { ApiRequest } from '../../../sim/cluster/api-request.ts';
-import type { GuestEnvironment } from '../../../sim/guests/guest.ts';
-import { nodeEngine } from '../../../sim/node/node-engine.ts';
+import type { GuestEnvironment } from '../../../sim/cluster/guests/guest.ts';
+import { nodeEngine } from '../../../sim/runner/node-engine.ts';
 import { parseScenario } from '../../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../../sim/scenario/simulation.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
-import { RandomStream } from '../../../sim/core/random-streams.ts';
-import { FakePod } from '../../../sim/live/control-plane/fake-pod.ts';
+import { RandomStream } from '../../../sim/engine/core/random-streams.ts';
+import { FakePod } from '../../../sim/envtest/control-plane/fake-pod.ts';
 
 const podOf = (spec, metadata = {}) => ({
   metadata: { name: 'p', namespace: 'default', uid: 'u', ...metadata },

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 
-import { installObjects, prepareTest } from '../../../sim/controller-test/run/prepare-test.ts';
-import { runPlan } from '../../../sim/controller-test/run/run-plan.ts';
+import { installObjects, prepareTest } from '../../../sim/scenario/controller-run/prepare-test.ts';
+import { runPlan } from '../../../sim/scenario/controller-run/run-plan.ts';
 import { openNativeExecutor } from '../../../sim/live/native/native-executor.ts';
 import { serviceAccounts } from '../../../src/client/resources.ts';
 import { freePorts } from '../../../src/host/ports.ts';

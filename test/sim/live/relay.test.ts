@@ -2,8 +2,8 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
-import { FaultHits } from '../../../sim/core/fault-hits.ts';
-import { RandomStream } from '../../../sim/core/random-streams.ts';
+import { FaultHits } from '../../../sim/engine/core/fault-hits.ts';
+import { RandomStream } from '../../../sim/engine/core/random-streams.ts';
 import { recognizePeer } from '../../../sim/live/peer-greeting.ts';
 import { Relay, type PathPair } from '../../../sim/live/relay.ts';
 import { RelayPath } from '../../../sim/live/relay-path.ts';

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, it } from 'vitest';
 
-import { TestAuthority } from '../../../sim/live/control-plane/test-authority.ts';
+import { TestAuthority } from '../../../sim/envtest/control-plane/test-authority.ts';
 
 it.each([1, 100, 200, 400])('issues a valid certificate for a user name of %i characters', (length) => {
   const authority = new TestAuthority();

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 
-import { CronJobRules } from '../../../sim/checkers/workloads/cronjob-rules.ts';
-import { DaemonSetRules } from '../../../sim/checkers/workloads/daemonset-rules.ts';
-import { JobRules } from '../../../sim/checkers/workloads/job-rules.ts';
-import { ReplicaCounts } from '../../../sim/checkers/workloads/replica-counts.ts';
-import { RolloutBounds } from '../../../sim/checkers/workloads/rollout-bounds.ts';
-import { StatefulSetRules } from '../../../sim/checkers/workloads/statefulset-rules.ts';
+import { CronJobRules } from '../../../sim/checks/checkers/workloads/cronjob-rules.ts';
+import { DaemonSetRules } from '../../../sim/checks/checkers/workloads/daemonset-rules.ts';
+import { JobRules } from '../../../sim/checks/checkers/workloads/job-rules.ts';
+import { ReplicaCounts } from '../../../sim/checks/checkers/workloads/replica-counts.ts';
+import { RolloutBounds } from '../../../sim/checks/checkers/workloads/rollout-bounds.ts';
+import { StatefulSetRules } from '../../../sim/checks/checkers/workloads/statefulset-rules.ts';
 import { retentionMillis } from '../../../sim/cluster/object-history.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 
-import { DisruptionBudgets } from '../../../sim/checkers/workloads/disruption-budgets.ts';
-import { JustifiedDeletions } from '../../../sim/checkers/workloads/justified-deletions.ts';
-import { OwnershipRules } from '../../../sim/checkers/workloads/ownership-rules.ts';
+import { DisruptionBudgets } from '../../../sim/checks/checkers/workloads/disruption-budgets.ts';
+import { JustifiedDeletions } from '../../../sim/checks/checkers/workloads/justified-deletions.ts';
+import { OwnershipRules } from '../../../sim/checks/checkers/workloads/ownership-rules.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import { FedCluster, object, ready, terminating } from './workload-facts.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
-import { NoZombieWrites } from '../../../sim/checkers/no-zombie-writes.ts';
+import { NoZombieWrites } from '../../../sim/checks/checkers/no-zombie-writes.ts';
 import type { ApiRequest } from '../../../sim/cluster/api-request.ts';
 import type { Lease } from '../../../src/api/types/coordination.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';

@@ -1,6 +1,6 @@
 import type { StoreHosts } from '../../../../sim/cluster/store-hosts.ts';
-import type { Host } from '../../../../sim/core/host.ts';
-import type { World } from '../../../../sim/core/world.ts';
+import type { Host } from '../../../../sim/engine/host.ts';
+import type { World } from '../../../../sim/engine/world.ts';
 import { RandomStream } from '../../statistics/random-stream.ts';
 
 /** The simulated time for which a fault lasts. The longest ones outlast the scheduler's lease. */

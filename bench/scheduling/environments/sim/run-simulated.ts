@@ -1,7 +1,7 @@
-import type { Engine } from '../../../../sim/core/event-loop.ts';
-import type { Host } from '../../../../sim/core/host.ts';
-import { World } from '../../../../sim/core/world.ts';
-import { failoverTiming, SchedulingServers } from '../../../../sim/scheduling/scheduling-servers.ts';
+import type { Engine } from '../../../../sim/engine/core/event-loop.ts';
+import type { Host } from '../../../../sim/engine/host.ts';
+import { World } from '../../../../sim/engine/world.ts';
+import { failoverTiming, SchedulingServers } from '../../../../sim/scenario/scheduling/scheduling-servers.ts';
 import { assert, must } from '../../../../src/base/assert.ts';
 import { deferred } from '../../../../src/base/deferred.ts';
 import type { Platform } from '../../../../src/platform/platform.ts';

@@ -17,7 +17,7 @@ import { traceSummary } from '../../../../bench/scheduling/report/trace-notes.ts
 import type { RunResult, RunTask } from '../../../../bench/scheduling/runs/task.ts';
 import { comparePolicies, selectMetrics } from '../../../../bench/scheduling/statistics/comparison.ts';
 import { meanOf } from '../../../../bench/scheduling/statistics/summary.ts';
-import { nodeEngine } from '../../../../sim/node/node-engine.ts';
+import { nodeEngine } from '../../../../sim/runner/node-engine.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { readKubeconfig } from '../../../host/files/kubeconfig-file.ts';
 import type { EnvironmentOptions } from './environment-options.ts';

@@ -17,7 +17,7 @@ import {
   type GridPoint,
 } from '../../../../bench/scheduling/experiments/sweep/grid.ts';
 import { traceFiles } from '../../../../bench/scheduling/traces/registry.ts';
-import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
+import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { usageError } from '../../../host/options.ts';

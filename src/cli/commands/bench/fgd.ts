@@ -11,7 +11,7 @@ import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { splitPolicies } from '../../../host/policies/policy-text.ts';
 import type { PolicySource, TieBreak } from '../../../scheduler/framework.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
-import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
+import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { textTable } from '../../output/tables.ts';
 import { parseTieBreak, tieBreakOption } from './tie-break-option.ts';
 

@@ -10,7 +10,7 @@ import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
 import { partsDirectory } from '../../../../bench/scheduling/runs/table-parts.ts';
 import type { RunResult, RunTask, TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
 import { WarningFilter } from '../../../../bench/scheduling/runs/warnings.ts';
-import { parseSeeds, seedCount, seedsIn } from '../../../../sim/node/seeds.ts';
+import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption, usageError } from '../../../host/options.ts';

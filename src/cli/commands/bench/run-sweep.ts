@@ -7,7 +7,7 @@ import { writeSweepReport } from '../../../../bench/scheduling/experiments/sweep
 import { sweepRunsOf, type SweepRun } from '../../../../bench/scheduling/experiments/sweep/sweep-runs.ts';
 import { counted } from '../../../../bench/scheduling/report/tables.ts';
 import { failureOf, type TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
-import { parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
+import { parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { usageError } from '../../../host/options.ts';
 import { packageCommit, packageVersion } from '../../../host/program.ts';

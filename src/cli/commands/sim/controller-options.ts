@@ -5,14 +5,14 @@ import type { Command } from 'commander';
 
 import { objectSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseYaml } from '../../../api/yaml/document.ts';
-import { strategies, type Strategy } from '../../../../sim/controller-test/generate-plans.ts';
+import { strategies, type Strategy } from '../../../../sim/search/controller-test/generate-plans.ts';
 import {
   changesOf,
   faultSchema,
   faultText,
   type Fault,
   type Plan,
-} from '../../../../sim/controller-test/plan.ts';
+} from '../../../../sim/scenario/controller-run/plan.ts';
 import { schemaErrors } from '../../../../sim/scenario/schema-errors.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { integerOption, usageError } from '../../../host/options.ts';

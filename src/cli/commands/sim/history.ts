@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 
 import { Option, type Command } from 'commander';
 
-import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/node/history-export.ts';
-import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
+import { exportHistory, historyFormats, type HistoryFormat } from '../../../../sim/runner/history-export.ts';
+import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 
 interface HistoryOptions extends SwarmFlags {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { shippedScenarios } from '../../../../sim/node/shipped-scenarios.ts';
+import { shippedScenarios } from '../../../../sim/runner/shipped-scenarios.ts';
 import { textTable } from '../../output/tables.ts';
 
 /** Adds `drydock sim list`. */

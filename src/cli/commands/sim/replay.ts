@@ -4,11 +4,11 @@ import { ScenarioError } from '../../../../sim/cluster/input/scenario-error.ts';
 import { durationMillis } from '../../../../sim/cluster/input/schema.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { integerOption } from '../../../host/options.ts';
-import { failureRates, type FailureRate } from '../../../../sim/node/continuations.ts';
+import { failureRates, type FailureRate } from '../../../../sim/runner/continuations.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
-import { renderRun } from '../../../../sim/node/report-text.ts';
-import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
-import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
+import { renderRun } from '../../../../sim/runner/report-text.ts';
+import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
+import { loadScenario, selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 
-import { violationLines } from '../../../../sim/node/report-text.ts';
-import { shrinkToFile } from '../../../../sim/node/shrink-to-file.ts';
-import { selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
+import { violationLines } from '../../../../sim/runner/report-text.ts';
+import { shrinkToFile } from '../../../../sim/runner/shrink-to-file.ts';
+import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';

@@ -2,9 +2,9 @@ import { availableParallelism } from 'node:os';
 
 import type { Command } from 'commander';
 
-import { loadGuests } from '../../../../sim/guests/guests.ts';
+import { loadGuests } from '../../../../sim/cluster/guests/guests.ts';
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
-import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
@@ -12,13 +12,13 @@ import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
 import { runLive } from '../../../../sim/live/run-live.ts';
-import { missedProbes, renderRun, renderSweep } from '../../../../sim/node/report-text.ts';
+import { missedProbes, renderRun, renderSweep } from '../../../../sim/runner/report-text.ts';
 import { renderReal } from '../../../../sim/live/report-text.ts';
-import { runTimedSimulation } from '../../../../sim/node/scenario-run.ts';
+import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
-import { parseMinutes, parseSeeds } from '../../../../sim/node/seeds.ts';
+import { parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
 import {
   baseDirectoryOf,
@@ -30,8 +30,8 @@ import {
   selectSource,
   type ScenarioSource,
   type SwarmFlags,
-} from '../../../../sim/node/source.ts';
-import { sweep } from '../../../../sim/node/sweep.ts';
+} from '../../../../sim/runner/source.ts';
+import { sweep } from '../../../../sim/runner/sweep.ts';
 import { addTestCommand } from './test.ts';
 import { addViewCommand } from './view.ts';
 

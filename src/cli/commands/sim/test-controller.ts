@@ -9,30 +9,30 @@ import {
   creationOf,
   defaultChanges,
   placeController,
-} from '../../../../sim/controller-test/assemble-test.ts';
-import type { Change, ControllerTest } from '../../../../sim/controller-test/controller-test.ts';
-import type { Executor } from '../../../../sim/controller-test/executor.ts';
-import { parseChanges } from '../../../../sim/controller-test/parse-changes.ts';
-import { installObjects, prepareTest } from '../../../../sim/controller-test/run/prepare-test.ts';
-import { runPlan } from '../../../../sim/controller-test/run/run-plan.ts';
+} from '../../../../sim/search/controller-test/assemble-test.ts';
+import type { Change, ControllerTest } from '../../../../sim/scenario/controller-run/controller-test.ts';
+import type { Executor } from '../../../../sim/scenario/controller-run/executor.ts';
+import { parseChanges } from '../../../../sim/search/controller-test/parse-changes.ts';
+import { installObjects, prepareTest } from '../../../../sim/scenario/controller-run/prepare-test.ts';
+import { runPlan } from '../../../../sim/scenario/controller-run/run-plan.ts';
 import {
   findingLines,
   searchJunit,
   summaryText,
   type SearchReport,
-} from '../../../../sim/controller-test/search-report.ts';
-import { Search } from '../../../../sim/controller-test/search.ts';
-import { isIgnoreRule } from '../../../../sim/controller-test/state/ignore-rules.ts';
-import { testScenario } from '../../../../sim/controller-test/test-scenario.ts';
-import { findWebhooks } from '../../../../sim/controller-test/webhooks.ts';
+} from '../../../../sim/search/controller-test/search-report.ts';
+import { Search } from '../../../../sim/search/controller-test/search.ts';
+import { isIgnoreRule } from '../../../../sim/scenario/controller-run/state/ignore-rules.ts';
+import { testScenario } from '../../../../sim/search/controller-test/test-scenario.ts';
+import { findWebhooks } from '../../../../sim/scenario/controller-run/webhooks.ts';
 import { isNativeProgram } from '../../../../sim/live/native/program.ts';
-import type { ObjectCatalog } from '../../../../sim/manifests/object-catalog.ts';
-import { loadBehaviours, type ApplicationInput } from '../../../../sim/node/application-input.ts';
-import { verdictText } from '../../../../sim/node/report-text.ts';
-import { parseMinutes, parseSeeds, seedsIn } from '../../../../sim/node/seeds.ts';
-import { SimulatedExecutor } from '../../../../sim/node/simulated-executor.ts';
-import { rebaseManifests } from '../../../../sim/node/source.ts';
-import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+import type { ObjectCatalog } from '../../../../sim/cluster/manifests/object-catalog.ts';
+import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/application-input.ts';
+import { verdictText } from '../../../../sim/runner/report-text.ts';
+import { parseMinutes, parseSeeds, seedsIn } from '../../../../sim/runner/seeds.ts';
+import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts';
+import { rebaseManifests } from '../../../../sim/runner/source.ts';
+import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { invocation } from '../../../host/program.ts';

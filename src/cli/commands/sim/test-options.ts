@@ -3,9 +3,13 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-import { faultKinds, type FaultKind, type TestSettings } from '../../../../sim/application/application.ts';
-import { zonesMax, type ClusterOverrides } from '../../../../sim/application/fit-cluster.ts';
-import { bounds } from '../../../../sim/checkers/bounds.ts';
+import {
+  faultKinds,
+  type FaultKind,
+  type TestSettings,
+} from '../../../../sim/search/application/application.ts';
+import { zonesMax, type ClusterOverrides } from '../../../../sim/search/application/fit-cluster.ts';
+import { bounds } from '../../../../sim/checks/checkers/bounds.ts';
 import { durationMillis, durationSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';

@@ -3,23 +3,23 @@ import { dirname } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
-import { faultKinds } from '../../../../sim/application/application.ts';
-import { junitText } from '../../../../sim/application/junit.ts';
-import { planApplication, type TestPlan } from '../../../../sim/application/plan-application.ts';
-import { TestSummary, type TestReport } from '../../../../sim/application/test-report.ts';
-import { strategies } from '../../../../sim/controller-test/generate-plans.ts';
-import { ApplicationInput, loadBehaviours } from '../../../../sim/node/application-input.ts';
-import { renderTest } from '../../../../sim/node/application-text.ts';
-import { parseSeeds, type Seeds } from '../../../../sim/node/seeds.ts';
+import { faultKinds } from '../../../../sim/search/application/application.ts';
+import { junitText } from '../../../../sim/search/application/junit.ts';
+import { planApplication, type TestPlan } from '../../../../sim/search/application/plan-application.ts';
+import { TestSummary, type TestReport } from '../../../../sim/search/application/test-report.ts';
+import { strategies } from '../../../../sim/search/controller-test/generate-plans.ts';
+import { ApplicationInput, loadBehaviours } from '../../../../sim/runner/application-input.ts';
+import { renderTest } from '../../../../sim/runner/application-text.ts';
+import { parseSeeds, type Seeds } from '../../../../sim/runner/seeds.ts';
 import {
   loadRawScenario,
   loadScenario,
   rebaseManifests,
   sourceText,
   type ScenarioSource,
-} from '../../../../sim/node/source.ts';
-import { sweep } from '../../../../sim/node/sweep.ts';
-import { scenarioText } from '../../../../sim/swarm/generate-scenario.ts';
+} from '../../../../sim/runner/source.ts';
+import { sweep } from '../../../../sim/runner/sweep.ts';
+import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { invocation } from '../../../host/program.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';

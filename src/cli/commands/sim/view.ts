@@ -2,8 +2,8 @@ import { writeFileSync } from 'node:fs';
 
 import type { Command } from 'commander';
 
-import { selectSource, type SwarmFlags } from '../../../../sim/node/source.ts';
-import { recordRun, renderViewPage, servePage } from '../../../../sim/node/view-page.ts';
+import { selectSource, type SwarmFlags } from '../../../../sim/runner/source.ts';
+import { recordRun, renderViewPage, servePage } from '../../../../sim/runner/view-page.ts';
 import { integerOption } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';

@@ -1,0 +1,130 @@
+/** The conditions and assertions of a scenario file: their types, schemas and validation. */
+
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { PodsRunning, type PodsRunningOptions } from './pods-running.ts';
+import {
+  durationMillis,
+  durationSchema,
+  objectSchema,
+  type Schema,
+  formatPath,
+} from '../../cluster/input/schema.ts';
+import { validateLabels, type ScenarioScope } from '../../cluster/input/scenario-scope.ts';
+import { CelMonitor, validateExpression } from './cel-monitor.ts';
+import type { Monitor } from './monitor.ts';
+
+/** A condition on the cluster's objects and processes. */
+export type StateCondition =
+  | { readonly type: 'pods-running'; readonly options: PodsRunningOptions }
+  | { readonly type: 'cel'; readonly expression: string; readonly name: string };
+
+export interface AlwaysAssertion {
+  readonly condition: StateCondition;
+  readonly fromMillis: number | undefined;
+}
+
+export interface EventuallyAssertion extends AlwaysAssertion {
+  readonly withinMillis: number;
+  readonly whenever: StateCondition | undefined;
+}
+
+/** A schema-valid condition, as written in YAML. */
+export interface RawCondition {
+  readonly 'pods-running'?: PodsRunningOptions;
+  readonly cel?: string;
+  readonly name?: string;
+}
+
+export interface RawAlways extends RawCondition {
+  readonly from?: string;
+}
+
+export interface RawEventually extends RawAlways {
+  readonly within: string;
+  readonly whenever?: RawCondition;
+}
+
+const count: Schema = { type: 'integer', minimum: 0 };
+
+/** The keys that each give a condition. */
+export const conditionSchemas = {
+  'pods-running': objectSchema({
+    count,
+    'at-least': count,
+    'at-most': count,
+    labels: { type: 'object', additionalProperties: { type: 'string' } },
+    namespace: { type: 'string' },
+  }),
+  cel: { type: 'string', minLength: 1, description: 'a CEL expression in quotes' },
+};
+
+export const assertionNameSchema: Schema = {
+  type: 'string',
+  pattern: '^[a-z][a-z0-9-]*$',
+  description: 'lower-case letters, digits and dashes, starting with a letter',
+};
+
+const alwaysKeys = { ...conditionSchemas, name: assertionNameSchema, from: durationSchema };
+
+export const alwaysSchema: Schema = objectSchema(alwaysKeys);
+
+export const eventuallySchema: Schema = objectSchema(
+  { ...alwaysKeys, within: durationSchema, whenever: objectSchema(conditionSchemas) },
+  ['within'],
+);
+
+/** Where a condition is read, and how its errors are reported. */
+interface Context {
+  readonly path: YamlPath;
+  readonly scope: ScenarioScope;
+  readonly report: (path: YamlPath, message: string) => void;
+}
+
+/** Reads a condition and reports its errors. */
+export function readCondition(raw: RawCondition, { path, scope, report }: Context): StateCondition {
+  const { cel, name, 'pods-running': options } = raw;
+  if ((cel === undefined) === (options === undefined))
+    report(path, ' needs exactly one of `cel` and `pods-running`');
+  if (cel !== undefined) {
+    const problem = validateExpression(cel);
+    if (problem !== undefined) report([...path, 'cel'], ` is not a valid assertion: ${problem}`);
+    return { type: 'cel', expression: cel, name: name ?? formatPath(path).replace(/^expect\./, '') };
+  }
+  if (name !== undefined) report([...path, 'name'], ' only applies to `cel`; remove it');
+  const problem = options && (validateCounts(options) ?? validateLabels(options, scope));
+  if (problem !== undefined) report([...path, 'pods-running'], `: ${problem}`);
+  return { type: 'pods-running', options: options ?? {} };
+}
+
+export function readAlways(raw: RawAlways, context: Context): AlwaysAssertion {
+  const fromMillis = raw.from === undefined ? undefined : durationMillis(raw.from);
+  return { condition: readCondition(raw, context), fromMillis };
+}
+
+export function readEventually(raw: RawEventually, context: Context): EventuallyAssertion {
+  const { path, report } = context;
+  if (raw.from !== undefined && raw.whenever !== undefined)
+    report(path, ' has both `from` and `whenever`, which each start its time limit; remove one');
+  return {
+    ...readAlways(raw, context),
+    withinMillis: durationMillis(raw.within),
+    whenever: raw.whenever && readCondition(raw.whenever, { ...context, path: [...path, 'whenever'] }),
+  };
+}
+
+function validateCounts({
+  count: exact,
+  'at-least': least,
+  'at-most': most,
+}: PodsRunningOptions): string | undefined {
+  if (exact !== undefined && (least ?? most) !== undefined)
+    return '`count` cannot be combined with `at-least` or `at-most`; remove one';
+  return (least ?? 0) > (most ?? Infinity) ? '`at-least` is greater than `at-most`' : undefined;
+}
+
+/** Returns a monitor of a condition in simulation. */
+export function monitorOf(condition: StateCondition): Monitor {
+  return condition.type === 'cel'
+    ? new CelMonitor(condition.expression, condition.name)
+    : new PodsRunning(condition.options, { seesProcesses: true });
+}

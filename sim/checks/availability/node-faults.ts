@@ -1,0 +1,95 @@
+import type { Host } from '../../engine/host.ts';
+import type { World } from '../../engine/world.ts';
+import type { NetworkHost } from '../../engine/network/network-host.ts';
+import type { Path } from '../../engine/network/path.ts';
+
+export interface NodeFault {
+  /** `agent` means that the agent's process is down, while its containers keep running. */
+  readonly kind: 'power' | 'pause' | 'agent' | 'network';
+  /** When the fault was first and last observed. */
+  readonly firstMillis: number;
+  readonly lastMillis: number;
+}
+
+/** How long after a fault a node's proxy may still have old rules, because its watches back off. */
+const catchUpMillis = 60_000;
+
+/** Tracks which nodes are faulty, by inspecting the simulated hosts and network. */
+export class NodeFaults {
+  readonly #world: World;
+  readonly #nodes: readonly Host[];
+  /** The latest fault of each node. */
+  readonly #faults = new Map<string, NodeFault>();
+  #refreshedMillis = -1;
+  #clientNodes: readonly Host[] = [];
+
+  constructor(world: World, nodes: readonly Host[]) {
+    this.#world = world;
+    this.#nodes = nodes;
+  }
+
+  /** Returns the node's latest fault, if it was observed at or after `sinceMillis`. */
+  since(node: string, sinceMillis: number): NodeFault | undefined {
+    this.#refresh();
+    const fault = this.#faults.get(node);
+    return fault !== undefined && fault.lastMillis >= sinceMillis ? fault : undefined;
+  }
+
+  /**
+   * Returns the nodes on which a client can run without failures that are due to its own node. If every node
+   * has had a fault recently, they are the running nodes that recovered first.
+   */
+  clientNodes(): readonly Host[] {
+    this.#refresh();
+    return this.#clientNodes;
+  }
+
+  #refresh(): void {
+    const { now } = this.#world;
+    if (now === this.#refreshedMillis) return;
+    const impaired = this.#impairedPathCounts();
+    const running = this.#nodes.filter((node) => node.hasPower && node.pausedUntilMillis <= now);
+    // A cut has two ends, so only the nodes with more impaired paths than others count as cut off.
+    const impairedMin = Math.min(...running.map((node) => impaired.get(node) ?? 0));
+    for (const node of this.#nodes) {
+      const kind =
+        hostFaultOf(node, now) ?? ((impaired.get(node) ?? 0) > impairedMin ? 'network' : undefined);
+      if (kind === undefined) continue;
+      const previous = this.#faults.get(node.name);
+      const continues = previous?.kind === kind && previous.lastMillis === this.#refreshedMillis;
+      this.#faults.set(node.name, {
+        kind,
+        firstMillis: continues ? previous.firstMillis : now,
+        lastMillis: now,
+      });
+    }
+    this.#refreshedMillis = now;
+    const recoveredAt = ({ name }: Host): number =>
+      Math.max(now - catchUpMillis, this.#faults.get(name)?.lastMillis ?? -Infinity);
+    const earliest = Math.min(...running.map(recoveredAt));
+    this.#clientNodes = running.filter((node) => recoveredAt(node) === earliest);
+  }
+
+  #impairedPathCounts(): ReadonlyMap<NetworkHost, number> {
+    const counts = new Map<NetworkHost, number>();
+    for (const path of this.#world.fabric.paths()) {
+      if (!isImpaired(path)) continue;
+      for (const host of [path.from, path.to]) counts.set(host, (counts.get(host) ?? 0) + 1);
+    }
+    return counts;
+  }
+}
+
+function hostFaultOf(node: Host, nowMillis: number): NodeFault['kind'] | undefined {
+  if (!node.hasPower) return 'power';
+  if (node.pausedUntilMillis > nowMillis) return 'pause';
+  return node.isUp ? undefined : 'agent';
+}
+
+function isImpaired({ isBlocked, faults }: Path): boolean {
+  return (
+    isBlocked ||
+    faults.slowness > 1 ||
+    (faults.lossProbability ?? faults.latencyMillis ?? faults.bytesPerSecond) !== undefined
+  );
+}

@@ -1,0 +1,184 @@
+import type { Diagnosis, Measurement, Outage } from '../../cluster/service-report.ts';
+
+export interface FailedRequest {
+  readonly sentMillis: number;
+  /** The addresses of the endpoints that it was sent to. Empty if the Service had none. */
+  readonly tried: readonly string[];
+  /** The addresses of all endpoints that could have received it. */
+  readonly inRotation: readonly string[];
+  readonly error: string;
+}
+
+/** Explains failures while they happen, because the cluster's state moves on. */
+export interface OutageExplainer {
+  /** Explains a failure while other endpoints may be answering. */
+  partial(request: FailedRequest): Diagnosis;
+  /** Explains why no endpoint has answered since `request` was sent. */
+  full(request: FailedRequest): Diagnosis;
+  /** Returns what prevents recovery from a full outage, if anything does. */
+  obstacle(): Pick<Diagnosis, 'cause' | 'remedy'> | undefined;
+}
+
+/** Consecutive failures. They are a full outage once every endpoint has failed. */
+interface Streak {
+  readonly first: FailedRequest;
+  readonly failed: Set<string>;
+  failures: number;
+  lastMillis: number;
+  diagnosis: Diagnosis;
+  isFull: boolean;
+  obstacle?: ReturnType<OutageExplainer['obstacle']>;
+  obstacleCheckedMillis: number;
+}
+
+const outagesMax = 100;
+const seriesLengthMax = 240;
+const seriesIntervalMillisMin = 250;
+/** Failures with one reason form one partial outage if they are at most this much more than one round apart. */
+const partialGapMillis = 2000;
+const obstacleEveryMillis = 500;
+
+/** Turns the results of one client's requests, in the order in which they were sent, into a Measurement. */
+export class OutageTracker {
+  readonly #everyMillis: number;
+  readonly #explainer: OutageExplainer;
+  readonly #outages: Outage[] = [];
+  #outagesOmitted = 0;
+  #firstAnswerMillis: number | undefined;
+  #streak: Streak | undefined;
+  #series = { intervalMillis: seriesIntervalMillisMin, requests: [] as number[], failures: [] as number[] };
+
+  constructor(everyMillis: number, explainer: OutageExplainer) {
+    this.#everyMillis = everyMillis;
+    this.#explainer = explainer;
+  }
+
+  succeeded(sentMillis: number): void {
+    this.#firstAnswerMillis ??= sentMillis;
+    this.#count(sentMillis, 0);
+    this.#endStreak(false);
+  }
+
+  /** Failures before the first answer are not counted, because the application is still being deployed. */
+  failed(request: FailedRequest): void {
+    if (this.#firstAnswerMillis === undefined) return;
+    const { sentMillis, tried, inRotation } = request;
+    this.#count(sentMillis, 1);
+    const streak = (this.#streak ??= {
+      first: request,
+      failed: new Set(),
+      failures: 0,
+      lastMillis: sentMillis,
+      diagnosis: this.#explainer.partial(request),
+      isFull: false,
+      obstacleCheckedMillis: -Infinity,
+    });
+    streak.failures++;
+    streak.lastMillis = sentMillis;
+    if (!streak.isFull) {
+      for (const address of tried) streak.failed.add(address);
+      // The second condition covers endpoints that the clients' proxies have not learned about.
+      streak.isFull =
+        inRotation.every((address) => streak.failed.has(address)) ||
+        streak.failures > 3 * inRotation.length + 3;
+      if (streak.isFull) streak.diagnosis = this.#explainer.full(streak.first);
+    }
+    if (
+      streak.isFull &&
+      streak.obstacle === undefined &&
+      sentMillis >= streak.obstacleCheckedMillis + obstacleEveryMillis
+    ) {
+      streak.obstacleCheckedMillis = sentMillis;
+      streak.obstacle = this.#explainer.obstacle();
+    }
+  }
+
+  /** Ends the measurement. Returns undefined if the Service never answered. */
+  finish(): Measurement | undefined {
+    if (this.#firstAnswerMillis === undefined) return undefined;
+    this.#endStreak(true);
+    const series = this.#series;
+    const [requests, failures] = [sum(series.requests), sum(series.failures)];
+    const outages = this.#outages;
+    return {
+      firstAnswerMillis: this.#firstAnswerMillis,
+      requests,
+      failures,
+      availability: (requests - failures) / requests,
+      longestOutageMillis: Math.max(0, ...outages.map(fullMillisOf)),
+      outages,
+      outagesOmitted: this.#outagesOmitted,
+      series,
+    };
+  }
+
+  #endStreak(isOngoing: boolean): void {
+    const streak = this.#streak;
+    if (streak === undefined) return;
+    this.#streak = undefined;
+    const { first, failures, isFull } = streak;
+    const endMillis = streak.lastMillis + this.#everyMillis;
+    const previous = this.#outages.at(-1);
+    const gapMillisMax = partialGapMillis + first.inRotation.length * this.#everyMillis;
+    if (
+      !isFull &&
+      previous?.extent === 'partial' &&
+      previous.reason === streak.diagnosis.reason &&
+      first.sentMillis - previous.endMillis <= gapMillisMax
+    ) {
+      this.#outages.splice(-1, 1, { ...previous, endMillis, failures: previous.failures + failures });
+      return;
+    }
+    this.#outages.push({
+      extent: isFull ? 'full' : 'partial',
+      startMillis: first.sentMillis,
+      endMillis,
+      failures,
+      ...(isOngoing && isFull && { ongoing: true }),
+      ...withObstacle(streak),
+    });
+    if (this.#outages.length <= outagesMax) return;
+    const lengths = this.#outages.map(fullMillisOf);
+    this.#outages.splice(lengths.lastIndexOf(Math.min(...lengths)), 1);
+    this.#outagesOmitted++;
+  }
+
+  #count(sentMillis: number, failures: number): void {
+    while (sentMillis >= this.#series.intervalMillis * seriesLengthMax) {
+      const { intervalMillis, requests, failures: failed } = this.#series;
+      this.#series = {
+        intervalMillis: 2 * intervalMillis,
+        requests: paired(requests),
+        failures: paired(failed),
+      };
+    }
+    const series = this.#series;
+    const index = Math.floor(sentMillis / series.intervalMillis);
+    while (series.requests.length <= index) {
+      series.requests.push(0);
+      series.failures.push(0);
+    }
+    series.requests[index]!++;
+    series.failures[index]! += failures;
+  }
+}
+
+/** Returns the length of a full outage, and 0 for a partial one. */
+export function fullMillisOf({ extent, startMillis, endMillis }: Outage): number {
+  return extent === 'full' ? endMillis - startMillis : 0;
+}
+
+function withObstacle({ diagnosis, obstacle }: Streak): Diagnosis {
+  if (obstacle === undefined) return diagnosis;
+  const remedy = [diagnosis.remedy, obstacle.remedy].filter((one) => one !== undefined).join('; ');
+  return { ...diagnosis, cause: `${diagnosis.cause}; ${obstacle.cause}`, ...(remedy !== '' && { remedy }) };
+}
+
+/** Returns the sums of neighbouring counts. */
+function paired(counts: readonly number[]): number[] {
+  return Array.from({ length: Math.ceil(counts.length / 2) }, (_, i) => sum(counts.slice(2 * i, 2 * i + 2)));
+}
+
+function sum(counts: readonly number[]): number {
+  return counts.reduce((total, count) => total + count, 0);
+}

@@ -1,0 +1,133 @@
+import { isPodReady } from '../../../src/api/pods/state.ts';
+import type { ApiObject } from '../../../src/api/types/meta.ts';
+import type { Pod } from '../../../src/api/types/pod.ts';
+import { daemonSets, deployments, nodes, replicaSets, statefulSets } from '../../../src/client/resources.ts';
+import { controllerOf } from '../../../src/controllers/ownership.ts';
+import { isKind, type ClusterState } from '../../cluster/cluster-state.ts';
+import type { NodeFault, NodeFaults } from './node-faults.ts';
+import type { PodHistory, PodRecord } from './pod-history.ts';
+
+/** The sources from which outages are explained. */
+export interface Evidence {
+  readonly state: ClusterState;
+  readonly faults: Pick<NodeFaults, 'since'>;
+  readonly history: PodHistory;
+}
+
+/** Why one pod does not answer. */
+export type PodFailure =
+  | { readonly type: 'node-failure'; readonly fault: NodeFault['kind'] }
+  | { readonly type: 'dependency'; readonly service: string }
+  | { readonly type: 'container-exit'; readonly detail: string }
+  | { readonly type: 'node-not-ready' | 'no-readiness-probe' | 'not-ready' | DeletionType };
+
+type DeletionType =
+  | 'eviction'
+  | 'preemption'
+  | 'node-pressure'
+  | 'recreate-strategy'
+  | 'rollout'
+  | 'scaled-to-zero'
+  | 'deletion';
+
+/** A container that exited at most this long before a failure has caused it, even if it runs again. */
+const restartMillisMax = 2000;
+
+/** By the reason of the pod's DisruptionTarget condition. */
+const disruptions: Readonly<Record<string, PodFailure['type'] & (DeletionType | 'node-not-ready')>> = {
+  EvictionByEvictionAPI: 'eviction',
+  PreemptionByScheduler: 'preemption',
+  TerminationByKubelet: 'node-pressure',
+  DeletionByTaintManager: 'node-not-ready',
+  DeletionByPodGC: 'node-not-ready',
+};
+
+/** Returns why a pod has not answered since `sinceMillis`, or undefined if nothing is wrong with it. */
+export function podFailureOf(
+  record: PodRecord,
+  sinceMillis: number,
+  evidence: Evidence,
+): PodFailure | undefined {
+  const { state, faults } = evidence;
+  const { pod, deletedMillis = Infinity } = record;
+  const disruption = pod.status?.conditions?.find(
+    ({ type, status }) => type === 'DisruptionTarget' && status === 'True',
+  );
+  const removal =
+    disruptions[disruption?.reason ?? ''] ??
+    (deletedMillis === Infinity ? undefined : deletionOf(pod, state));
+  const fault = faults.since(pod.spec.nodeName ?? '', sinceMillis);
+  if (fault !== undefined) {
+    // A pod keeps running through faults of the network and the agent, so a deletion is the better explanation.
+    const isStopped =
+      (fault.kind === 'power' || fault.kind === 'pause') && fault.firstMillis <= deletedMillis;
+    if (isStopped || removal === undefined || removal === 'node-not-ready')
+      return { type: 'node-failure', fault: fault.kind };
+  }
+  return removal === undefined ? containerFailureOf(record, sinceMillis, state) : { type: removal };
+}
+
+function containerFailureOf(
+  { pod, exitedMillis }: PodRecord,
+  sinceMillis: number,
+  state: ClusterState,
+): PodFailure | undefined {
+  const processes = state
+    .containers(pod.metadata.uid)
+    .filter(({ container }) => pod.spec.containers.some(({ name }) => name === container));
+  const service = processes.find(({ failedDependency }) => failedDependency !== undefined)?.failedDependency;
+  if (service !== undefined) return { type: 'dependency', service };
+  const isRunning = processes.length >= pod.spec.containers.length;
+  if (exitedMillis !== undefined && (!isRunning || exitedMillis >= sinceMillis - restartMillisMax))
+    return { type: 'container-exit', detail: exitDetailOf(pod) };
+  const unready = pod.spec.containers.filter(
+    ({ name }) => !processes.some(({ container, ready }) => container === name && ready),
+  );
+  if (isRunning && unready.some(({ readinessProbe }) => readinessProbe === undefined))
+    return { type: 'no-readiness-probe' };
+  if (unready.length > 0) return { type: 'not-ready' };
+  if (isPodReady(pod)) return undefined;
+  const node = state.get(nodes, undefined, pod.spec.nodeName ?? '');
+  const isNodeReady = node?.status?.conditions?.some(
+    ({ type, status }) => type === 'Ready' && status === 'True',
+  );
+  return { type: isNodeReady === true ? 'not-ready' : 'node-not-ready' };
+}
+
+function exitDetailOf({ status }: Pod): string {
+  const exit = status?.containerStatuses
+    ?.map(({ state, lastState }) => state?.terminated ?? lastState?.terminated)
+    .find((terminated) => terminated !== undefined);
+  if (exit === undefined) return 'exited';
+  return exit.reason === 'OOMKilled' ? 'exceeded its memory limit' : `exited with code ${exit.exitCode}`;
+}
+
+function deletionOf(pod: Pod, state: ClusterState): DeletionType {
+  const workload = workloadOf(pod, state);
+  if ((workload as { spec?: { replicas?: number } }).spec?.replicas === 0) return 'scaled-to-zero';
+  if (isKind(workload, deployments)) {
+    // The controller scales a ReplicaSet of a Deployment with replicas down to replace it.
+    const owner = state.byUid(controllerOf(pod)?.uid ?? '');
+    const revision = ({ metadata }: ApiObject) => metadata.annotations?.['deployment.kubernetes.io/revision'];
+    const isOld =
+      owner !== undefined &&
+      isKind(owner, replicaSets) &&
+      (owner.spec.replicas === 0 || revision(owner) !== revision(workload));
+    if (isOld) return workload.spec.strategy?.type === 'Recreate' ? 'recreate-strategy' : 'rollout';
+  } else if (isKind(workload, statefulSets)) {
+    const { status, metadata } = workload;
+    const isOld = pod.metadata.labels?.['controller-revision-hash'] !== status?.updateRevision;
+    if (isOld || status?.observedGeneration !== metadata.generation) return 'rollout';
+  } else if (isKind(workload, daemonSets)) {
+    const generation = pod.metadata.labels?.['pod-template-generation'];
+    if (Number(generation) < (workload.metadata.generation ?? 0)) return 'rollout';
+  }
+  return 'deletion';
+}
+
+/** Returns the object that the user manages: a pod's Deployment, another controller, or the pod itself. */
+export function workloadOf(pod: Pod, state: ClusterState): ApiObject {
+  const owner = state.byUid(controllerOf(pod)?.uid ?? '');
+  if (owner === undefined) return pod;
+  return (isKind(owner, replicaSets) ? state.byUid(controllerOf(owner)?.uid ?? '') : undefined) ?? owner;
+}

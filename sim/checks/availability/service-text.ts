@@ -1,0 +1,47 @@
+import { secondsText } from '../../engine/core/seconds-text.ts';
+import { fullMillisOf } from './outage-tracker.ts';
+import type { Outage, ServiceReport } from '../../cluster/service-report.ts';
+
+const outagesShownMax = 5;
+
+/** Formats the `services` of a run's report, indented like its other lines. */
+export function serviceLines(reports: readonly ServiceReport[] = []): readonly string[] {
+  return reports.flatMap((report) => {
+    const head = `  service    ${report.service}`;
+    if (report.status !== 'measured')
+      return [`${head}: ${report.status.replace('-', ' ')}: ${report.reason}`];
+    const { availability, requests, failures, longestOutageMillis, outages, outagesOmitted } = report;
+    const longest =
+      longestOutageMillis === 0 ? 'no full outage' : `longest outage ${secondsText(longestOutageMillis, 1)}`;
+    const shown = outages
+      .toSorted((a, b) => fullMillisOf(b) - fullMillisOf(a))
+      .slice(0, outagesShownMax)
+      .toSorted((a, b) => a.startMillis - b.startMillis);
+    const more = outages.length - shown.length + outagesOmitted;
+    return [
+      `${head}: ${percentText(availability)} available (${failures} of ${requests} requests failed), ${longest}`,
+      ...shown
+        .flatMap((outage) => [
+          `${outageText(outage)}: ${outage.cause}`,
+          ...(outage.remedy === undefined ? [] : [`  remedy: ${outage.remedy}`]),
+        ])
+        .concat(more > 0 ? [`and ${more} more`] : [])
+        .map((line) => `             ${line}`),
+    ];
+  });
+}
+
+/** Describes an outage's extent and time, such as "down for 7.2 s at 5.0 s". */
+export function outageText({ extent, startMillis, endMillis, failures, ongoing }: Outage): string {
+  const [length, start] = [secondsText(endMillis - startMillis, 1), secondsText(startMillis, 1)];
+  if (extent === 'full')
+    return `down for ${length} from ${start}${ongoing === true ? ' until the run ended' : ''}`;
+  return failures === 1
+    ? `1 request failed at ${start}`
+    : `${failures} requests failed in ${length} from ${start}`;
+}
+
+/** Rounds down, so that a Service with failures is never shown as 100% available. */
+export function percentText(share: number): string {
+  return `${Math.floor(share * 10_000 + 1e-6) / 100}%`;
+}

@@ -1,0 +1,70 @@
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import type { Service, ServicePort } from '../../../src/api/types/service.ts';
+import { err, ok, type Result } from '../../../src/base/result.ts';
+import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
+
+/** One entry of `workload.service`: a client that sends requests to a Service at a fixed interval. */
+export interface ServiceTarget {
+  readonly name: string;
+  /** Defaults to `default`. */
+  readonly namespace?: string;
+  /** The number or name of a port of the Service. Defaults to its first TCP port. */
+  readonly port?: number | string;
+  /** The interval between requests. Defaults to 100 ms. */
+  readonly every?: string;
+  /** The time after which a request without a response has failed. Defaults to 1 s. */
+  readonly timeout?: string;
+}
+
+const targetsMax = 200;
+
+export const serviceWorkloadSchema: Schema = {
+  type: 'array',
+  minItems: 1,
+  maxItems: targetsMax,
+  description: `a list of 1 to ${targetsMax} Services, such as \`[{name: web}]\``,
+  items: objectSchema(
+    {
+      name: { type: 'string', minLength: 1 },
+      namespace: { type: 'string', minLength: 1 },
+      port: { type: ['integer', 'string'], description: 'the number or name of a port of the Service' },
+      every: durationSchema,
+      timeout: durationSchema,
+    },
+    ['name'],
+  ),
+};
+
+export function everyMillisOf({ every = '100ms' }: ServiceTarget): number {
+  return durationMillis(every);
+}
+
+export function timeoutMillisOf({ timeout = '1s' }: ServiceTarget): number {
+  return durationMillis(timeout);
+}
+
+/** Returns the name of a target in reports. */
+export function targetLabel({ name, namespace = 'default', port }: ServiceTarget): string {
+  return `${namespace}/${name}${port === undefined ? '' : `:${port}`}`;
+}
+
+export function isService(object: NewObject<ApiObject>): object is NewObject<Service> {
+  return object.apiVersion === 'v1' && object.kind === 'Service';
+}
+
+/** Returns the port to which the client sends its requests, or the reason why it cannot test the Service. */
+export function testedPort(
+  { spec }: Pick<Service, 'spec'>,
+  wanted?: number | string,
+): Result<ServicePort, string> {
+  if (spec.type === 'ExternalName') return err('it is an ExternalName, which points outside the cluster');
+  if (Object.keys(spec.selector ?? {}).length === 0) return err('it has no selector, so no pods serve it');
+  const ports = (spec.ports ?? []).filter((port) => wanted === undefined || isPort(port, wanted));
+  if (ports.length === 0) return err(wanted === undefined ? 'it has no ports' : `it has no port ${wanted}`);
+  const tcp = ports.find(({ protocol }) => (protocol ?? 'TCP') === 'TCP');
+  return tcp === undefined ? err('it has no TCP port, and only TCP is simulated') : ok(tcp);
+}
+
+export function isPort({ port, name }: ServicePort, wanted: number | string): boolean {
+  return port === wanted || name === wanted;
+}

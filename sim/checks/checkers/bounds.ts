@@ -1,0 +1,47 @@
+import { availabilityBound, longestOutageBound } from '../availability/service-bounds.ts';
+import { durationMillis, durationSchema, type Schema } from '../../cluster/input/schema.ts';
+import type { Checker } from '../../cluster/observations.ts';
+import { LeaderChanges } from './leader-changes.ts';
+import { StoreLists } from './store-lists.ts';
+import { WriteGap } from './write-gap.ts';
+
+interface Bound {
+  readonly schema: Schema;
+  createChecker(value: unknown): Checker;
+}
+
+/** Numeric limits that a scenario can set: `expect: {bounds: {leader-changes: 2, write-gap: 5s}}`. */
+export const bounds = {
+  availability: {
+    schema: {
+      type: 'string',
+      pattern: '^(100|[0-9]{1,2}(\\.[0-9]+)?)%$',
+      description: 'a percentage such as 99.5%',
+    },
+    createChecker: (value) => availabilityBound(Number.parseFloat(value as string) / 100),
+  },
+  'longest-outage': {
+    schema: durationSchema,
+    createChecker: (value) => longestOutageBound(durationMillis(value as string)),
+  },
+  'leader-changes': {
+    schema: { type: 'integer', minimum: 0 },
+    createChecker: (value) => new LeaderChanges(value as number),
+  },
+  'store-lists': {
+    schema: { type: 'integer', minimum: 0 },
+    createChecker: (value) => new StoreLists(value as number),
+  },
+  'write-gap': {
+    schema: durationSchema,
+    createChecker: (value) => new WriteGap(durationMillis(value as string)),
+  },
+} satisfies Readonly<Record<string, Bound>>;
+
+export type Bounds = Readonly<Partial<Record<keyof typeof bounds, unknown>>>;
+
+export function boundCheckers(chosen: Bounds): readonly Checker[] {
+  return Object.entries(chosen).map(([name, value]) =>
+    bounds[name as keyof typeof bounds].createChecker(value),
+  );
+}

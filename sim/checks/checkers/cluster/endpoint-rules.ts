@@ -1,0 +1,96 @@
+/** What Kubernetes publishes about a pod in a Service's EndpointSlices and Endpoints, in a comparable form. */
+
+import { isPodReady, isPodTerminal, isPodTerminating } from '../../../../src/api/pods/state.ts';
+import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import type {
+  EndpointAddress,
+  Endpoints,
+  EndpointSlice,
+  Service,
+} from '../../../../src/api/types/service.ts';
+import { endpoints, endpointSlices } from '../../../../src/client/resources.ts';
+import { isKind } from '../../../cluster/cluster-state.ts';
+import { selects } from './scheduling-rules.ts';
+
+export type Publication = Endpoints | EndpointSlice;
+
+/** One entry of a publication. */
+export interface Published {
+  readonly podUid: string;
+  readonly podName: string;
+  /** The address, ports and conditions, such as `10.244.0.2 [8080] ready, serving`. */
+  readonly entry: string;
+}
+
+/** Reports whether an object lists the pods of a Service, and is maintained by a built-in controller. */
+export function isPublication(object: ApiObject): object is Publication {
+  const { labels = {} } = object.metadata;
+  return isKind(object, endpointSlices)
+    ? labels['endpointslice.kubernetes.io/managed-by'] === 'endpointslice-controller.k8s.io'
+    : isKind(object, endpoints) && labels['endpoints.kubernetes.io/managed-by'] === 'endpoint-controller';
+}
+
+/** Returns the namespace and name of a publication's Service. */
+export function serviceKeyOf({ kind, metadata }: Publication): string {
+  const name = kind === 'Endpoints' ? metadata.name : metadata.labels?.['kubernetes.io/service-name'];
+  return `${metadata.namespace}/${name}`;
+}
+
+export function publishedIn(publication: Publication): readonly Published[] {
+  if (isKind(publication, endpointSlices)) {
+    const ports = (publication.ports ?? []).map(({ port = 0 }) => port);
+    return (publication.endpoints ?? []).map(({ addresses, targetRef, conditions = {} }) =>
+      published(targetRef, entryOf(addresses.join(), ports, conditions)),
+    );
+  }
+  return (publication.subsets ?? []).flatMap(({ addresses = [], notReadyAddresses = [], ports = [] }) =>
+    [...addresses, ...notReadyAddresses].map((address) => {
+      const numbers = ports.map(({ port = 0 }) => port);
+      return published(
+        address.targetRef,
+        entryOf(address.ip, numbers, { ready: addresses.includes(address) }),
+      );
+    }),
+  );
+}
+
+function published(targetRef: EndpointAddress['targetRef'], entry: string): Published {
+  return { podUid: targetRef?.uid ?? '', podName: targetRef?.name ?? '', entry };
+}
+
+/** Returns the entry that a publication of this kind must have for the pod, or undefined if it must have none. */
+export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Pod): string | undefined {
+  const ip = pod.status?.podIP;
+  if (ip === undefined || isPodTerminal(pod) || pod.metadata.namespace !== metadata.namespace)
+    return undefined;
+  if (spec.selector === undefined || !selects({ matchLabels: spec.selector }, pod.metadata.labels))
+    return undefined;
+  const sidecars = (pod.spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
+  const declared = [...pod.spec.containers, ...sidecars].flatMap(({ ports = [] }) => ports);
+  const ports = (spec.ports ?? []).flatMap(({ port, targetPort = 0, protocol = 'TCP' }) =>
+    typeof targetPort === 'number'
+      ? [targetPort || port]
+      : (declared.find((one) => one.name === targetPort && (one.protocol ?? 'TCP') === protocol)
+          ?.containerPort ?? []),
+  );
+  const serving = isPodReady(pod);
+  const terminating = isPodTerminating(pod);
+  const ready = spec.publishNotReadyAddresses === true || (serving && !terminating);
+  if (kind === 'EndpointSlice') return entryOf(ip, ports, { ready, serving, terminating });
+  const hasNoPort = ports.length === 0 && (spec.ports ?? []).length > 0;
+  return hasNoPort || (terminating && !ready) ? undefined : entryOf(ip, ports, { ready });
+}
+
+function entryOf(
+  ip: string,
+  ports: readonly number[],
+  { ready, serving, terminating }: { ready?: boolean; serving?: boolean; terminating?: boolean },
+): string {
+  const flags = [
+    ready === true ? 'ready' : 'not ready',
+    serving === true && 'serving',
+    terminating === true && 'terminating',
+  ];
+  return `${ip} [${ports.toSorted((a, b) => a - b).join(' ')}] ${flags.filter(Boolean).join(', ')}`;
+}

@@ -1,0 +1,94 @@
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import type { Service } from '../../../../src/api/types/service.ts';
+
+import { electedComponentOf, operationOf } from '../../../cluster/api-request.ts';
+import { objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
+import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import {
+  expectedEntry,
+  isPublication,
+  publishedIn,
+  serviceKeyOf,
+  type Publication,
+} from './endpoint-rules.ts';
+import { LeaderCaches } from './leader-caches.ts';
+import { namesakesSince, versionsSince } from './past-versions.ts';
+
+/** The revisions up to which the controllers must know pods and Services. */
+interface Knowledge {
+  readonly pods: number;
+  readonly services: number;
+}
+
+/**
+ * Checks that each entry that a controller writes to an EndpointSlice or Endpoints has the address, ports and
+ * readiness of a pod that the Service selects. An update is conditional on the previous version, so it must be
+ * based on caches at least as new as they were when that version was stored. `cluster-converges` checks that no
+ * entry is missing or outdated in the end.
+ */
+export class EndpointsMatch implements Checker {
+  readonly name = 'endpoints-match';
+  readonly factTypes: readonly FactType[] = ['object-changed'];
+  exercised = false;
+  readonly #caches = new LeaderCaches('kube-controller-manager');
+  /** By the UID of a publication, what the controllers knew when its current version was stored. */
+  readonly #known = new Map<string, Knowledge>();
+
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
+    this.#caches.observe(observation);
+    if (observation.type !== 'object-changed') return undefined;
+    const { object, change, request, atMillis } = observation;
+    const { uid, namespace } = object.metadata;
+    const isDeleted = change === 'DELETED';
+    if (!isPublication(object)) return undefined;
+    const known = this.#known.get(uid) ?? { pods: 0, services: 0 };
+    const seen = (resource: string): number =>
+      this.#caches.seen(state.history, this.#caches.leader, resource, atMillis);
+    if (isDeleted) this.#known.delete(uid);
+    else this.#known.set(uid, { pods: seen('pods'), services: seen('services') });
+    // The garbage collector also writes these objects, but only their metadata.
+    if (isDeleted || request === undefined || electedComponentOf(request) === undefined) return undefined;
+    if (!request.user.includes('endpoint')) return undefined;
+    const wrong = this.#check(object, known, state);
+    const label = objectLabel(object);
+    return (
+      wrong && {
+        checker: this.name,
+        atMillis,
+        message: `${label} ${wrong.problem}`,
+        objects: [label, `Service ${serviceKeyOf(object)}`, `Pod ${namespace}/${wrong.podName}`],
+        operations: [operationOf(request, label)],
+      }
+    );
+  }
+
+  finish(): undefined {
+    return undefined;
+  }
+
+  #check(
+    publication: Publication,
+    known: Knowledge,
+    { history }: ClusterState,
+  ): { problem: string; podName: string } | undefined {
+    if (!history.isRetained('Pod', known.pods) || !history.isRetained('Service', known.services))
+      return undefined;
+    const [namespace, name = ''] = serviceKeyOf(publication).split('/');
+    const serviceVersions = namesakesSince<Service>(
+      history,
+      { kind: 'Service', namespace, name },
+      known.services,
+    );
+    for (const { podUid, podName, entry } of publishedIn(publication)) {
+      this.exercised = true;
+      const allowed = versionsSince(history.track<Pod>(podUid), known.pods).flatMap((pod) =>
+        serviceVersions.map((service) => expectedEntry(publication.kind, service, pod)),
+      );
+      if (allowed.includes(entry)) continue;
+      const expected = allowed.at(-1);
+      const instead = expected === undefined ? 'should not be listed' : `should be "${expected}"`;
+      return { problem: `lists ${podName} as "${entry}", but the pod ${instead}`, podName };
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,83 @@
+/**
+ * This directory checks the rules of Raft itself on the members' messages and disks. A broken rule loses data
+ * only after a rare series of further faults, so these checkers fail at the first unsafe step instead.
+ */
+
+import type { Message } from '../../../../src/raft/messages.ts';
+import type { ConfState, Index, MemberId } from '../../../../src/raft/types.ts';
+import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+import { MemberLogs } from '../member-log.ts';
+
+/** Tracks each member's durable log and applied configuration, for a checker of the messages that it sends. */
+export abstract class RaftChecker implements Checker {
+  abstract readonly name: string;
+  readonly factTypes: readonly FactType[] = [
+    ...MemberLogs.factTypes,
+    'entry-applied',
+    'message-sent',
+    'role-changed',
+  ];
+  exercised = false;
+  protected readonly logs = new MemberLogs();
+  readonly #configurations = new Map<MemberId, ConfState>();
+
+  observe(observation: Observation): Violation | undefined {
+    const message = this.#check(observation);
+    return message === undefined
+      ? undefined
+      : { checker: this.name, atMillis: observation.atMillis, message };
+  }
+
+  finish(): undefined {
+    return undefined;
+  }
+
+  /** Returns the rule that sending the message breaks, if any. */
+  protected abstract checkMessage(message: Message): string | undefined;
+
+  protected checkElection(_leader: MemberId, _term: number): string | undefined {
+    return undefined;
+  }
+
+  protected reconfigured(_member: MemberId, _configuration: ConfState): void {}
+
+  protected configurationOf(member: MemberId): ConfState | undefined {
+    return this.#configurations.get(member);
+  }
+
+  /** Returns the term of an entry in a leader's durable log, if it is known to be from an earlier term. */
+  protected earlierTermAt({ from, term }: Message, index: Index): number | undefined {
+    const found = this.logs.of(from).at(index);
+    return typeof found === 'number' && found < term ? found : undefined;
+  }
+
+  #check(observation: Observation): string | undefined {
+    switch (observation.type) {
+      case 'message-sent':
+        return this.checkMessage(observation.message);
+      case 'role-changed':
+        return observation.role === 'leader'
+          ? this.checkElection(observation.member, observation.term)
+          : undefined;
+      case 'entry-applied':
+        if (observation.entry.type === 'conf-change')
+          this.#configure(observation.member, observation.confState);
+        return undefined;
+      case 'log-opened':
+        this.#configure(observation.member, observation.snapshot.confState);
+        break;
+      case 'snapshot-saved':
+        this.#configure(observation.member, observation.metadata.confState);
+        break;
+      default:
+    }
+    this.logs.observe(observation);
+    return undefined;
+  }
+
+  #configure(member: MemberId, configuration: ConfState | undefined): void {
+    if (configuration === undefined) return;
+    this.#configurations.set(member, configuration);
+    this.reconfigured(member, configuration);
+  }
+}

@@ -1,0 +1,142 @@
+/** The reasons for which controllers delete objects that are no longer needed. */
+
+import { parseTime } from '../../../../src/api/formats/time.ts';
+import type { ControllerRevision, ReplicaSet, RevisionedOwner } from '../../../../src/api/types/apps.ts';
+import type { Job } from '../../../../src/api/types/batch.ts';
+import type { PersistentVolume } from '../../../../src/api/types/storage.ts';
+import {
+  controllerRevisions,
+  deployments,
+  jobs,
+  namespaces,
+  persistentVolumes,
+  replicaSets,
+} from '../../../../src/client/resources.ts';
+import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { conditionOf } from './job-pods.ts';
+import {
+  controllerUidOf,
+  controllerUidsOf,
+  currentReplicaSet,
+  hasFinalizer,
+  isSameObject,
+  isSameTemplate,
+  isTerminating,
+  ownerOf,
+  replicasOf,
+  templateOfRevision,
+} from './objects.ts';
+import { isFrom, unlessAny, type Problem, type Write } from './workload-checker.ts';
+
+/** The kinds that a component may delete only for one of the reasons that are known here. */
+const guardedKinds: ReadonlySet<string | undefined> = new Set([
+  'Pod',
+  'PersistentVolumeClaim',
+  'PersistentVolume',
+  'ReplicaSet',
+  'ReplicationController',
+  'Deployment',
+  'StatefulSet',
+  'DaemonSet',
+  'Job',
+  'CronJob',
+  'Service',
+  'Namespace',
+]);
+
+/** Returns why a controller was not allowed to delete the object, or undefined if it was. */
+export function checkCleanup(write: Write): Problem {
+  const { object, request } = write;
+  if (isFrom(request, 'generic-garbage-collector')) return checkGarbage(write);
+  if (isFrom(request, 'namespace-controller')) return checkNamespace(write);
+  if (isKind(object, replicaSets) && isFrom(request, 'deployment-controller'))
+    return checkOldReplicaSet(write as Write<ReplicaSet>);
+  if (isKind(object, controllerRevisions)) return checkOldRevision(write as Write<ControllerRevision>);
+  if (isKind(object, persistentVolumes) && isFrom(request, 'persistent-volume-binder'))
+    return checkReclaim(write as Write<PersistentVolume>);
+  if (isKind(object, jobs) && isFrom(request, 'ttl-after-finished-controller'))
+    return checkTtl(write as Write<Job>);
+  // `cronjob-rules` validates this reason.
+  if (isKind(object, jobs) && isFrom(request, 'cronjob-controller')) return undefined;
+  return guardedKinds.has(object.kind) ? `no rule lets it delete a ${object.kind}` : undefined;
+}
+
+/** The collector confirms with the API server that each owner is gone, and names the dependent's version. */
+function checkGarbage({ object, state }: Write): Problem {
+  const { ownerReferences = [] } = object.metadata;
+  if (ownerReferences.length === 0) return 'it has no owners';
+  for (const reference of ownerReferences) {
+    const owner = ownerOf(object, reference, state);
+    const wasWaiting = state.history
+      .track(reference.uid)
+      ?.some((one) => isTerminating(one.object) && hasFinalizer(one.object, 'foregroundDeletion'));
+    if (owner !== undefined && wasWaiting !== true) return `its owner ${objectLabel(owner)} still exists`;
+  }
+  return undefined;
+}
+
+function checkNamespace({ object: { metadata }, state }: Write): Problem {
+  if (metadata.namespace === undefined) return 'it is in no namespace';
+  const namespace = state.get(namespaces, undefined, metadata.namespace);
+  return namespace === undefined || isTerminating(namespace)
+    ? undefined
+    : 'its namespace is not being deleted';
+}
+
+function checkOldReplicaSet({ object, view, state }: Write<ReplicaSet>): Problem {
+  const revisionOf = ({ metadata }: ReplicaSet): number =>
+    Number(metadata.annotations?.['deployment.kubernetes.io/revision']) || 0;
+  return unlessAny(
+    controllerUidsOf(state.history, object).flatMap((uid) => view.versions(deployments, uid)),
+    (deployment) =>
+      unlessAny(view.dependents(replicaSets, deployment.metadata.uid, 'batch'), ({ objects }) => {
+        const { revisionHistoryLimit: limit = 10 } = deployment.spec;
+        const current = currentReplicaSet(deployment, objects);
+        const old = objects.filter((one) => one !== current);
+        const set = old.find((one) => isSameObject(one, object));
+        if (set === undefined) return `it is not an old ReplicaSet of ${objectLabel(deployment)}`;
+        if (replicasOf(set) + (set.status?.replicas ?? 0) > 0) return 'it still has replicas';
+        const newer = old.filter((one) => one !== set && revisionOf(one) >= revisionOf(set)).length;
+        return newer >= limit
+          ? undefined
+          : `only ${newer} old revisions are newer, and revisionHistoryLimit is ${limit}`;
+      }),
+    'it belongs to no Deployment',
+  );
+}
+
+function checkOldRevision({ object, state: { history } }: Write<ControllerRevision>): Problem {
+  const owners = history.track<RevisionedOwner>(controllerUidOf(object) ?? '') ?? [];
+  const template = templateOfRevision(object);
+  const revisionCount = [...history.ownedBy(controllerUidOf(object) ?? '')].filter(([first]) =>
+    isKind(first!.object, controllerRevisions),
+  ).length;
+  return unlessAny(owners, ({ object: owner }) => {
+    const { revisionHistoryLimit: limit = 10 } = owner.spec;
+    if (isSameTemplate(template, owner.spec.template))
+      return `it has the current template of ${objectLabel(owner)}`;
+    if (revisionCount - 1 > limit) return undefined;
+    return `${objectLabel(owner)} has only ${revisionCount - 1} old revisions, and revisionHistoryLimit is ${limit}`;
+  });
+}
+
+function checkReclaim({ object, view, state }: Write<PersistentVolume>): Problem {
+  return unlessAny(view.versions(persistentVolumes, object.metadata.uid), ({ spec }) => {
+    const { claimRef, persistentVolumeReclaimPolicy: policy } = spec;
+    if (policy !== 'Delete') return `its reclaim policy is ${policy}`;
+    if (claimRef?.uid === undefined) return 'no claim has released it';
+    const claim = state.byUid(claimRef.uid);
+    return claim && `${objectLabel(claim)} still exists`;
+  });
+}
+
+/** The controller names the Job's version, so a stale cache cannot justify the deletion. */
+function checkTtl({ object: job, view }: Write<Job>): Problem {
+  const { ttlSecondsAfterFinished: ttlSeconds } = job.spec;
+  const finish = conditionOf(job, 'Complete', 'Failed');
+  if (ttlSeconds === undefined) return 'it has no ttlSecondsAfterFinished';
+  if (finish === undefined) return 'it has not finished';
+  if (view.mayBeAfter((parseTime(finish.lastTransitionTime ?? '') ?? 0) + ttlSeconds * 1000))
+    return undefined;
+  return `its ttlSecondsAfterFinished of ${ttlSeconds} has not passed since ${finish.lastTransitionTime}`;
+}

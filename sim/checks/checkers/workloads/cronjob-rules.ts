@@ -1,0 +1,95 @@
+import { parseTime } from '../../../../src/api/formats/time.ts';
+import type { CronJob, Job } from '../../../../src/api/types/batch.ts';
+import { cronJobs, jobs } from '../../../../src/client/resources.ts';
+import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import { conditionOf } from './job-pods.ts';
+import { controllerUidOf, controllerUidsOf, isSameObject, isTerminating, versionsSince } from './objects.ts';
+import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
+
+/**
+ * Checks that a CronJob starts at most one Job for each scheduled time and not before it, and keeps its
+ * suspension, its concurrency policy and its history limits.
+ */
+export class CronJobRules extends WorkloadChecker {
+  readonly name = 'cronjob-rules';
+
+  protected check(write: Write): Problem {
+    const { object: job, previous, isDeletion, request, view, state } = write;
+    if ((previous !== undefined && !isDeletion) || !isKind(job, jobs)) return undefined;
+    if (!isFrom(request, 'cronjob-controller')) return undefined;
+    this.exercised = true;
+    const knowledge = isDeletion ? 'batch' : 'expectations';
+    const problem = unlessAny(
+      controllerUidsOf(state.history, job).flatMap((uid) => view.versions(cronJobs, uid)),
+      (cronJob) =>
+        unlessAny(view.dependents(jobs, cronJob.metadata.uid, knowledge), ({ objects }) => {
+          const reason = isDeletion
+            ? checkDeletion(cronJob, job, objects)
+            : checkCreation(write as Write<Job>, cronJob, objects);
+          return reason && `${objectLabel(cronJob)} ${reason}`;
+        }),
+      'it belongs to no CronJob',
+    );
+    return problem && `${isDeletion ? 'deleted' : 'created'} ${objectLabel(job)}, but ${problem}`;
+  }
+}
+
+function checkCreation(
+  { object: job, request, view, state }: Write<Job>,
+  cronJob: CronJob,
+  seen: readonly Job[],
+): Problem {
+  const { suspend, concurrencyPolicy = 'Allow' } = cronJob.spec;
+  if (suspend === true) return 'is suspended';
+  if (isTerminating(cronJob)) return 'is being deleted';
+  const time = scheduledTimeOf(job);
+  const scheduledMillis = parseTime(time) ?? Number.NaN;
+  if (Number.isFinite(scheduledMillis) && !view.mayBeAfter(scheduledMillis))
+    return `is not due before ${time}`;
+  const lastTime = cronJob.status?.lastScheduleTime;
+  if (scheduledMillis <= (parseTime(lastTime ?? '') ?? 0))
+    return `has already run the schedule of ${lastTime}`;
+  const twin = state
+    .list(jobs)
+    .find(
+      (other) =>
+        controllerUidOf(other) === cronJob.metadata.uid &&
+        !isSameObject(other, job) &&
+        scheduledTimeOf(other) === time,
+    );
+  if (twin !== undefined) return `already has ${objectLabel(twin)} for ${time}`;
+  // The cache may still show a Job that the controller has found to be deleted.
+  const exists = ({ metadata }: Job): boolean =>
+    versionsSince(state.history.track(metadata.uid) ?? [], request.sentAtMillis).every(
+      (one) => one !== undefined && !isTerminating(one),
+    );
+  const running = seen.find((other) => finishOf(other) === undefined && exists(other));
+  if (running === undefined || concurrencyPolicy === 'Allow') return undefined;
+  return `has the concurrency policy ${concurrencyPolicy}, and ${objectLabel(running)} is still running`;
+}
+
+function checkDeletion({ spec }: CronJob, deleted: Job, seen: readonly Job[]): Problem {
+  const job = seen.find((other) => isSameObject(other, deleted));
+  if (job === undefined) return 'did not have this Job when the request was sent';
+  const finish = finishOf(job);
+  if (finish === undefined)
+    return spec.concurrencyPolicy === 'Replace'
+      ? undefined
+      : 'must let it finish, because its concurrency policy is not Replace';
+  const limit =
+    finish === 'Complete' ? (spec.successfulJobsHistoryLimit ?? 3) : (spec.failedJobsHistoryLimit ?? 1);
+  const startOf = ({ status }: Job): string => status?.startTime ?? '';
+  const newer = seen.filter(
+    (other) => other !== job && finishOf(other) === finish && startOf(other) >= startOf(job),
+  );
+  if (newer.length >= limit) return undefined;
+  return `has a history limit of ${limit}, and only ${newer.length} newer Jobs with the condition ${finish}`;
+}
+
+function finishOf(job: Job): string | undefined {
+  return conditionOf(job, 'Complete', 'Failed')?.type;
+}
+
+function scheduledTimeOf({ metadata }: Job): string {
+  return metadata.annotations?.['batch.kubernetes.io/cronjob-scheduled-timestamp'] ?? '';
+}

@@ -1,0 +1,172 @@
+import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
+import type { Job } from '../../../../src/api/types/batch.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import { jobs, pods } from '../../../../src/client/resources.ts';
+import { isKind, objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
+import type { Observation, Violation } from '../../../cluster/observations.ts';
+import {
+  conditionOf,
+  indexOf,
+  JobPods,
+  outcomeConditions,
+  trackingFinalizer,
+  type PodOutcome,
+} from './job-pods.ts';
+import {
+  deadlineOf,
+  failureActionOf,
+  indexFailureOf,
+  listsIndex,
+  meetsSuccessPolicy,
+} from './job-policies.ts';
+import { checkStatus } from './job-status.ts';
+import { controllerUidOf, hasFinalizer, isTerminating } from './objects.ts';
+import { checkPodWrite, type PodDecision } from './pod-decision.ts';
+import { isFrom, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
+
+/**
+ * Checks that a Job keeps its parallelism, completions, indexes, limits, policies and suspension, and that its
+ * counts and its outcome match the pods that really finished.
+ */
+export class JobRules extends WorkloadChecker {
+  readonly name = 'job-rules';
+  readonly #pods = new JobPods();
+
+  override observe(observation: Observation, state: ClusterState): Violation | undefined {
+    if (observation.type === 'object-changed') {
+      const { object, change, revision } = observation;
+      if (isKind(object, jobs) && change === 'DELETED') this.#pods.forget(object);
+      const job = isKind(object, pods) ? jobOf(object, state) : undefined;
+      if (job !== undefined) this.#pods.update(job, object as Pod, revision);
+    }
+    return super.observe(observation, state);
+  }
+
+  protected check(write: Write): Problem {
+    const { object, previous, isDeletion, isRemoval, request } = write;
+    if (!isFrom(request, 'job-controller')) return undefined;
+    this.exercised = true;
+    if (isKind(object, jobs)) {
+      const problem = isRemoval ? undefined : checkStatus(write as Write<Job>, this.#pods.of(object));
+      return problem && `reported that ${objectLabel(object)} ${problem}`;
+    }
+    if (!isKind(object, pods)) return undefined;
+    if (previous !== undefined && !isDeletion) return checkRelease(write as Write<Pod>);
+    return checkPodWrite(
+      write as Write<Pod>,
+      jobs,
+      (decision) => checkCreation(decision, this.#pods.of(decision.owner)),
+      (decision) => checkDeletion(decision, this.#pods.of(decision.owner)),
+    );
+  }
+}
+
+function checkCreation(decision: PodDecision<Job>, outcomes: readonly PodOutcome[]): Problem {
+  const { owner: job, pod, siblings, revision } = decision;
+  const { suspend, parallelism = 1, completions } = job.spec;
+  if (suspend === true) return 'is suspended';
+  const outcome = conditionOf(job, ...outcomeConditions);
+  if (outcome !== undefined) return `has the condition ${outcome.type}`;
+  const waitsForFailure = job.spec.podReplacementPolicy === 'Failed';
+  const running = siblings.filter((one) => (waitsForFailure ? !isPodTerminal(one) : isPodActive(one)));
+  if (running.length >= parallelism)
+    return `already has ${running.length} pods running, and parallelism ${parallelism}`;
+  const finished = outcomes.filter(({ mustCountFrom }) => mustCountFrom <= revision);
+  const failure = dueFailureOf(decision, finished);
+  if (failure !== undefined) return failure;
+  const succeeded = finished.filter(({ phase }) => phase === 'Succeeded');
+  if (job.spec.completionMode === 'Indexed') {
+    const index = indexOf(pod);
+    const other = running.find((one) => indexOf(one) === index);
+    if (other !== undefined) return `already runs index ${index} in ${objectLabel(other)}`;
+    // Reducing `completions` discards the record of the higher indexes.
+    const wasResized = decision.state.history
+      .track<Job>(job.metadata.uid)
+      ?.some(({ object }) => object.spec.completions !== completions);
+    const indexes = wasResized === false ? succeeded.map((one) => one.index) : [];
+    if (meetsSuccessPolicy(job, indexes)) return 'has met its successPolicy';
+    if (indexes.includes(index) || !isIndexOpen(job, index)) return `does not need to run index ${index}`;
+    return checkRetry(decision);
+  }
+  if (completions === undefined)
+    return succeeded.length === 0 ? undefined : 'has no completions, and a pod has already succeeded';
+  if (succeeded.length + running.length < completions) return undefined;
+  return `already has ${succeeded.length} succeeded and ${running.length} running pods for ${completions} completions`;
+}
+
+/** Returns why the Job must fail instead of creating a pod, if it must. */
+function dueFailureOf({ owner: job, view }: PodDecision<Job>, finished: readonly PodOutcome[]): Problem {
+  const { backoffLimit = 6, activeDeadlineSeconds } = job.spec;
+  const failed = finished.filter(({ phase, actions }) => phase === 'Failed' && !actions.has('Ignore'));
+  if (failed.length > backoffLimit)
+    return `has ${failed.length} failed pods, and backoffLimit ${backoffLimit}`;
+  if (failed.some(({ actions }) => actions.has('FailJob') && actions.size === 1))
+    return 'has a failed pod that matches a FailJob rule';
+  if (!view.mayBeBefore(deadlineOf(job)))
+    return `has exceeded activeDeadlineSeconds ${activeDeadlineSeconds}`;
+  return indexFailureOf(job) && `must fail because of its failed indexes ${job.status?.failedIndexes}`;
+}
+
+/**
+ * With `backoffLimitPerIndex`, each pod carries the failure count of its index on to its replacement. The count
+ * can be lower than the number of failed pods, because it is lost with a pod that the controller deletes.
+ */
+function checkRetry({ owner: job, pod, siblings }: PodDecision<Job>): Problem {
+  const { backoffLimitPerIndex: limit } = job.spec;
+  if (limit === undefined) return undefined;
+  const index = indexOf(pod);
+  const failed = siblings.filter(
+    (one) => indexOf(one) === index && one.status?.phase === 'Failed' && hasFinalizer(one, trackingFinalizer),
+  );
+  const counts = failed.map((one) => failureCountOf(one) + (failureActionOf(job, one) === 'Ignore' ? 0 : 1));
+  if (failed.some((one) => failureActionOf(job, one) === 'FailIndex'))
+    return `has a failed pod of index ${index} that matches a FailIndex rule`;
+  const most = Math.max(failureCountOf(pod), ...counts);
+  if (most > limit) return `has ${most} failures of index ${index}, and backoffLimitPerIndex ${limit}`;
+  if (counts.length === 0 || counts.some((count) => count <= failureCountOf(pod))) return undefined;
+  return `has ${most} failures of index ${index}, and the new pod records ${failureCountOf(pod)}`;
+}
+
+function failureCountOf({ metadata }: Pod): number {
+  return Number(metadata.annotations?.['batch.kubernetes.io/job-index-failure-count']) || 0;
+}
+
+function checkDeletion(
+  { owner: job, pod, siblings }: PodDecision<Job>,
+  outcomes: readonly PodOutcome[],
+): Problem {
+  const { suspend, parallelism = 1, completions = Infinity, completionMode } = job.spec;
+  if (!isPodActive(pod)) return 'must keep its finished pods';
+  if (suspend === true || conditionOf(job, ...outcomeConditions) !== undefined) return undefined;
+  const active = siblings.filter(isPodActive);
+  // The controller also counts the successes that the Job's status does not show yet.
+  const succeeded = outcomes.filter(({ phase }) => phase === 'Succeeded').length;
+  if (active.length > Math.min(parallelism, completions - succeeded)) return undefined;
+  const index = indexOf(pod);
+  const isDuplicate = active.some((other) => other !== pod && indexOf(other) === index);
+  if (completionMode === 'Indexed' && (isDuplicate || !isIndexOpen(job, index))) return undefined;
+  return `is still running, with only ${active.length} active pods and parallelism ${parallelism}`;
+}
+
+/** A finished pod may lose its tracking finalizer only after the Job's status has recorded it. */
+function checkRelease({ object: pod, previous, isRemoval, state }: Write<Pod>): Problem {
+  const isReleased = isRemoval || !hasFinalizer(pod, trackingFinalizer);
+  if (!isReleased || !hasFinalizer(previous!, trackingFinalizer) || !isPodTerminal(pod)) return undefined;
+  const job = jobOf(pod, state);
+  if (job === undefined || isTerminating(job) || conditionOf(job, 'Complete', 'Failed')) return undefined;
+  const { succeeded = [], failed = [] } = job.status?.uncountedTerminatedPods ?? {};
+  if ([...succeeded, ...failed].includes(pod.metadata.uid)) return undefined;
+  if (pod.status?.phase === 'Failed' && failureActionOf(job, pod) === 'Ignore') return undefined;
+  if (job.spec.completionMode === 'Indexed' && !isIndexOpen(job, indexOf(pod))) return undefined;
+  return `removed the tracking finalizer of ${objectLabel(pod)}, which has ${pod.status?.phase?.toLowerCase()}, but ${objectLabel(job)} has not recorded it`;
+}
+
+function isIndexOpen({ spec, status }: Job, index: number): boolean {
+  const isFinished = listsIndex(status?.completedIndexes, index) || listsIndex(status?.failedIndexes, index);
+  return index < (spec.completions ?? 0) && !isFinished;
+}
+
+function jobOf(pod: Pod, state: ClusterState): Job | undefined {
+  const owner = state.byUid(controllerUidOf(pod) ?? '');
+  return owner !== undefined && isKind(owner, jobs) ? owner : undefined;
+}

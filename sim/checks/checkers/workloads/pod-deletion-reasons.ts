@@ -1,0 +1,96 @@
+/** Each function returns why a component was not allowed to delete a pod, or undefined if it was. */
+
+import { tolerates } from '../../../../src/api/nodes/toleration.ts';
+import { isPodTerminal } from '../../../../src/api/pods/state.ts';
+import type { Node, Taint } from '../../../../src/api/types/node.ts';
+import type { Pod } from '../../../../src/api/types/pod.ts';
+import { nodes, pods } from '../../../../src/client/resources.ts';
+import { fastControllerTiming } from '../../../../src/controllers/timing.ts';
+import type { Track } from '../../../cluster/object-history.ts';
+import { isTerminating, versionsSince } from './objects.ts';
+import { unlessAny, type Problem, type Write } from './workload-checker.ts';
+
+/** kube-controller-manager's --terminated-pod-gc-threshold. */
+const terminatedPodsMax = 12_500;
+const healthTaints: ReadonlySet<string> = new Set([
+  'node.kubernetes.io/not-ready',
+  'node.kubernetes.io/unreachable',
+]);
+/** The toleration of `healthTaints` that admission adds. The fast failover profile shortens it. */
+const defaultTolerationSeconds = 300;
+/** How much faster than simulated time a host's clock can run, without and with clock faults. */
+const clockRateMax = { exact: 1.001, faulty: 2 };
+
+export function checkKubelet({ object: pod, isDeletion, request }: Write<Pod>): Problem {
+  if (request.user !== `system:node:${pod.spec.nodeName}`) return 'it is not bound to that node';
+  const isMirror = pod.metadata.annotations?.['kubernetes.io/config.mirror'] !== undefined;
+  return isDeletion && !isMirror ? 'a kubelet may only complete a deletion that has begun' : undefined;
+}
+
+export function checkPreemption({ object: victim, view }: Write<Pod>): Problem {
+  const { priority = 0 } = victim.spec;
+  const mayPreempt = (pod: Pod | undefined): boolean =>
+    pod !== undefined &&
+    pod.spec.nodeName === undefined &&
+    pod.spec.preemptionPolicy !== 'Never' &&
+    (pod.spec.priority ?? 0) > priority;
+  if (view.tracks(pods).some((track) => view.versionsOf(pods, track).some(mayPreempt))) return undefined;
+  return `no unscheduled pod that may preempt has a priority above ${priority}`;
+}
+
+export function checkPodCollection(write: Write<Pod>): Problem {
+  const { object: pod, isDeletion, request, view, state } = write;
+  const { nodeName } = pod.spec;
+  if (isPodTerminal(pod) && state.list(pods).length > terminatedPodsMax) return undefined;
+  if (nodeName === undefined) return isDeletion ? 'it is unscheduled and was not being deleted' : undefined;
+  const tracks = nodeTracksOf(write);
+  // The collector must confirm with the API server that the node is gone.
+  if (!tracks.some((track) => !versionsSince(track, request.decidedAfterMillis).includes(undefined)))
+    return undefined;
+  const isOutOfService = (node: Node | undefined): boolean =>
+    node?.spec.taints?.some(({ key }) => key === 'node.kubernetes.io/out-of-service') === true;
+  if (!isDeletion && tracks.some((track) => view.versionsOf(nodes, track).some(isOutOfService)))
+    return undefined;
+  return `its node ${nodeName} exists, and ${isDeletion ? 'the pod was not being deleted' : 'is not out of service'}`;
+}
+
+export function checkTaintEviction(write: Write<Pod>): Problem {
+  const { object, request, view, state } = write;
+  const tracks = nodeTracksOf(write);
+  const seenPods = view.versions(pods, object.metadata.uid).filter((pod) => !isTerminating(pod));
+  const createdMillis = state.history.track(object.metadata.uid)![0]!.atMillis;
+  const check = (node: Node, pod: Pod): Problem => {
+    const limitMillis = tolerationMillis(pod, node);
+    if (limitMillis === Infinity) return `it tolerates all NoExecute taints of ${node.metadata.name}`;
+    // An informer can miss that a taint was removed and added again, so count from the first one.
+    const taintedMillis = tracks.flat().find((one) => tolerationMillis(pod, one.object) < Infinity)!.atMillis;
+    const elapsedMillis = request.sentAtMillis - Math.max(taintedMillis, createdMillis);
+    const rate = request.sentAtWallMillis === undefined ? clockRateMax.faulty : clockRateMax.exact;
+    if (elapsedMillis * rate >= limitMillis || !state.history.isRetained('Node', 0)) return undefined;
+    return `it tolerates the taints of ${node.metadata.name} for ${limitMillis} ms, and only ${Math.round(elapsedMillis)} ms have passed`;
+  };
+  return unlessAny(
+    tracks.flatMap((track) => view.versionsOf(nodes, track)).filter((node) => node !== undefined),
+    (node) => unlessAny(seenPods, (pod) => check(node, pod), 'it did not exist when the request was sent'),
+    'it is not on a node with a NoExecute taint',
+  );
+}
+
+/** Returns the shortest time for which the pod may stay on the node. */
+function tolerationMillis({ spec: { tolerations = [] } }: Pod, { spec: { taints = [] } }: Node): number {
+  const limitsOf = (taint: Taint): readonly number[] => {
+    const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
+    if (matching.length === 0) return [0];
+    return matching.map(({ tolerationSeconds: seconds = Infinity }) =>
+      seconds === defaultTolerationSeconds && healthTaints.has(taint.key)
+        ? fastControllerTiming.evictionAfterMillis
+        : seconds * 1000,
+    );
+  };
+  return Math.min(...taints.filter(({ effect }) => effect === 'NoExecute').flatMap(limitsOf));
+}
+
+/** Returns the tracks of the Nodes that have had the name of the pod's node. */
+function nodeTracksOf({ object: pod, view }: Write<Pod>): readonly Track<Node>[] {
+  return view.tracks(nodes).filter(([first]) => first!.object.metadata.name === pod.spec.nodeName);
+}

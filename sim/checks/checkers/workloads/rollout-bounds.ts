@@ -1,0 +1,169 @@
+import { isPodActive, isPodTerminal } from '../../../../src/api/pods/state.ts';
+import type { Deployment, ReplicaSet } from '../../../../src/api/types/apps.ts';
+import { deployments, pods, replicaSets } from '../../../../src/client/resources.ts';
+import { isKind, objectLabel } from '../../../cluster/cluster-state.ts';
+import {
+  controllerUidOf,
+  currentReplicaSet,
+  isSameObject,
+  isSameTemplate,
+  isTerminating,
+  replicasOf,
+  resolveCount,
+  sumOf,
+} from './objects.ts';
+import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
+
+/**
+ * Checks that a Deployment's rollout stays within maxSurge and maxUnavailable, and that Recreate starts no new
+ * pod before the old ones have stopped. The controller resizes ReplicaSets according to their
+ * `availableReplicas`, so this also compares that count with the pods. `replica-counts` checks that the
+ * ReplicaSets then delete the right pods.
+ */
+export class RolloutBounds extends WorkloadChecker {
+  readonly name = 'rollout-bounds';
+
+  protected check(change: Write): Problem {
+    if (!isKind(change.object, replicaSets) || change.isRemoval) return undefined;
+    const write = change as Write<ReplicaSet>;
+    const { object: set, previous, request, view } = write;
+    if (isFrom(request, 'replicaset-controller')) return checkAvailableReplicas(write);
+    if (!isFrom(request, 'deployment-controller')) return undefined;
+    if (previous !== undefined && replicasOf(previous) === replicasOf(set)) return undefined;
+    this.exercised = true;
+    const action =
+      previous === undefined
+        ? `created ${objectLabel(set)} with ${replicasOf(set)} replicas`
+        : `scaled ${objectLabel(set)} from ${replicasOf(previous)} to ${replicasOf(set)}`;
+    const problem = unlessAny(
+      view.versions(deployments, controllerUidOf(set)),
+      (deployment) => {
+        const reason = checkResize(write, deployment);
+        return reason && `${objectLabel(deployment)} ${reason}`;
+      },
+      'it belongs to no Deployment',
+    );
+    return problem && `${action}, but ${problem}`;
+  }
+}
+
+function checkResize(write: Write<ReplicaSet>, deployment: Deployment): Problem {
+  const { object: set, previous, request, view, state } = write;
+  if (isTerminating(deployment)) return 'is being deleted';
+  const creation = previous === undefined ? checkCreation(write, deployment) : undefined;
+  if (creation !== undefined) return creation;
+  // An update names the version that it replaces, so the cache has reached it, unless a response supplied it.
+  const replaced = state.history.track(set.metadata.uid)?.at(-2);
+  const seenRevision =
+    replaced === undefined || replaced.request?.user === request.user ? 0 : replaced.revision;
+  return unlessAny(
+    view.dependents(replicaSets, deployment.metadata.uid, 'batch', seenRevision),
+    ({ objects }) => {
+      const others = objects.filter((other) => !isSameObject(other, set));
+      const before = previous === undefined ? 0 : replicasOf(previous);
+      const active = [...others, ...(previous === undefined ? [] : [previous])].filter(
+        (one) => replicasOf(one) > 0,
+      );
+      const isScaling = deployment.spec.paused === true || active.some((one) => wasResized(deployment, one));
+      // Proportional scaling resizes several ReplicaSets at once, whatever their availability.
+      if (isScaling && (active.length > 1 || (before === 0 && active.length > 0)))
+        return checkSurge(deployment, replicasOf(set));
+      if (replicasOf(set) < before) return checkAvailability(deployment, set, before, others, isScaling);
+      if (deployment.spec.strategy?.type !== 'Recreate')
+        return replicasOf(set) === 0
+          ? undefined
+          : checkSurge(deployment, sumOf([set, ...others], replicasOf));
+      const isStarting = before === 0 && replicasOf(set) > 0 && !isScaling;
+      return (
+        checkSurge(deployment, replicasOf(set)) ?? (isStarting ? checkRecreate(write, others) : undefined)
+      );
+    },
+  );
+}
+
+function checkCreation({ object: set, view, state }: Write<ReplicaSet>, deployment: Deployment): Problem {
+  const { paused, template, minReadySeconds = 0 } = deployment.spec;
+  if (paused === true) return 'is paused';
+  if (!isSameTemplate(set.spec.template, template)) return 'has another template';
+  if ((set.spec.minReadySeconds ?? 0) !== minReadySeconds)
+    return `has minReadySeconds ${minReadySeconds}, not ${set.spec.minReadySeconds ?? 0}`;
+  // The name is derived from the template, so that a stale cache cannot cause a second ReplicaSet.
+  for (const track of state.history.ownedBy(deployment.metadata.uid)) {
+    const { object: other, isRemoval } = track.at(-1)!;
+    if (isRemoval || !isKind(other, replicaSets) || isSameObject(other, set) || isTerminating(other))
+      continue;
+    if (controllerUidOf(other) !== deployment.metadata.uid || !view.wasAcknowledged(track[0]!)) continue;
+    if (isSameTemplate(other.spec.template, template))
+      return `already has ${objectLabel(other)} for this template`;
+  }
+  return undefined;
+}
+
+function checkSurge(deployment: Deployment, total: number): Problem {
+  const { maxSurge } = boundsOf(deployment);
+  const replicas = replicasOf(deployment);
+  if (total <= replicas + maxSurge) return undefined;
+  return `then has ${total} replicas, and may have only ${replicas + maxSurge} (replicas ${replicas}, maxSurge ${maxSurge})`;
+}
+
+function checkAvailability(
+  deployment: Deployment,
+  set: ReplicaSet,
+  before: number,
+  others: readonly ReplicaSet[],
+  isScaling: boolean,
+): Problem {
+  const replicas = replicasOf(deployment);
+  const isCurrent = currentReplicaSet(deployment, [set, ...others]) === set;
+  if (replicasOf(set) >= replicas) return undefined;
+  if (deployment.spec.strategy?.type === 'Recreate' && !isCurrent) return undefined;
+  if (isScaling) return `wants ${replicas} replicas`;
+  const keptOf = (one: ReplicaSet): number => Math.min(one.status?.availableReplicas ?? 0, replicasOf(one));
+  if (keptOf(set) === Math.min(set.status?.availableReplicas ?? 0, before)) return undefined;
+  const { maxUnavailable } = boundsOf(deployment);
+  const available = sumOf([set, ...others], keptOf);
+  if (available >= replicas - maxUnavailable) return undefined;
+  return `then has ${available} available pods, and needs ${replicas - maxUnavailable} (replicas ${replicas}, maxUnavailable ${maxUnavailable})`;
+}
+
+function checkRecreate({ view }: Write, old: readonly ReplicaSet[]): Problem {
+  for (const set of old) {
+    const still = `uses the Recreate strategy, and ${objectLabel(set)} still has`;
+    if (replicasOf(set) > 0) return `${still} ${replicasOf(set)} replicas`;
+    const problem = unlessAny(view.dependents(pods, set.metadata.uid, 'batch'), ({ objects }) => {
+      const running = objects.filter((pod) => !isPodTerminal(pod)).length;
+      return running === 0 ? undefined : `${still} ${running} pods that have not stopped`;
+    });
+    if (problem !== undefined) return problem;
+  }
+  return undefined;
+}
+
+function checkAvailableReplicas({ object: set, previous, view }: Write<ReplicaSet>): Problem {
+  const reported = set.status?.availableReplicas ?? 0;
+  if (reported <= (previous?.status?.availableReplicas ?? 0)) return undefined;
+  const { uid } = set.metadata;
+  const minReadySeconds = Math.min(
+    ...[set, ...view.versions(replicaSets, uid)].map(({ spec }) => spec.minReadySeconds ?? 0),
+  );
+  // A reconcile reports the pods that it saw before it deleted any.
+  return unlessAny(view.dependents(pods, uid, 'batch'), ({ objects }) => {
+    const available = objects.filter((pod) => isPodActive(pod) && view.mayBeAvailable(pod, minReadySeconds));
+    if (available.length >= reported) return undefined;
+    return `reported ${reported} available pods of ${objectLabel(set)}, but only ${available.length} have been ready for minReadySeconds (${minReadySeconds})`;
+  });
+}
+
+/** Reports whether the Deployment was scaled after the controller last resized the ReplicaSet. */
+function wasResized(deployment: Deployment, { metadata }: ReplicaSet): boolean {
+  const desired = metadata.annotations?.['deployment.kubernetes.io/desired-replicas'];
+  return desired !== undefined && Number(desired) !== replicasOf(deployment);
+}
+
+function boundsOf(deployment: Deployment): { readonly maxSurge: number; readonly maxUnavailable: number } {
+  const { type, rollingUpdate } = deployment.spec.strategy ?? {};
+  if (type === 'Recreate') return { maxSurge: 0, maxUnavailable: 0 };
+  const maxSurge = resolveCount(rollingUpdate?.maxSurge ?? '25%', replicasOf(deployment), 'up');
+  const maxUnavailable = resolveCount(rollingUpdate?.maxUnavailable ?? '25%', replicasOf(deployment), 'down');
+  return { maxSurge, maxUnavailable: maxSurge === 0 ? Math.max(1, maxUnavailable) : maxUnavailable };
+}

@@ -1,0 +1,103 @@
+import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import { actorOf, controllerUser, operationOf, type ApiRequest } from '../../../cluster/api-request.ts';
+import { objectLabel, type ClusterState } from '../../../cluster/cluster-state.ts';
+import { retentionMillis } from '../../../cluster/object-history.ts';
+import type {
+  Checker,
+  FactType,
+  InvolvedOperation,
+  Observation,
+  Violation,
+} from '../../../cluster/observations.ts';
+import { AuthorView } from './author-view.ts';
+import { controllerUidOf, isTerminating } from './objects.ts';
+
+/** A stored change and the request that caused it. */
+export interface Write<T extends ApiObject = ApiObject> {
+  readonly object: T;
+  /** Undefined for a creation. */
+  readonly previous: T | undefined;
+  readonly isRemoval: boolean;
+  /** Whether this change begins the object's deletion. */
+  readonly isDeletion: boolean;
+  readonly request: ApiRequest;
+  readonly view: AuthorView;
+  readonly state: ClusterState;
+}
+
+/** What is wrong with a write, as the rest of a sentence whose subject is its author, or undefined if nothing is. */
+export type Problem = string | undefined;
+
+/** The number of earlier writes that a violation lists. */
+const earlierOperationsMax = 6;
+
+/** A checker that validates each write when it takes effect. */
+export abstract class WorkloadChecker implements Checker {
+  abstract readonly name: string;
+  readonly factTypes: readonly FactType[] = ['object-changed'];
+  exercised = false;
+
+  /** Validates one write, and sets `exercised` if the write could have broken a rule. */
+  protected abstract check(write: Write): Problem;
+
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
+    if (observation.type !== 'object-changed' || observation.request === undefined) return undefined;
+    const { object, previous, request, atMillis } = observation;
+    // The API server changes some objects in another's transaction, such as the IPAddress of a Service.
+    if (request.verb === 'delete' && request.name !== object.metadata.name) return undefined;
+    const isRemoval = observation.change === 'DELETED';
+    const isDeletion =
+      previous !== undefined && !isTerminating(previous) && (isRemoval || isTerminating(object));
+    const view = new AuthorView(state.history, request);
+    const problem = this.check({ object, previous, isRemoval, isDeletion, request, view, state });
+    if (problem === undefined || view.isIncomplete) return undefined;
+    if (request.decidedAfterMillis < atMillis - retentionMillis) return undefined;
+    const ownerUid = controllerUidOf(object);
+    const owner = state.history.track(ownerUid ?? '')?.at(-1)?.object;
+    return {
+      checker: this.name,
+      atMillis,
+      message: `${actorOf(request)} ${problem}`,
+      objects: [object, ...(owner === undefined ? [] : [owner])].map(objectLabel),
+      operations: [
+        ...earlierOperations(state, ownerUid ?? object.metadata.uid, request),
+        operationOf(request, objectLabel(object)),
+      ].toSorted((a, b) => a.atMillis - b.atMillis),
+    };
+  }
+
+  finish(): undefined {
+    return undefined;
+  }
+}
+
+/** Reports whether a controller with one of these service accounts sent the request. */
+export function isFrom({ user }: ApiRequest, ...accounts: readonly string[]): boolean {
+  return accounts.some((account) => user === controllerUser(account));
+}
+
+/**
+ * Returns undefined if `check` accepts any of the states, and otherwise its result for the first one. `ifNone`
+ * is the result if there are no states.
+ */
+export function unlessAny<T>(states: Iterable<T>, check: (state: T) => Problem, ifNone?: string): Problem {
+  let first: Problem;
+  for (const state of states) {
+    const problem = check(state);
+    if (problem === undefined) return undefined;
+    first ??= problem;
+  }
+  return first ?? ifNone;
+}
+
+/** Returns the latest writes to an object and its dependents, except for status updates and bindings. */
+function earlierOperations({ history }: ClusterState, uid: string, last: ApiRequest): InvolvedOperation[] {
+  const versions = [history.track(uid) ?? [], ...history.ownedBy(uid)].flat();
+  const operations = new Map<ApiRequest, InvolvedOperation>();
+  for (const { request, object } of versions.toSorted((a, b) => a.revision - b.revision)) {
+    if (request === undefined || request === last) continue;
+    if (request.subresource !== 'status' && request.subresource !== 'binding')
+      operations.set(request, operationOf(request, objectLabel(object)));
+  }
+  return [...operations.values()].slice(-earlierOperationsMax);
+}

@@ -1,0 +1,36 @@
+import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
+import { probes } from './registry.ts';
+
+type Detector = (observation: Observation) => boolean;
+
+/** Runs all probes during one run. */
+export class Probes implements Checker {
+  readonly name = 'probes';
+  readonly factTypes: readonly FactType[] = [...new Set(probes.flatMap(({ factTypes }) => factTypes))];
+  readonly #detectors = new Map<FactType, { readonly name: string; readonly see: Detector }[]>();
+  readonly #counts = new Map<string, number>();
+
+  constructor() {
+    for (const probe of probes) {
+      const detector = { name: probe.name, see: probe.begin() };
+      for (const type of probe.factTypes)
+        this.#detectors.set(type, [...(this.#detectors.get(type) ?? []), detector]);
+    }
+  }
+
+  observe(observation: Observation): undefined {
+    for (const { name, see } of this.#detectors.get(observation.type) ?? []) {
+      if (see(observation)) this.#counts.set(name, (this.#counts.get(name) ?? 0) + 1);
+    }
+    return undefined;
+  }
+
+  finish(): undefined {
+    return undefined;
+  }
+
+  /** Hit counts by probe name. Probes without hits are omitted. */
+  get counts(): Readonly<Record<string, number>> {
+    return Object.fromEntries(this.#counts);
+  }
+}

@@ -1,0 +1,169 @@
+import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { ApiError } from '../../../src/api/meta/status.ts';
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { generateName } from '../../../src/api/validation/names.ts';
+import { waitUntil } from './retry.ts';
+import { ScenarioError } from '../input/scenario-error.ts';
+import { isDefinition } from '../manifests/kinds.ts';
+import { namespaceOf, titleOf, type Manifest } from '../manifests/manifest.ts';
+import { withOwnerUids } from '../manifests/owners.ts';
+import {
+  deleteObject,
+  find,
+  get,
+  retryConflicts,
+  scopeOf,
+  withVersion,
+  type ObjectRef,
+  type Operator,
+} from './requests.ts';
+
+const pollMillis = 100;
+const hookPollMillis = 500;
+/** How long the objects after a hook wait for its Job or Pod to complete. */
+const hookMillisMax = 30_000;
+
+/**
+ * Applies objects in order, like `kubectl apply --server-side --force-conflicts`, and runs Helm hooks. With
+ * `isInstall`, no fault has been injected yet, so requests need no preconditions.
+ *
+ * @throws ScenarioError with the file and line of the object
+ */
+export async function applyManifests(
+  manifests: readonly Manifest[],
+  operator: Operator,
+  { isInstall }: { readonly isInstall: boolean },
+): Promise<void> {
+  let temporary: Manifest[] = [];
+  for (const [i, unnamed] of manifests.entries()) {
+    const manifest = withName(unnamed, operator);
+    const { object, hook, location } = manifest;
+    try {
+      if (hook !== undefined) await remove(manifest, operator);
+      if (object.kind === 'Node') await awaitRegistration(manifest, operator);
+      await apply(manifest, operator, isInstall);
+      if (isDefinition(object)) await awaitEstablished(manifest, operator);
+      if (hook === undefined) continue;
+      if ((await awaitHook(manifest, operator)) && hook.isTemporary) temporary.push(manifest);
+      if (manifests[i + 1]?.hook?.phase === hook.phase) continue;
+      for (const each of temporary) await remove(each, operator);
+      temporary = [];
+    } catch (error) {
+      if (!(error instanceof ScenarioError)) throw error;
+      throw new ScenarioError(`${location}: ${error.message}`, { cause: error });
+    }
+  }
+}
+
+function refOf(manifest: Manifest): ObjectRef {
+  const { resource, object } = manifest;
+  return { resource, name: object.metadata.name ?? '', namespace: namespaceOf(manifest) };
+}
+
+/** Generates the name here instead of in the API server, so that a retry cannot create a second object. */
+function withName(manifest: Manifest, { world }: Operator): Manifest {
+  const { metadata } = manifest.object;
+  if (metadata.name !== undefined) return manifest;
+  const random = world.random.stream('operator/names');
+  const name = generateName(metadata.generateName ?? '', (below) => random.integer(below));
+  return { ...manifest, object: { ...manifest.object, metadata: { ...metadata, name } } };
+}
+
+async function apply(manifest: Manifest, operator: Operator, isInstall: boolean): Promise<void> {
+  const ref = refOf(manifest);
+  const client = operator.api.resource(ref.resource);
+  const uids: string[] = [];
+  for (const { resource, name } of manifest.owners ?? []) {
+    const namespace = resource.namespaced ? (ref.namespace ?? 'default') : undefined;
+    uids.push((await get({ resource, name, namespace }, operator)).metadata.uid);
+  }
+  const object = withOwnerUids(manifest, uids) as unknown as JsonMap;
+  await retryConflicts(`applying ${titleOf(manifest.object)}`, operator, async () => {
+    const current = isInstall ? undefined : await find(ref, operator);
+    const options = { ...scopeOf(ref), fieldManager: 'kubectl' };
+    try {
+      const body = current === undefined ? object : withVersion(object, current);
+      await client.patch(ref.name, body, { ...options, type: 'apply' });
+    } catch (error) {
+      // Only server-side apply rejects a repeated environment variable or port.
+      if (!(error instanceof ApiError && error.message.includes('duplicate entries for key'))) throw error;
+      const existing = await find(ref, operator);
+      if (existing === undefined)
+        await client.create(object as unknown as NewObject<ApiObject>, ref.namespace);
+      else await client.patch(ref.name, withVersion(object, existing), { ...options, type: 'merge' });
+    }
+  });
+}
+
+/** Deletes a hook's object if it exists, and waits until it is gone. */
+async function remove(manifest: Manifest, operator: Operator): Promise<void> {
+  const ref = refOf(manifest);
+  const uid = (await find(ref, operator))?.metadata.uid;
+  if (uid === undefined) return;
+  await deleteObject(ref, { uid, propagationPolicy: 'Background' }, operator);
+  await waitUntil(operator, pollMillis, async () =>
+    (await find(ref, operator))?.metadata.uid === uid
+      ? `${titleOf(manifest.object)} is still terminating`
+      : undefined,
+  );
+}
+
+/** Waits until an agent has created its Node, so that the manifest changes that Node instead of preceding it. */
+async function awaitRegistration(manifest: Manifest, operator: Operator): Promise<void> {
+  const ref = refOf(manifest);
+  if (!operator.world.hosts.some(({ name }) => name === ref.name && name.startsWith('agent-'))) return;
+  await waitUntil(operator, pollMillis, async () =>
+    (await find(ref, operator)) === undefined ? `${ref.name} has not registered its Node` : undefined,
+  );
+}
+
+async function awaitEstablished(manifest: Manifest, operator: Operator): Promise<void> {
+  const title = titleOf(manifest.object);
+  // `waitUntil` would let later operations start, which may need the definition.
+  while (true) {
+    const definition = await find(refOf(manifest), operator);
+    if (conditionOf(definition, 'Established')['status'] === 'True') return;
+    const names = conditionOf(definition, 'NamesAccepted');
+    if (names['status'] === 'False') {
+      throw new ScenarioError(`the names of ${title} were rejected: ${String(names['message'])}`);
+    }
+    if (operator.task.isOverdue) throw new ScenarioError(`${title} was not established in time`);
+    await operator.sleep(pollMillis);
+  }
+}
+
+/** Waits until a hook's Job or Pod has completed, and reports whether it succeeded. */
+async function awaitHook(manifest: Manifest, operator: Operator): Promise<boolean> {
+  const { object, resource, location } = manifest;
+  if (resource.isCustom === true || !['Job', 'Pod'].includes(resource.kind)) return true;
+  for (let waited = 0; waited < hookMillisMax && !operator.task.isOverdue; waited += hookPollMillis) {
+    await operator.sleep(hookPollMillis);
+    const current = await find(refOf(manifest), operator);
+    const { phase } = statusOf(current);
+    // A Job with `ttlSecondsAfterFinished: 0` is deleted as soon as it has finished.
+    if (
+      current === undefined ||
+      phase === 'Succeeded' ||
+      conditionOf(current, 'Complete')['status'] === 'True'
+    ) {
+      return true;
+    }
+    if (phase === 'Failed' || conditionOf(current, 'Failed')['status'] === 'True') {
+      throw new ScenarioError(
+        `the hook ${titleOf(object)} failed, so Helm would stop; correct its behaviour model`,
+      );
+    }
+  }
+  operator.notice(
+    `${location}: the hook ${titleOf(object)} has not completed, but the next objects are applied`,
+  );
+  return false;
+}
+
+function statusOf(object: ApiObject | undefined): JsonMap {
+  return mapOf(mapOf(object)['status']);
+}
+
+function conditionOf(object: ApiObject | undefined, type: string): JsonMap {
+  return mapOf(listOf(statusOf(object)['conditions']).find((one) => mapOf(one)['type'] === type));
+}

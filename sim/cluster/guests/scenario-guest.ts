@@ -1,0 +1,291 @@
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
+import { decodeUtf8, emptyBytes } from '../../../src/base/bytes.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { NetworkError } from '../../../src/platform/errors.ts';
+import { withoutQuery, type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
+import type { Address } from '../../../src/platform/network.ts';
+import type { Platform } from '../../../src/platform/platform.ts';
+import { guestHeader } from '../api-request.ts';
+import type { Host } from '../../engine/host.ts';
+import type { Incarnation } from '../../engine/core/incarnation.ts';
+import type { World } from '../../engine/world.ts';
+import { perturbationsOf } from '../perturbations/perturbations.ts';
+import type { Sender } from '../perturbations/selection.ts';
+import { accountDirectory, apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-route.ts';
+import { isClusterHost } from './cluster-hosts.ts';
+import { exposePort, listensOn } from './exposed-port.ts';
+import { GuestError } from './guest-error.ts';
+import { GuestOutput } from './guest-output.ts';
+import { GuestTally, type GuestReport } from './guest-report.ts';
+import type {
+  GuestEnvironment,
+  GuestProcess,
+  GuestProgram,
+  GuestRequest,
+  GuestResponse,
+  GuestSpec,
+} from './guest.ts';
+
+/** The simulated process in which a guest runs: a container, or the main process of its own host. */
+export interface GuestPlace {
+  readonly host: Host;
+  readonly incarnation: Incarnation;
+  readonly platform: Platform;
+  /** What `crash-at-write` kills and restarts. */
+  readonly sender: Sender;
+  readonly hostname: string;
+  readonly namespace: string;
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  readonly files: ReadonlyMap<string, Uint8Array>;
+  /** Returns the current token of the service account, or '' if there is none. */
+  token(): string;
+  /** Kills the process, which then starts again. */
+  kill(): void;
+  onTerminate(handle: () => void): void;
+}
+
+/** Receives what a guest does. With an observer, a panic does not end the run. */
+export interface GuestObserver {
+  /** Handles each request. `send` passes one to the API server. May reject with a NetworkError. */
+  intercept(
+    request: HttpRequest,
+    send: (request: HttpRequest) => Promise<HttpResponse>,
+  ): Promise<HttpResponse>;
+  logged(line: string): void;
+  panicked?(message: string): void;
+  /** Reports something that was not simulated, as a sentence. */
+  noticed?(text: string): void;
+  /** A process has exited by itself. */
+  exited(code: number): void;
+}
+
+/** Finds the controllers of a run. */
+export interface GuestLookup {
+  get(name: string): Guest | undefined;
+  /** Returns the guest that runs in a container. Init containers run none. */
+  ofContainer(pod: Pod, container: Container): Guest | undefined;
+}
+
+const memoryPollMillis = 1000;
+const urlHost = /^https?:\/\/(?:[^/?#@]*@)?([^/?#:@]*)(?::\d+)?(?:[/?#]|$)/;
+/** A line that is indented, a single word, or one of the other lines of a Go stack trace. */
+const stackTraceLine = /^(\s.*|\S*|\S+\([^()]*\)|goroutine \d+ .*:|created by .*)$/;
+const refusalMillis = 1;
+const homeDefault = '/home/guest';
+/** client-go logs this at every start, because the simulated cluster has no CA. */
+const missingCaMessage = 'Expected to load root CA config from';
+
+/** One of a scenario's controllers during a run, with all its processes. */
+export class Guest {
+  readonly spec: GuestSpec;
+  readonly #program: GuestProgram;
+  readonly #world: World;
+  readonly #servers: () => readonly Address[];
+  readonly #tally = new GuestTally();
+  readonly #places = new Set<GuestPlace>();
+  #observer: GuestObserver | undefined;
+  #latest: { readonly place: GuestPlace; readonly running: GuestProcess } | undefined;
+  #exposedPort: number | undefined;
+
+  constructor(spec: GuestSpec, program: GuestProgram, world: World, servers: () => readonly Address[]) {
+    this.spec = spec;
+    this.#program = program;
+    this.#world = world;
+    this.#servers = servers;
+  }
+
+  /** The hosts on which it is running. */
+  get hosts(): readonly Host[] {
+    return [...new Set([...this.#places].map(({ host }) => host))];
+  }
+
+  get requests(): number {
+    return this.#tally.requests;
+  }
+
+  get report(): GuestReport {
+    return this.#tally.report(this.spec.name);
+  }
+
+  attach(observer: GuestObserver): void {
+    this.#observer = observer;
+  }
+
+  /** Sends SIGKILL to its processes, which then start again. */
+  kill(): void {
+    for (const place of this.#places) place.kill();
+  }
+
+  /**
+   * Makes a server of the current process, and of all later ones, reachable. The guest must have one replica.
+   * Resolves with undefined if it has no server on `port`.
+   */
+  async expose(port: number): Promise<Address | undefined> {
+    const { place, running } = this.#latest ?? {};
+    if (place?.incarnation.alive !== true || !(await listensOn(running!, port))) return undefined;
+    this.#exposedPort = port;
+    return exposePort(place.platform, place.host.name, running!, port);
+  }
+
+  runsAs(process: object | undefined): boolean {
+    for (const { incarnation } of this.#places) if (incarnation === process) return true;
+    return false;
+  }
+
+  /** Runs one process, and resolves with its exit code. Never settles if the process is killed. */
+  async run(place: GuestPlace): Promise<number> {
+    const { incarnation, platform, hostname } = place;
+    let lastLine = '';
+    const output = new GuestOutput((line) => {
+      if (line.includes(missingCaMessage)) return;
+      if (!stackTraceLine.test(line)) lastLine = line;
+      this.#log(hostname, 'info', line);
+      this.#observer?.logged(line);
+    });
+    this.#tally.starts++;
+    this.#places.add(place);
+    incarnation.attach({ incarnationEnded: () => this.#places.delete(place) });
+    this.#log(hostname, 'info', 'controller started', { host: place.host.name });
+    const environment = this.#environmentOf(place, output);
+    const running = this.#program.start(environment);
+    this.#latest = { place, running };
+    if (this.#exposedPort !== undefined)
+      void exposePort(platform, place.host.name, running, this.#exposedPort);
+    const pollMemory = (): void => {
+      if (running.memoryBytes() > this.spec.memoryLimitBytes) environment.exceedMemoryLimit();
+      else platform.clock.setTimer(memoryPollMillis, pollMemory);
+    };
+    pollMemory();
+    const code = await running.exited;
+    if (!incarnation.alive) return deferred<never>().promise;
+    output.flush();
+    this.#log(hostname, code === 0 ? 'info' : 'warn', 'controller exited', { code });
+    this.#tally.exited(code, lastLine);
+    this.#observer?.exited(code);
+    return code;
+  }
+
+  #environmentOf(place: GuestPlace, output: GuestOutput): GuestEnvironment {
+    const { incarnation, platform, hostname } = place;
+    const { name, memoryLimitBytes } = this.spec;
+    const env = {
+      HOME: homeDefault,
+      ...serviceEnvironment,
+      ...place.env,
+      HOSTNAME: hostname,
+      ...this.spec.env,
+    };
+    const fail = (checker: GuestError['checker'], text: string): void => {
+      if (incarnation.alive)
+        this.#world.loop.fail(
+          incarnation,
+          new GuestError(
+            checker,
+            `${name === 'controller' ? 'the controller' : `controller ${name}`} ${text}`,
+          ),
+        );
+    };
+    const escape = (attempt: string): void =>
+      fail(
+        'controller-escape',
+        `tried to ${attempt}, but a simulated controller can use only the API server and its own read-only files; ` +
+          'disable that feature with `args` or `env`, or test the program with `drydock sim test --native`',
+      );
+    const refused = (host: string): void => {
+      const connection =
+        apiPathOf(`https://${host}`, env.KUBERNETES_SERVICE_HOST) === undefined
+          ? "connections to Services and pods, because simulated containers do not speak an application's protocol"
+          : 'exec, attach or port forwarding, because simulated containers run no commands';
+      this.#log(hostname, 'warn', 'connection refused, because it is not simulated', { host });
+      this.#tally.refused(connection);
+      this.#observer?.noticed?.(`the controller was refused ${connection}`);
+    };
+    const refuse = async (host: string): Promise<never> => {
+      await platform.clock.sleep(refusalMillis);
+      refused(host);
+      throw new NetworkError(
+        'ECONNREFUSED',
+        `connection refused: this connection to ${host} is not simulated`,
+      );
+    };
+    const send = this.#connect(place);
+    const kubeconfig = [
+      `${env.HOME.replace(/\/$/, '')}/.kube/config`,
+      kubeconfigFile(place.token(), place.namespace),
+    ] as const;
+    return {
+      name,
+      hostname,
+      args: [...place.args, ...this.spec.args],
+      env: this.spec.image === undefined ? { KUBECONFIG: kubeconfig[0], ...env } : env,
+      clock: platform.clock,
+      random: platform.random,
+      files: new Map([kubeconfig, ...place.files]),
+      memoryLimitBytes,
+      request: (request) => {
+        const path = apiPathOf(request.url, env.KUBERNETES_SERVICE_HOST);
+        const isUpgrade = request.headers['upgrade'] !== undefined;
+        if (path !== undefined && !isUpgrade && incarnation.alive) return send(request, path);
+        const host = urlHost.exec(request.url)?.[1] ?? '';
+        if (path !== undefined || isClusterHost(host)) return refuse(host);
+        escape(`send a request to ${withoutQuery(request.url)}`);
+        return deferred<never>().promise;
+      },
+      refused,
+      write: (stream, text) => {
+        if (incarnation.alive) output.write(stream, text);
+      },
+      onTerminate: (handle) => place.onTerminate(handle),
+      panic: (message) => {
+        if (this.#observer === undefined) fail('controller-panic', `panicked: ${message}`);
+        else if (incarnation.alive) this.#observer.panicked?.(message);
+      },
+      escape,
+      spin: (what) => fail('controller-spin', `${what}; wait for an event or a longer timer instead`),
+      exceedMemoryLimit: () =>
+        fail(
+          'controller-memory',
+          `exceeded its memory limit of ${Math.round(memoryLimitBytes / 2 ** 20)} MiB; look for a leak, or raise \`memoryLimit\``,
+        ),
+    };
+  }
+
+  /** Returns the function that sends the requests of one process. */
+  #connect(place: GuestPlace): (request: GuestRequest, path: string) => Promise<GuestResponse> {
+    const { host, platform, sender, hostname } = place;
+    const world = this.#world;
+    const { name } = this.spec;
+    const { http } = (perturbationsOf(world)?.interceptGuest(platform, host, name, sender) ?? platform)
+      .network;
+    const route = new ApiRoute(http, platform.random, this.#servers);
+    const mounted = `Bearer ${decodeUtf8(place.files.get(`${accountDirectory}/token`) ?? emptyBytes)}`;
+    return ({ method, headers, body, signal }, path) => {
+      this.#tally.requests++;
+      world.trace('guest request', host, `${method} ${path} ${body.length}`);
+      const send = async (request: HttpRequest): Promise<HttpResponse> => {
+        // The guest's files do not change, so the token is replaced with the one that the kubelet has renewed.
+        const { authorization = mounted, ...others } = request.headers;
+        const current = authorization === mounted ? `Bearer ${place.token()}` : authorization;
+        const credentials = current === 'Bearer ' ? {} : { authorization: current };
+        const all = { ...others, ...credentials, [guestHeader]: name };
+        const response = await route.send({ ...request, headers: all }, signal);
+        const reason = this.#tally.responded(response);
+        if (reason !== undefined) this.#log(hostname, 'warn', 'request denied', { reason });
+        return response;
+      };
+      const request = { method, path, headers, body };
+      return this.#observer === undefined ? send(request) : this.#observer.intercept(request, send);
+    };
+  }
+
+  #log(
+    host: string,
+    level: 'info' | 'warn',
+    message: string,
+    fields: Record<string, string | number> = {},
+  ): void {
+    const { logs, now } = this.#world;
+    if (logs.isEnabled(level)) logs.add({ atMillis: now, host, level, message, fields });
+  }
+}

@@ -1,0 +1,114 @@
+/** Handles the objects that need a program which a scenario's cluster does not run. */
+
+import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { localPathProvisioner } from '../../../src/api/storage/binding.ts';
+import { isDefinition } from './kinds.ts';
+import type { Manifest } from './manifest.ts';
+
+interface Adaptation {
+  /** The object to apply instead, or undefined to skip it. */
+  readonly object: NewObject<ApiObject> | undefined;
+  /** What differs from a real cluster, as a sentence that follows the object's name. */
+  readonly notice?: string;
+}
+
+/** Kinds that the API server responds to but does not store. */
+export function isRequestOnly({ apiVersion }: NewObject<ApiObject>): boolean {
+  return /^(authentication|authorization|metrics)\.k8s\.io\//.test(apiVersion);
+}
+
+/** Returns the admission webhooks or the conversion webhook that an object defines. Each has a `clientConfig`. */
+export function webhooksOf(object: NewObject<ApiObject>): readonly JsonMap[] {
+  const { webhooks, spec } = mapOf(object);
+  if (object.apiVersion.startsWith('admissionregistration.k8s.io/')) return listOf(webhooks).map(mapOf);
+  const { strategy, webhook } = mapOf(mapOf(spec)['conversion']);
+  return isDefinition(object) && strategy === 'Webhook' ? [mapOf(webhook)] : [];
+}
+
+/** `siblings` are the objects that are applied together with this one. */
+export function adapt({ object, resource }: Manifest, siblings: readonly NewObject<ApiObject>[]): Adaptation {
+  const fields = object as unknown as JsonMap;
+  const spec = mapOf(fields['spec']);
+  const changed = (changes: JsonMap, notice: string): Adaptation => ({
+    object: { ...object, ...changes },
+    notice,
+  });
+  if (resource.isCustom === true) return { object, notice: 'is stored, but no controller acts on it' };
+  switch (resource.kind) {
+    case 'ValidatingWebhookConfiguration':
+    case 'MutatingWebhookConfiguration':
+      return changed(
+        { webhooks: listOf(fields['webhooks']).map((webhook) => ({ ...mapOf(webhook), rules: [] })) },
+        'is created without rules, because no container runs the code of its webhooks',
+      );
+    case 'APIService':
+      return spec['service'] === undefined
+        ? { object }
+        : { object: undefined, notice: 'is skipped, because no container runs the code of its API server' };
+    case 'CustomResourceDefinition':
+      return mapOf(spec['conversion'])['strategy'] === 'Webhook'
+        ? changed(
+            { spec: { ...spec, conversion: { strategy: 'None' } } },
+            'is created without its conversion webhook, because no container runs the code of the webhook',
+          )
+        : { object };
+    case 'StorageClass': {
+      const isStatic = siblings.some(
+        (one) =>
+          one.kind === 'PersistentVolume' &&
+          mapOf(mapOf(one)['spec'])['storageClassName'] === object.metadata.name,
+      );
+      const provisioner = String(fields['provisioner']);
+      if (isStatic || [localPathProvisioner, 'kubernetes.io/no-provisioner'].includes(provisioner))
+        return { object };
+      return changed(
+        { provisioner: localPathProvisioner, volumeBindingMode: 'WaitForFirstConsumer' },
+        `provisions volumes that are local to one node, because no container runs the code of ${provisioner}`,
+      );
+    }
+    case 'PersistentVolumeClaim':
+      if (!needsDriver(fields)) break;
+      return changed(withoutDriverFields(fields), driverNotice);
+    case 'StatefulSet': {
+      const claims = listOf(spec['volumeClaimTemplates']).map(mapOf);
+      if (!claims.some(needsDriver)) break;
+      return changed(
+        { spec: { ...spec, volumeClaimTemplates: claims.map(withoutDriverFields) } },
+        driverNotice,
+      );
+    }
+    case 'NetworkPolicy':
+      return { object, notice: 'is stored, but not enforced in simulation' };
+    case 'Ingress':
+      return { object, notice: 'is stored, but no ingress controller routes its traffic' };
+    case 'Service':
+      return spec['type'] === 'LoadBalancer'
+        ? { object, notice: "gets the nodes' addresses, but clients reach it by its cluster IP" }
+        : { object };
+    case 'Node':
+      return { object };
+  }
+  // Generators write a status of zeros, which loses nothing.
+  return hasContent(fields['status'])
+    ? { object, notice: 'has a status, which the API server ignores' }
+    : { object };
+}
+
+/** The fields of a claim's spec with which the local-path provisioner would leave it Pending. */
+const driverFields = ['dataSource', 'dataSourceRef', 'volumeAttributesClassName'];
+const driverNotice =
+  'gets empty volumes without attributes, because no container runs the code of a storage driver';
+
+function needsDriver(claim: JsonMap): boolean {
+  return driverFields.some((field) => hasContent(mapOf(claim['spec'])[field]));
+}
+
+function withoutDriverFields(claim: JsonMap): JsonMap {
+  const kept = Object.entries(mapOf(claim['spec'])).filter(([field]) => !driverFields.includes(field));
+  return { ...claim, spec: Object.fromEntries(kept) };
+}
+
+function hasContent(value: unknown): boolean {
+  return typeof value === 'object' && value !== null ? Object.values(value).some(hasContent) : Boolean(value);
+}

@@ -1,0 +1,270 @@
+import { resolveAmbiguities } from '../../../src/api/yaml/ambiguous-scalars.ts';
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { validateObject } from '../../../src/api/manifests/manifest-check.ts';
+import { manifestsIn, type LocatedObject, type ManifestError } from '../../../src/api/manifests/manifest.ts';
+import { ingresses } from '../../../src/api/kinds/ingresses.ts';
+import { namespaces } from '../../../src/api/kinds/namespaces.ts';
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { err, ok, type Result } from '../../../src/base/result.ts';
+import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
+import { replaceAddOnObject } from './add-ons.ts';
+import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.ts';
+import { isDefinition, Kinds } from './kinds.ts';
+import { identityOf, namespaceOf, titleOf, type Manifest } from './manifest.ts';
+import { normalize } from './normalize.ts';
+import { Notices } from './notices.ts';
+import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
+import { placeholdersFor } from './placeholders.ts';
+import { readFiles, type ManifestFiles } from './read-files.ts';
+
+/** A file or directory of manifests. `namespace` applies to the objects that have none, like `kubectl -n`. */
+export interface FileReference {
+  readonly file: string;
+  readonly namespace?: string;
+}
+
+/** An item of `objects`, or the value of an `apply` step. */
+export type RawObject = FileReference | NewObject<ApiObject>;
+
+/** An item with a function that returns the file and line of its fields in the scenario. */
+export interface LocatedItem {
+  readonly item: RawObject;
+  readonly locate: (path: YamlPath) => string;
+}
+
+export interface ItemError {
+  readonly index: number;
+  /** Starts with a file and line, which may be those of a manifest. */
+  readonly text: string;
+}
+
+const builtinNamespaces = ['default', 'kube-system', 'kube-public', 'kube-node-lease'];
+
+/** Kinds without which the API server rejects other objects. They are applied first, whichever item has them. */
+const prerequisites = new Set([
+  'Namespace',
+  'CustomResourceDefinition',
+  'PriorityClass',
+  'RuntimeClass',
+  'ServiceAccount',
+]);
+
+/** Reads a scenario's manifests, and tracks the objects that exist as its steps are validated in order. */
+export class ObjectCatalog {
+  readonly #files: ManifestFiles;
+  readonly #versions: Manifest[] = [];
+  readonly #notices = new Notices();
+  #kinds = new Kinds();
+  readonly #hasControllers: boolean;
+  readonly #callsWebhooks: boolean;
+  readonly #isVerbatim: boolean;
+  #isReadable = true;
+
+  /**
+   * `hasControllers` is set if the scenario runs controllers of its own. With `isVerbatim`, objects are not
+   * adapted to a simulated cluster, and no placeholders are added. With `callsWebhooks`, the caller restores the
+   * webhooks that it can serve, and reports the others.
+   */
+  constructor(
+    files: ManifestFiles,
+    { hasControllers = false, isVerbatim = false, callsWebhooks = false } = {},
+  ) {
+    this.#callsWebhooks = callsWebhooks;
+    this.#isVerbatim = isVerbatim;
+    this.#hasControllers = hasControllers;
+    this.#files = files;
+  }
+
+  /** Every version of every object so far, oldest first. */
+  get versions(): readonly Manifest[] {
+    return this.#versions;
+  }
+
+  get kinds(): Kinds {
+    return this.#kinds;
+  }
+
+  /** What was skipped, or will not take effect as it would on a real cluster. */
+  get notices(): readonly string[] {
+    return this.#notices.lines;
+  }
+
+  /** False if some objects could not be read. */
+  get isReadable(): boolean {
+    return this.#isReadable;
+  }
+
+  /** False if a run may have objects that are not known here. No error should then report a missing object. */
+  get isComplete(): boolean {
+    return this.#isReadable && !this.#hasControllers;
+  }
+
+  /** Records the result of a patch. */
+  record(manifest: Manifest): void {
+    this.#versions.push(manifest);
+  }
+
+  /** Validates items that are applied together, and returns their objects in the order of installation. */
+  add(items: readonly LocatedItem[]): Result<readonly Manifest[], readonly ItemError[]> {
+    const errors: ItemError[] = [];
+    const orEmpty = <T>(result: Result<readonly T[], string>, index: number): readonly T[] => {
+      if (!result.ok) errors.push({ index, text: result.error });
+      return result.ok ? result.value : [];
+    };
+    const parsed = items.map((item, i) => orEmpty(this.#parse(item), i));
+    const seen = new Map<string, string>();
+    const siblings = parsed.flat().map(({ object }) => object);
+    const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
+      parsed.map((objects, i) => {
+        const wanted = objects.filter(({ object }) => isWanted(object));
+        return orEmpty(this.#check(wanted, items[i]!.item, seen, siblings), i);
+      });
+    const definitions = check(isDefinition).flat();
+    for (const { object } of definitions) this.#kinds = this.#kinds.withDefinition(object);
+    // Without its definition, every custom resource would be reported too.
+    const isReadable = (object: NewObject<ApiObject>): boolean =>
+      !isDefinition(object) && (errors.length === 0 || this.#kinds.resourceOf(object).ok);
+    const others = check(isReadable).flatMap(inInstallOrder);
+    if (errors.length > 0) {
+      this.#isReadable = false;
+      return err(errors);
+    }
+    const all = [...definitions, ...others];
+    const isEarly = ({ resource, hook }: Manifest): boolean =>
+      hook === undefined && resource.isCustom !== true && prerequisites.has(resource.kind);
+    const placeholders = this.#isVerbatim ? [] : placeholdersFor(all, [...this.#versions, ...all]);
+    for (const placeholder of placeholders) {
+      this.#notices.addFor(
+        placeholder,
+        'is created with placeholder values, because no container runs the code that creates it',
+      );
+    }
+    const ordered = ownersFirst([
+      ...this.#missingNamespaces(all),
+      ...inInstallOrder(all.filter(isEarly)),
+      ...placeholders,
+      ...all.filter((manifest) => !isEarly(manifest)),
+    ]);
+    this.#versions.push(...ordered);
+    return ok(ordered);
+  }
+
+  #parse({ item, locate }: LocatedItem): Result<readonly LocatedObject[], string> {
+    if ('file' in item)
+      return readFiles(item.file, locate([]), this.#files, (text) => this.#notices.add(text));
+    const found = manifestsIn(item, locate([]));
+    if (!found.ok) return found;
+    return ok(
+      found.value.map(({ object, path }) => ({ object, locate: (field) => locate([...path, ...field]) })),
+    );
+  }
+
+  /** Validates the objects of one item. `seen` has the API version of each object before, by identity. */
+  #check(
+    objects: readonly LocatedObject[],
+    item: RawObject,
+    seen: Map<string, string>,
+    siblings: readonly NewObject<ApiObject>[],
+  ): Result<Manifest[], string> {
+    const namespace = 'file' in item ? item.namespace : undefined;
+    const command = this.#commandFor(objects, namespace);
+    const manifests: Manifest[] = [];
+    for (const { object: given, locate } of objects) {
+      const location = locate([]);
+      const notice = (text: string): void => this.#notices.addFor({ object: given, location }, text);
+      const replacement =
+        this.#hasControllers && !this.#kinds.hasGroupOf(given)
+          ? replaceAddOnObject(given, siblings)
+          : undefined;
+      if (replacement !== undefined) notice(replacement.notice);
+      const raw = replacement === undefined ? given : replacement.object;
+      if (raw === undefined) continue;
+      const reject = ({ path, message }: ManifestError) => err(`${locate(path)}: ${message}`);
+      const [events, hooks] = [hookEventsOf(raw), hooksOf(raw, command)];
+      if (events.length > 0 && hooks.length === 0) {
+        notice(`is skipped, because \`helm ${command}\` does not run ${events.join(', ')} hooks`);
+        continue;
+      }
+      if (isRequestOnly(raw)) {
+        notice('is skipped, because the API server does not store this kind');
+        continue;
+      }
+      const resource = this.#kinds.resourceOf(raw);
+      if (!resource.ok) return reject(resource.error);
+      for (const path of resolveAmbiguities(raw, resource.value.schema))
+        notice(
+          `has unquoted text in ${path.join('.')} that kubectl would not read as a string; put it in quotes`,
+        );
+      const normalized = normalize(raw, resource.value, namespace);
+      if (resource.value === ingresses && !('spec' in normalized)) {
+        notice('is skipped, because it has no spec. A real cluster would reject it');
+        continue;
+      }
+      const owners = ownersOf(normalized, this.#kinds);
+      if (!owners.ok) return reject(owners.error);
+      const manifest = { object: normalized, resource: resource.value, location, owners: owners.value };
+      const anyUids = owners.value.map(({ index }) => `uid-${index}`);
+      const error = validateObject(withOwnerUids(manifest, anyUids), resource.value);
+      if (error !== undefined) return reject(error);
+      // A hook replaces an existing object of its name.
+      if (hooks.length === 0 && raw.metadata.name !== undefined) {
+        const earlier = seen.get(identityOf(manifest));
+        // kubebuilder gives the samples of all versions of a kind the same name.
+        if (this.#hasControllers && earlier !== undefined && earlier !== raw.apiVersion) {
+          notice(`is skipped, because it is also defined in ${earlier}; rename it to apply both`);
+          continue;
+        }
+        if (earlier !== undefined) {
+          return reject({
+            path: ['metadata', 'name'],
+            message: `${titleOf(raw)} is defined twice; rename or remove one`,
+          });
+        }
+        seen.set(identityOf(manifest), raw.apiVersion);
+      }
+      const { object, notice: difference } = this.#isVerbatim
+        ? { object: manifest.object, notice: undefined }
+        : adapt(manifest, siblings);
+      const isReconciled = this.#hasControllers && resource.value.isCustom === true;
+      const isRestored = this.#callsWebhooks && webhooksOf(normalized).length > 0;
+      if (difference !== undefined && !isReconciled && !isRestored) notice(difference);
+      if (object === undefined) continue;
+      // Deleting a definition or a namespace, as for other hooks, would delete the objects in it.
+      const isPermanent = hooks.length === 0 || isDefinition(object) || resource.value === namespaces;
+      if (isPermanent)
+        manifests.push({ ...manifest, object, ...(object !== normalized && { original: normalized }) });
+      else manifests.push(...hooks.map((hook) => ({ ...manifest, object, hook })));
+    }
+    return ok(manifests);
+  }
+
+  /** Objects are an upgrade of a chart if one of them was applied before. */
+  #commandFor(objects: readonly LocatedObject[], namespace: string | undefined): HelmCommand {
+    const known = new Set(this.#versions.map(identityOf));
+    const isKnown = ({ object }: LocatedObject): boolean => {
+      const resource = this.#kinds.resourceOf(object);
+      if (!resource.ok || resource.value === namespaces) return false;
+      const metadata = { ...object.metadata, namespace: object.metadata.namespace ?? namespace ?? 'default' };
+      return known.has(identityOf({ object: { ...object, metadata }, resource: resource.value }));
+    };
+    return objects.some(isKnown) ? 'upgrade' : 'install';
+  }
+
+  /** Returns a Namespace for each namespace that is used but not defined, like `helm --create-namespace`. */
+  #missingNamespaces(manifests: readonly Manifest[]): readonly Manifest[] {
+    const defined = [...this.#versions, ...manifests].filter(({ resource }) => resource === namespaces);
+    const names = new Set([...builtinNamespaces, ...defined.map(({ object }) => object.metadata.name)]);
+    return manifests.flatMap((manifest) => {
+      const name = namespaceOf(manifest);
+      if (name === undefined || names.has(name)) return [];
+      names.add(name);
+      const { location } = manifest;
+      this.#notices.add(`${location}: namespace ${name} is created, because no manifest defines it`);
+      return {
+        object: { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
+        resource: namespaces,
+        location,
+      };
+    });
+  }
+}

@@ -1,0 +1,34 @@
+import { mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import type { Labels } from '../../../src/api/meta/selector.ts';
+import type { Manifest } from './manifest.ts';
+
+const templatePaths: Readonly<Record<string, readonly string[]>> = {
+  Pod: [],
+  ReplicationController: ['spec', 'template'],
+  ReplicaSet: ['spec', 'template'],
+  Deployment: ['spec', 'template'],
+  StatefulSet: ['spec', 'template'],
+  DaemonSet: ['spec', 'template'],
+  Job: ['spec', 'template'],
+  CronJob: ['spec', 'jobTemplate', 'spec', 'template'],
+};
+
+/** Returns the template of the pods that an object creates. A Pod is its own template. */
+export function podTemplateOf({ object, resource }: Manifest): JsonMap | undefined {
+  const path = resource.isCustom === true ? undefined : templatePaths[resource.kind];
+  return path?.reduce((value, field) => mapOf(value[field]), mapOf(object));
+}
+
+export function labelsOf(template: JsonMap): Labels {
+  return mapOf(mapOf(template['metadata'])['labels']) as Labels;
+}
+
+/** Reports whether an object is, or can create, a pod with this name. */
+export function mayCreatePod(manifest: Manifest, pod: string): boolean {
+  if (podTemplateOf(manifest) === undefined) return false;
+  const { name, generateName = '' } = manifest.object.metadata;
+  if (name === undefined) return pod.startsWith(generateName);
+  if (manifest.resource.kind === 'Pod') return pod === name;
+  if (!pod.startsWith(`${name}-`)) return false;
+  return manifest.resource.kind !== 'StatefulSet' || /^\d+$/.test(pod.slice(name.length + 1));
+}

@@ -1,0 +1,83 @@
+import { textOf } from '../../../src/api/formats/json.ts';
+import { unverifiedClaims } from '../../../src/apiserver/authentication/tokens/json-web-token.ts';
+import type { ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
+import type { HttpRequest } from '../../../src/platform/http.ts';
+import type { Identity } from '../../../src/platform/network.ts';
+import { managerAccount } from '../../../src/controllers/controller.ts';
+import { controllers } from '../../../src/controllers/registry.ts';
+import type { Host } from '../../engine/host.ts';
+
+/** The components that have their own API client and informers. */
+export const clientComponents = ['controller-manager', 'scheduler', 'kubelet', 'proxy'] as const;
+type ClientComponent = (typeof clientComponents)[number];
+
+/** A request of a component to an API server. */
+export interface ComponentRequest {
+  readonly host: Host;
+  readonly sender: Sender;
+  /** A ClientComponent, or the name of one of the scenario's controllers. */
+  readonly component: string;
+  readonly http: HttpRequest;
+  readonly info: ResourceRequest;
+}
+
+/** Selects the requests that a perturbation affects. */
+export interface Selection {
+  /** A host is removed when its faults are cleared. */
+  readonly hosts: Set<Host>;
+  readonly component: string;
+  /** The service account of one controller. If undefined, all controllers are selected. */
+  readonly account: string | undefined;
+  /** `pods` includes its subresources, and `pods/status` is only that one. */
+  readonly resource: string | undefined;
+}
+
+/** Returns the component that presents a client certificate, if any. */
+export function componentOf({ user }: Identity): ClientComponent | undefined {
+  if (user.startsWith('system:node:')) return 'kubelet';
+  return componentsByUser.get(user);
+}
+
+const componentsByUser: ReadonlyMap<string, ClientComponent> = new Map([
+  ['system:kube-controller-manager', 'controller-manager'],
+  ['system:kube-scheduler', 'scheduler'],
+  ['system:kube-proxy', 'proxy'],
+]);
+
+export function selects(selection: Selection, { host, component, http, info }: ComponentRequest): boolean {
+  const { hosts, account, resource } = selection;
+  return (
+    selection.component === component &&
+    hosts.has(host) &&
+    (resource === undefined ||
+      resource === info.resource ||
+      resource === `${info.resource}/${info.subresource}`) &&
+    (account === undefined || account === accountOf(http))
+  );
+}
+
+/** Returns the name of the service account in a request's bearer token. */
+function accountOf({ headers }: HttpRequest): string | undefined {
+  return textOf(unverifiedClaims(headers['authorization'] ?? '')['sub'])
+    .split(':')
+    .at(-1);
+}
+
+/** The service account of each controller, by the controller's name without `-controller`. */
+export const controllerAccounts: ReadonlyMap<string, string> = new Map(
+  controllers
+    .map(({ name, account = name }) => [name.replace(/-controller$/, ''), account] as const)
+    .filter(([, account]) => account !== managerAccount),
+);
+
+/** The names that `component` accepts in every scenario. */
+export const builtInComponents: readonly string[] = [...clientComponents, ...controllerAccounts.keys()];
+
+/** The process that sends a request: a host's main process, or a container. */
+export interface Sender {
+  readonly isUp: boolean;
+  /** The number of times that it has started. */
+  readonly epoch: number;
+  kill(): void;
+  restart(): void;
+}

@@ -1,0 +1,78 @@
+/**
+ * sim/checks/availability implements the `service` workload: it sends requests to Services, measures their
+ * availability, and explains each outage from the run's ground truth.
+ */
+
+/** A stable name for the cause of an outage, by which equal outages of different runs are grouped. */
+export type OutageReason =
+  | 'zone-failure'
+  | 'node-failure'
+  | 'node-not-ready'
+  | 'eviction'
+  | 'preemption'
+  | 'node-pressure'
+  | 'recreate-strategy'
+  | 'rollout'
+  | 'scaled-to-zero'
+  | 'deletion'
+  | 'no-readiness-probe'
+  | 'stopped-while-in-endpoints'
+  | 'stale-endpoints'
+  | 'not-ready-published'
+  | 'dependency'
+  | 'container-exit'
+  | 'not-ready'
+  | 'no-pods'
+  | 'unknown';
+
+export interface Diagnosis {
+  readonly reason: OutageReason;
+  /** What happened, in terms of the application's objects. */
+  readonly cause: string;
+  /** The standard way to prevent it, if there is one. */
+  readonly remedy?: string;
+  /** The objects involved, as `objectLabel` names them. */
+  readonly objects: readonly string[];
+}
+
+/** A period in which requests failed. */
+export interface Outage extends Diagnosis {
+  /** `full` if no endpoint answered, and `partial` if other endpoints did. */
+  readonly extent: 'full' | 'partial';
+  readonly startMillis: number;
+  readonly endMillis: number;
+  readonly failures: number;
+  /** Set if the run ended before the Service answered again. */
+  readonly ongoing?: true;
+}
+
+/** Request counts in consecutive intervals, starting at time 0. */
+export interface AvailabilitySeries {
+  readonly intervalMillis: number;
+  readonly requests: readonly number[];
+  readonly failures: readonly number[];
+}
+
+/** What the clients of one Service observed, from its first answer to the end of the run. */
+export interface Measurement {
+  readonly firstAnswerMillis: number;
+  readonly requests: number;
+  readonly failures: number;
+  /** The share of requests that succeeded, from 0 to 1. */
+  readonly availability: number;
+  /** The length of the longest full outage. */
+  readonly longestOutageMillis: number;
+  /** In order of time. */
+  readonly outages: readonly Outage[];
+  /** The number of short outages that were left out of `outages` to bound its length. */
+  readonly outagesOmitted: number;
+  readonly series: AvailabilitySeries;
+}
+
+export type ServiceReport = {
+  /** `namespace/name`, followed by `:port` if the workload names a port. */
+  readonly service: string;
+} & (
+  | ({ readonly status: 'measured' } & Measurement)
+  | { readonly status: 'never-answered' | 'not-tested'; readonly reason: string }
+);

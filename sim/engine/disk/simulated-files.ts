@@ -1,0 +1,79 @@
+import { DiskError } from '../../../src/platform/errors.ts';
+import type {
+  DiskSpace,
+  DiskUsage,
+  FileAccess,
+  FileInfo,
+  Files,
+  PinnedFile,
+} from '../../../src/platform/files.ts';
+import type { Incarnation } from '../core/incarnation.ts';
+import type { FileSystem } from './file-system.ts';
+import type { HostDisk } from './host-disk.ts';
+
+/** The reported inode capacity, which is more than any scenario uses. */
+const filesMax = 1_000_000;
+
+/** One incarnation's view of the symbolic links, ownership and free space on its host's disk. */
+export class SimulatedFiles implements Files {
+  readonly #incarnation: Incarnation;
+  readonly #host: HostDisk;
+
+  constructor(incarnation: Incarnation, host: HostDisk) {
+    this.#incarnation = incarnation;
+    this.#host = host;
+  }
+
+  describe(path: string, links: 'followed' | 'shown' = 'followed'): Promise<FileInfo | undefined> {
+    return this.#later('describe', (fs) => {
+      const inode = fs.lookUp(path, links);
+      return inode && { type: inode.type, ...inode.access };
+    });
+  }
+
+  makeLink(path: string, target: string): Promise<void> {
+    return this.#later('link', (fs) => fs.makeLink(path, target));
+  }
+
+  resolve(path: string): Promise<string> {
+    return this.#later('resolve', (fs) => fs.resolve(path));
+  }
+
+  setAccess(path: string, access: Partial<FileAccess>): Promise<void> {
+    return this.#later('access', (fs) => fs.setAccess(path, access));
+  }
+
+  /** The path stands for the file, because simulated containers do not rename files. */
+  async withPinned<T>(path: string, work: (file: PinnedFile) => Promise<T>): Promise<T> {
+    const info = await this.#later<FileInfo>('describe', (fs) => {
+      const parent = path.slice(0, path.lastIndexOf('/'));
+      const inode = fs.lookUp(path, 'shown');
+      if (inode === undefined || (parent !== '' && fs.resolve(parent) !== parent))
+        throw new DiskError('ENOENT', path, `no such resolved path: ${path}`);
+      return { type: inode.type, ...inode.access };
+    });
+    return await work({ ...info, path, identity: path, setAccess: (access) => this.setAccess(path, access) });
+  }
+
+  removeDirectory(path: string): Promise<void> {
+    return this.#later('rmdir', (fs) => fs.removeDirectory(path));
+  }
+
+  usage(directory: string): Promise<DiskUsage> {
+    return this.#later('usage', (fs) => fs.usage(directory));
+  }
+
+  space(directory: string): Promise<DiskSpace> {
+    return this.#later('room', (fs) => {
+      fs.directory(directory);
+      const totalBytes = this.#host.faults.capacityBytes ?? this.#host.options.capacityBytes;
+      const freeBytes = Math.max(0, totalBytes - this.#host.usedBytes);
+      return { totalBytes, freeBytes, totalFiles: filesMax, freeFiles: filesMax - fs.usage('/').files };
+    });
+  }
+
+  #later<T>(operation: string, act: (fileSystem: FileSystem) => T): Promise<T> {
+    const delayMillis = this.#incarnation.alive ? this.#host.millis('metadata') : 0;
+    return this.#incarnation.later(delayMillis, `files ${operation}`, () => act(this.#host.fileSystem));
+  }
+}

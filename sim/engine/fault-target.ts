@@ -1,0 +1,72 @@
+import type { JoinToken } from '../../src/cluster/join/join-token.ts';
+import type { Timer } from '../../src/platform/clock.ts';
+import type { PathFaults, RecurringFault } from './network/path.ts';
+import type { RandomStreams } from './core/random-streams.ts';
+
+/**
+ * The target of fault injection: either a simulated World, or real processes behind relays or on test hosts
+ * (sim/live). An action that uses only this interface works on both.
+ */
+export interface FaultTarget<H extends TargetHost = TargetHost> {
+  /** Milliseconds since the start of the run. */
+  readonly now: number;
+  readonly random: RandomStreams;
+  /** All hosts, including those of clients. */
+  readonly hosts: readonly H[];
+  /** Returns the host with this name. @throws AssertionError if there is none */
+  host(name: string): H;
+  path(from: H, to: H): TargetPath;
+  /** Cuts both directions between two hosts. */
+  cut(a: H, b: H): void;
+  /** Clears all network faults between two hosts. */
+  heal(a: H, b: H): void;
+  /** Cuts every path between a host in `group` and a host outside it. */
+  partition(group: readonly H[]): void;
+  healAll(): void;
+  schedule(delayMillis: number, kind: string, fire: () => void): Timer;
+}
+
+export interface TargetHost {
+  readonly name: string;
+  readonly isUp: boolean;
+  /** Cuts the host's power. Equivalent to `kill` where power loss cannot be injected. */
+  crash(how?: { readonly silently?: boolean }): void;
+  crashAfterEvents(events: number): void;
+  kill(): void;
+  restart(): void;
+  pause(forMillis: number): void;
+  /** Stops the host's processes and starts those of `release` on the same data. */
+  install(release: Release): void;
+  /** Leaves the disk without free space, or restores its original capacity. */
+  setDiskFull(full: boolean): void;
+  /** Renews the host's certificates, if it has any, without a restart. */
+  renewCertificates(): void;
+  readonly commands?: HostFaultCommands;
+}
+
+export const networkParts = ['nftables', 'routes', 'link', 'forwarding'] as const;
+export type NetworkPart = (typeof networkParts)[number];
+
+/** The faults that only some hosts support. */
+export interface HostFaultCommands {
+  changeAddress?(): void;
+  /** Restarts an agent with expired certificates and this token. */
+  expireCertificates?(token: JoinToken): void;
+  flushNetwork?(what: NetworkPart): void;
+}
+
+/** One direction of the network between two hosts. */
+export interface TargetPath {
+  readonly faults: PathFaults;
+  readonly isCut: boolean;
+  cut(nowMillis: number): void;
+  heal(nowMillis: number): void;
+  clog(): void;
+  unclog(): void;
+  clearFaults(nowMillis: number): void;
+  addRecurringFault(fault: RecurringFault): void;
+  resetConnections(): void;
+}
+
+/** Which of two consecutive releases a host runs. */
+export type Release = 'older' | 'newer';

@@ -1,0 +1,215 @@
+/** Runs the scenarios of `drydock/sim` on worker threads, or on the calling thread if they contain functions. */
+
+import { createHash } from 'node:crypto';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join, resolve } from 'node:path';
+import { clearTimeout, setTimeout } from 'node:timers';
+import { stripVTControlCharacters } from 'node:util';
+
+import { formatYaml } from '../../src/api/yaml/format.ts';
+import { quoteWord } from '../../src/host/policies/policy-text.ts';
+import { invocation } from '../../src/host/program.ts';
+import type { Extension } from '../scenario/extensions/extension.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { installNodeTraps } from './node-traps.ts';
+import { readExtension } from './read-extension.ts';
+import { violationLines } from './report-text.ts';
+import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
+import { shrinkFailure } from './shrink-failure.ts';
+import { SimulationThread, type SimulationJob } from './simulation-thread.ts';
+import {
+  baseDirectoryOf,
+  checkMode,
+  loadRawScenario,
+  loadScenario,
+  readScenario,
+  rebaseManifests,
+} from './source.ts';
+
+interface Options {
+  readonly checkDeterminism?: boolean;
+  readonly baseDirectory?: string;
+  readonly log?: boolean;
+}
+
+interface SweepOptions {
+  readonly seeds?: number | { readonly from: number; readonly to: number };
+  readonly jobs?: number;
+  readonly failFast?: boolean;
+}
+
+const failedRunsMax = 100;
+/** A warm thread is several times faster, so it waits this long for the next call of a property test. */
+const idleMillis = 2000;
+const failureDirectory = 'node_modules/.cache/drydock/failures';
+
+const idleThreads = new Map<SimulationThread, NodeJS.Timeout>();
+/** The last run on the calling thread. Runs must not overlap, because each takes over unhandled rejections. */
+let lastLocalRun: Promise<unknown> = Promise.resolve();
+
+export class LibraryScenario {
+  readonly #options: Options;
+  readonly #job: SimulationJob;
+  readonly #baseDirectory: string;
+  /** The directory that the scenario's paths are relative to. */
+  readonly #directory: string;
+  /** The extension objects, by the text that stands for them in the scenario. */
+  readonly #objects = new Map<string, Extension>();
+  readonly #parsed: Scenario;
+  readonly #raw: () => RawScenario;
+
+  /** @throws UserError if the scenario is missing or invalid */
+  constructor(scenario: string | object, options: Options) {
+    this.#options = options;
+    this.#baseDirectory = resolve(options.baseDirectory ?? '');
+    const settings = { twice: options.checkDeterminism === true, log: options.log === true };
+    if (typeof scenario === 'string') {
+      const source = { type: 'file', file: scenario } as const;
+      this.#job = { source, ...settings };
+      this.#parsed = loadScenario(source, 1);
+      this.#directory = baseDirectoryOf(source);
+      this.#raw = () => loadRawScenario(source, 1);
+    } else {
+      const raw = this.#withoutObjects(scenario);
+      const text = formatYaml(raw);
+      const directory = this.#baseDirectory;
+      this.#job = { source: { type: 'text', text, file: 'scenario', directory }, ...settings };
+      this.#parsed = readScenario(text, 'scenario', directory, (path) => {
+        const object = this.#objects.get(path);
+        if (object === undefined) return readExtension(path, directory);
+        installNodeTraps();
+        return () => object;
+      });
+      this.#directory = directory;
+      this.#raw = () => raw;
+    }
+    checkMode(this.#parsed, 'sim');
+  }
+
+  async run(seed: number): Promise<TimedReport> {
+    checkInteger('seed', seed, 0);
+    return await this.#withRunner((run) => run(seed));
+  }
+
+  async sweep({ seeds = 100, jobs = availableParallelism(), failFast = false }: SweepOptions) {
+    const { from, to } = typeof seeds === 'number' ? { from: 1, to: seeds } : seeds;
+    checkInteger('first seed', from, 0);
+    checkInteger('last seed', to, from);
+    checkInteger('jobs', jobs, 1);
+    const totals = { runs: 0, passed: 0, failed: [] as TimedReport[] };
+    let next = from;
+    const work = async (run: (seed: number) => Promise<TimedReport>): Promise<void> => {
+      try {
+        while (next <= to) {
+          const report = await run(next++);
+          totals.runs++;
+          if (failFast && report.verdict === 'failed') next = Infinity;
+          if (report.verdict === 'passed') totals.passed++;
+          else
+            totals.failed = [...totals.failed, report]
+              .sort((a, b) => a.seed - b.seed)
+              .slice(0, failedRunsMax);
+        }
+      } finally {
+        next = Infinity;
+      }
+    };
+    const length = this.#objects.size > 0 ? 1 : Math.min(jobs, to - from + 1);
+    await Promise.all(Array.from({ length }, () => this.#withRunner(work)));
+    return totals;
+  }
+
+  async shrink(seed: number, runsMax: number) {
+    checkInteger('runsMax', runsMax, 1);
+    const options = { ...this.#options, baseDirectory: this.#directory };
+    const run = async (raw: RawScenario): Promise<TimedReport> =>
+      await new LibraryScenario(this.#withObjects(raw), options).run(seed);
+    const shrunk = await shrinkFailure(this.#raw(), run, runsMax);
+    return {
+      ...shrunk,
+      scenario: this.#withObjects(rebaseManifests(shrunk.scenario, this.#directory, this.#baseDirectory)),
+    };
+  }
+
+  /** Returns the seed and violations of a failed run, and how to replay it. */
+  describeFailure(report: TimedReport): string {
+    const { scenario, seed } = report;
+    const lines = [
+      `scenario ${scenario} failed with seed ${seed}`,
+      ...violationLines(report).map(stripVTControlCharacters),
+      `  replay     runScenario(scenario, { seed: ${seed}, log: true })`,
+    ];
+    const file = this.#file();
+    if (file !== undefined) lines.push(`  or run     ${invocation()} sim ${quoteWord(file)} --seed ${seed}`);
+    return lines.join('\n');
+  }
+
+  /** Returns a file that the command line can run, or undefined if the scenario cannot be saved. */
+  #file(): string | undefined {
+    const { source } = this.#job;
+    if (source.type === 'file') return source.file;
+    if (this.#objects.size > 0) return undefined;
+    const text = formatYaml(rebaseManifests(this.#raw(), this.#directory, resolve(failureDirectory)));
+    const hash = createHash('sha256').update(text).digest('hex').slice(0, 8);
+    const path = join(failureDirectory, `${this.#parsed.name}-${hash}.yaml`);
+    try {
+      mkdirSync(failureDirectory, { recursive: true });
+      writeFileSync(path, text);
+      return path;
+    } catch {
+      // The failure of the scenario matters more than that of its copy.
+      return undefined;
+    }
+  }
+
+  async #withRunner<T>(use: (run: (seed: number) => Promise<TimedReport>) => Promise<T>): Promise<T> {
+    const job = this.#job;
+    if (this.#objects.size > 0) {
+      return await use((seed) => {
+        const run = lastLocalRun.then(() =>
+          runTimedSimulation(this.#parsed, { seed, twice: job.twice, log: job.log === true }),
+        );
+        lastLocalRun = run.catch(() => {});
+        return run;
+      });
+    }
+    const [thread = new SimulationThread(job)] = idleThreads.keys();
+    clearTimeout(idleThreads.get(thread));
+    idleThreads.delete(thread);
+    try {
+      const result = await use((seed) => thread.run(seed, job));
+      const retire = (): void => void (idleThreads.delete(thread) && thread.terminate());
+      idleThreads.set(thread, setTimeout(retire, idleMillis).unref());
+      return result;
+    } catch (error) {
+      await thread.terminate();
+      throw error;
+    }
+  }
+
+  #withoutObjects(scenario: object): RawScenario {
+    const { extensions } = scenario as { readonly extensions?: unknown };
+    if (!Array.isArray(extensions)) return scenario as RawScenario;
+    const paths = extensions.map((item: unknown, i) => {
+      if (typeof item === 'string') return item;
+      // The text is an absolute path, so that rebasing leaves it unchanged.
+      const text = `/<object ${i}>`;
+      this.#objects.set(text, (item ?? {}) as Extension);
+      return text;
+    });
+    return { ...(scenario as RawScenario), extensions: paths };
+  }
+
+  #withObjects(raw: RawScenario): object {
+    const extensions = raw.extensions?.map((path) => this.#objects.get(path) ?? path);
+    return { ...raw, ...(extensions && { extensions }) };
+  }
+}
+
+function checkInteger(name: string, value: number, least: number): void {
+  if (Number.isSafeInteger(value) && value >= least) return;
+  const expected = least === 0 ? 'a non-negative integer' : `an integer of ${least} or more`;
+  throw new RangeError(`invalid ${name} ${value}: expected ${expected}`);
+}

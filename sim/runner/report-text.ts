@@ -1,0 +1,154 @@
+import Table from 'cli-table3';
+
+import { tallyLines } from '../checks/availability/service-tally.ts';
+import { serviceLines } from '../checks/availability/service-text.ts';
+import type { Probe } from '../checks/probes/probe.ts';
+import { probesByScope } from '../checks/probes/registry.ts';
+import { swarmScopes } from '../search/swarm/scopes.ts';
+import type { CheckerOutcome } from '../scenario/report.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { stdoutColors } from '../../src/host/terminal/colors.ts';
+import { secondsText } from '../engine/core/seconds-text.ts';
+import type { TimedReport } from './scenario-run.ts';
+import { sourceText, type ScenarioSource } from './source.ts';
+import type { SweepReport, OccurrenceCounts } from './sweep.ts';
+import { invocation } from '../../src/host/program.ts';
+
+/**
+ * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.
+ */
+const fullCoverageSeedsMin = 200;
+/** Number of failures reported in full. The rest are listed by seed. */
+const failuresShownMax = 5;
+const podProblemsShownMax = 10;
+
+export function renderRun(scenario: Scenario, report: TimedReport): string {
+  const speed = report.simulatedMillis / report.realMillis;
+  const lines = [
+    `${verdictText(report)}  ${scenario.name}, seed ${report.seed}`,
+    `  simulated  ${(report.simulatedMillis / 1000).toFixed(3)} s in ${(report.realMillis / 1000).toFixed(3)} s real (${speed.toFixed(1)} ×)`,
+    `  events     ${report.events} (${Math.round(report.events / (report.realMillis / 1000))} per second)`,
+    `  trace      ${report.traceHash}`,
+    ...outcomeLines(report),
+    ...serviceLines(report.services),
+    ...labelled(
+      'controller',
+      (report.controllers ?? []).map(
+        ({ name, starts, requests }) => `${name}: starts ${starts}, requests ${requests}`,
+      ),
+    ),
+    ...labelled('notice', report.notices),
+    ...podProblemLines(report),
+    ...violationLines(report),
+  ];
+  return lines.join('\n');
+}
+
+export function verdictText({ verdict }: Pick<TimedReport, 'verdict'>): string {
+  return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
+}
+
+export function renderSweep(source: ScenarioSource, report: SweepReport): string {
+  const { seeds, passed, simulatedMillis, cpuMillis, realMillis } = report;
+  const missed = missedProbes(report);
+  const mark = passed === seeds && missed.length === 0 ? stdoutColors.green('✔') : stdoutColors.red('✘');
+  const name =
+    source.type === 'file'
+      ? source.file
+      : `swarm (${report.scopes.store} store and ${report.scopes.cluster} cluster seeds)`;
+  const lines = [
+    `${mark} ${name}: ${passed} of ${seeds} seeds passed; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
+      `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
+    table(['step', 'runs', 'times'], report.steps),
+    table(['fault', 'runs', 'times'], report.faults),
+    table(['probe', 'runs', 'times'], report.probes),
+    reachedLine('checkers', report.checkers, 'exercised'),
+    reachedLine('crash points', report.points),
+    reachedLine('rare branches', report.branches),
+    ...tallyLines(report.services),
+    ...labelled('notice', report.notices),
+  ];
+  for (const { name: probe, about } of missed)
+    lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
+  return `${[...lines, ...renderFailures(source, report)].join('\n')}\n`;
+}
+
+/** Formats the failed seeds of a sweep, with their violations and the commands that reproduce them. */
+export function renderFailures(
+  source: ScenarioSource,
+  { seeds, passed, failed }: SweepReport,
+): readonly string[] {
+  const lines: string[] = [];
+  for (const run of failed.slice(0, failuresShownMax)) {
+    const where = `${sourceText(source)} --seed ${run.seed}`;
+    lines.push(
+      stdoutColors.red(`✘ seed ${run.seed}`),
+      ...violationLines(run),
+      `  reproduce: ${invocation()} sim ${where}; shrink: ${invocation()} sim shrink ${where}`,
+    );
+  }
+  if (failed.length > failuresShownMax) {
+    const more = failed.slice(failuresShownMax).map(({ seed }) => seed);
+    lines.push(`and ${seeds - passed - failuresShownMax} more, such as ${more.join(', ')}`);
+  }
+  return lines;
+}
+
+/** Returns the probes that a large swarm sweep should have hit but did not. Each one is a gap in coverage. */
+export function missedProbes({ scopes, probes: seen }: SweepReport): readonly Probe[] {
+  return swarmScopes
+    .flatMap((scope) => (scopes[scope] < fullCoverageSeedsMin ? [] : probesByScope[scope]))
+    .filter(({ name }) => seen[name]!.runs === 0);
+}
+
+/** Formats each violation with its time and the objects and operations involved. */
+export function violationLines({ violations }: Pick<TimedReport, 'violations'>): readonly string[] {
+  return violations.flatMap(({ checker, atMillis, where, message, objects = [], operations = [] }) => {
+    const place = where === undefined ? '' : ` on ${where}`;
+    return [
+      stdoutColors.red(`  violated   ${checker} at ${secondsText(atMillis, 3)}${place}: ${message}`),
+      ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
+      ...labelled(
+        'operations',
+        operations.map(
+          (one) =>
+            `${secondsText(one.atMillis, 3)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
+        ),
+      ),
+    ];
+  });
+}
+
+function outcomeLines({ checkers }: TimedReport): readonly string[] {
+  const line = (outcome: CheckerOutcome, label: string): readonly string[] => {
+    const names = Object.keys(checkers).filter((name) => checkers[name] === outcome);
+    return labelled(label, names.length === 0 ? [] : [names.join(', ')]);
+  };
+  return [...line('held', 'held'), ...line('not-exercised', 'not exercised:')];
+}
+
+function podProblemLines({ podProblems }: TimedReport): readonly string[] {
+  const shown = podProblems.slice(0, podProblemsShownMax).map(({ object, reason }) => `${object}: ${reason}`);
+  const more = podProblems.length > podProblemsShownMax ? ['and more; --json lists them'] : [];
+  return labelled('not ready', [...shown, ...more]);
+}
+
+/** Indents lines, and puts a label before the first. */
+function labelled(label: string, lines: readonly string[]): readonly string[] {
+  return lines.map((line, i) => `  ${(i === 0 ? label : '').padEnd(10)} ${line}`);
+}
+
+/** Formats how many of the counted points were reached, and lists those that were not. */
+function reachedLine(what: string, counts: OccurrenceCounts, verb = 'reached'): string {
+  const never = Object.entries(counts).flatMap(([name, { runs }]) => (runs === 0 ? [name] : []));
+  const all = Object.keys(counts).length;
+  return `${what}: ${all - never.length} of ${all} ${verb}${never.length === 0 ? '' : `; never: ${never.join(', ')}`}`;
+}
+
+function table(head: string[], counts: OccurrenceCounts): string {
+  const rows = Object.entries(counts).toSorted((a, b) => b[1].runs - a[1].runs);
+  if (rows.length === 0) return '';
+  const output = new Table({ head, style: { head: [], border: [], compact: true } });
+  for (const [name, { runs, times }] of rows) output.push([name, runs, times]);
+  return output.toString();
+}

@@ -1,0 +1,56 @@
+import { UserError } from '../../src/base/user-error.ts';
+import { neverHeld } from '../checks/assertions/always.ts';
+import { checkers } from '../checks/checkers/registry.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import { shrink, type Shrunk } from '../search/shrink/shrink.ts';
+import type { TimedReport } from './scenario-run.ts';
+
+/** The names under which a run reports that drydock's own code threw. */
+const internalFailures: ReadonlySet<string> = new Set(['assertion', 'crash']);
+
+/**
+ * Shrinks a scenario while `run` still violates the same checker. `onSmaller` receives the original, and then
+ * each smaller scenario that fails.
+ *
+ * @throws UserError if the original passes
+ */
+export async function shrinkFailure(
+  original: RawScenario,
+  run: (scenario: RawScenario) => Promise<TimedReport>,
+  runsMax: number,
+  onSmaller?: (scenario: RawScenario, checker: string, runs: number) => void,
+): Promise<Shrunk & { readonly report: TimedReport }> {
+  const { seed, violations } = await run(original);
+  const [first] = violations;
+  if (first === undefined) {
+    throw new UserError(
+      `seed ${seed} passes, so there is nothing to shrink; find a failing seed with --seeds`,
+    );
+  }
+  const { checker } = first;
+  onSmaller?.(original, checker, 0);
+  const stillFails = async (candidate: RawScenario): Promise<boolean> => {
+    try {
+      const [found] = (await run(candidate)).violations;
+      return (
+        found?.checker === checker &&
+        found.message.startsWith(neverHeld) === first.message.startsWith(neverHeld)
+      );
+    } catch (error) {
+      // The candidate is invalid because it lacks something that another part refers to.
+      if (error instanceof UserError) return false;
+      throw error;
+    }
+  };
+  const keepsCluster = !(checker in checkers || internalFailures.has(checker));
+  const shrunk = await shrink(original, stillFails, {
+    runsMax,
+    keepsCluster,
+    // An expectation that fails without any step may describe a state that only the steps ask for.
+    keepsChanges: keepsCluster && (await stillFails({ ...original, timeline: [] })),
+    tried: (smallest, runs, failed) => {
+      if (failed) onSmaller?.(smallest, checker, runs);
+    },
+  });
+  return { ...shrunk, report: await run(shrunk.scenario) };
+}

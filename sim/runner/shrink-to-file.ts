@@ -1,0 +1,73 @@
+import { writeFileSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import { scenarioText } from '../search/swarm/generate-scenario.ts';
+import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
+import { shrinkFailure } from './shrink-failure.ts';
+import {
+  baseDirectoryOf,
+  locateScenario,
+  loadRawScenario,
+  readScenario,
+  rebaseManifests,
+  type ScenarioSource,
+} from './source.ts';
+
+interface ShrinkToFileOptions {
+  readonly seed: number;
+  readonly runsMax: number;
+  /** Defaults to a file next to the scenario, or in the current directory if the scenario is shipped or generated. */
+  readonly out: string | undefined;
+  readonly onProgress: (line: string) => void;
+}
+
+interface ShrinkResult {
+  readonly path: string;
+  readonly stepsBefore: number;
+  readonly stepsAfter: number;
+  readonly runs: number;
+  /** False if `runsMax` ended the search. */
+  readonly minimal: boolean;
+  /** The run of the shrunk scenario. */
+  readonly report: TimedReport;
+}
+
+/**
+ * Shrinks the scenario of a failing seed while it still violates the same checker. The file always holds the
+ * smallest failing scenario so far, so that an interruption loses nothing.
+ *
+ * @throws UserError if the seed passes
+ */
+export async function shrinkToFile(
+  source: ScenarioSource,
+  options: ShrinkToFileOptions,
+): Promise<ShrinkResult> {
+  const { seed, runsMax, onProgress } = options;
+  const path = options.out ?? defaultPath(source, seed);
+  const directory = baseDirectoryOf(source);
+  const run = async (raw: RawScenario): Promise<TimedReport> =>
+    await runTimedSimulation(readScenario(scenarioText(raw), path, directory), { seed });
+  const original = loadRawScenario(source, seed);
+  const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
+    const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
+    writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(smallest, directory, dirname(path)))}`);
+    onProgress(
+      runs === 0
+        ? `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`
+        : `run ${runs}: ${stepCount(smallest)} steps, ${smallest.duration}`,
+    );
+  });
+  return { path, stepsBefore: stepCount(original), stepsAfter: stepCount(scenario), ...result };
+}
+
+function defaultPath(source: ScenarioSource, seed: number): string {
+  if (source.type !== 'file') return resolve(`${source.type}-${seed}-min.yaml`);
+  const { path, isShipped } = locateScenario(source.file);
+  const name = `${basename(path).replace(/\.ya?ml$/, '')}-${seed}-min.yaml`;
+  return isShipped ? resolve(name) : resolve(dirname(path), name);
+}
+
+function stepCount({ timeline = [] }: RawScenario): number {
+  return timeline.length;
+}

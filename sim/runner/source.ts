@@ -1,0 +1,205 @@
+import { existsSync, statSync } from 'node:fs';
+import { dirname, isAbsolute, relative, resolve } from 'node:path';
+
+import { applicationScenario } from '../search/application/application-scenario.ts';
+import type { Application } from '../search/application/application.ts';
+import type { LoadExtension } from '../scenario/extensions/extensions.ts';
+import { formatErrors, parseScenario, type ParsedScenario } from '../scenario/parse-scenario.ts';
+import type { RawScenario } from '../scenario/raw-scenario.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { scenarioText } from '../search/swarm/generate-scenario.ts';
+import { generateScenario, swarmScopes, type SwarmScope } from '../search/swarm/scopes.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { readInput } from '../../src/host/files/input-file.ts';
+import { quoteWord } from '../../src/host/policies/policy-text.ts';
+import { prepareGuest } from './guest-programs.ts';
+import { fileReader } from './manifest-files.ts';
+import { readExtension } from './read-extension.ts';
+import { readScenarioPolicy, rebasePolicy } from './read-policy.ts';
+import { shippedScenarioPath } from './shipped-scenarios.ts';
+
+/** Where the scenario for a seed comes from. It is plain data, so that it can be sent to a worker thread. */
+export type ScenarioSource = {
+  /** The value of `--policy`, which overrides the scenario's. Its paths are relative to the working directory. */
+  readonly policy?: string;
+} &
+  /** `file` is a path or the name of a shipped scenario, as the user wrote it. */
+  (
+    | { readonly type: 'file'; readonly file: string }
+    /** Each seed generates its own scenario. Without `scope`, the seed also decides the scope. */
+    | { readonly type: 'swarm'; readonly scope?: SwarmScope }
+    /** Each seed generates a scenario for the application. `words` are the arguments of `drydock sim test`. */
+    | { readonly type: 'application'; readonly application: Application; readonly words: string }
+  );
+
+/** The flags that select generated scenarios, and the policy. */
+export interface SwarmFlags {
+  readonly swarm?: boolean;
+  readonly scope?: string;
+  readonly policy?: string;
+}
+
+/** @throws UserError (exit code 2) unless exactly one of `file` and `swarm` is given, or for an invalid `scope` */
+export function selectSource(
+  file: string | undefined,
+  swarm: boolean | undefined,
+  scope?: string,
+  policy?: string,
+): ScenarioSource {
+  if (policy !== undefined) {
+    if (scope === 'store') {
+      throw new UserError('--policy cannot be combined with --scope store, which has no scheduler', {
+        exitCode: 2,
+      });
+    }
+    return { ...selectSource(file, swarm, file === undefined ? (scope ?? 'cluster') : scope), policy };
+  }
+  if ((file === undefined) !== (swarm === true)) {
+    throw new UserError(
+      'expected either a scenario (a file, or a name from `drydock sim list`) or --swarm, which generates one from each seed',
+      { exitCode: 2 },
+    );
+  }
+  if (scope === undefined) return file === undefined ? { type: 'swarm' } : { type: 'file', file };
+  if (file !== undefined) {
+    throw new UserError('--scope selects what --swarm generates, and cannot be combined with a scenario', {
+      exitCode: 2,
+    });
+  }
+  const known = swarmScopes.find((each) => each === scope);
+  if (known !== undefined) return { type: 'swarm', scope: known };
+  throw new UserError(`invalid --scope ${JSON.stringify(scope)}: expected ${swarmScopes.join(' or ')}`, {
+    exitCode: 2,
+  });
+}
+
+/** Returns the command-line argument that selects the source. */
+export function sourceText(source: ScenarioSource): string {
+  const policy = source.policy === undefined ? '' : ` --policy ${quoteWord(source.policy)}`;
+  if (source.type === 'file') return source.file + policy;
+  if (source.type === 'application') return `test ${source.words}${policy}`;
+  return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}${policy}`;
+}
+
+/** @throws UserError (exit code 2) that lists the first validation errors with their line numbers */
+export function loadScenario(source: ScenarioSource, seed: number): ParsedScenario {
+  const scenario = loadWithOwnPolicy(source, seed);
+  if (source.policy === undefined) return scenario;
+  if (scenario.cluster.agents === undefined) {
+    throw new UserError(
+      `--policy has no effect on ${scenario.file}, whose cluster is only a store: remove it`,
+      { exitCode: 2 },
+    );
+  }
+  const policy = readScenarioPolicy(source.policy, process.cwd());
+  return {
+    ...scenario,
+    cluster: { ...scenario.cluster, policy },
+    notices: [...scenario.notices, ...policy.notices],
+  };
+}
+
+function loadWithOwnPolicy(source: ScenarioSource, seed: number): ParsedScenario {
+  if (source.type !== 'file')
+    return readScenario(scenarioText(generate(source, seed)), `${source.type}-${seed}.yaml`, process.cwd());
+  const { path, isShipped } = locateScenario(source.file);
+  return readScenario(readText(path), isShipped ? source.file : relative(process.cwd(), path), dirname(path));
+}
+
+function generate(source: Exclude<ScenarioSource, { type: 'file' }>, seed: number): RawScenario {
+  return source.type === 'swarm'
+    ? generateScenario(seed, source.scope)
+    : applicationScenario(source.application, seed);
+}
+
+/** Returns the validated scenario as plain data, for printing and shrinking. @throws UserError */
+export function loadRawScenario(source: ScenarioSource, seed: number): RawScenario {
+  const raw = source.type === 'file' ? loadScenario(source, seed).raw : generate(source, seed);
+  if (source.policy === undefined) return raw;
+  return {
+    ...raw,
+    cluster: { ...raw.cluster, policy: rebasePolicy(source.policy, process.cwd(), baseDirectoryOf(source)) },
+  };
+}
+
+/** Returns the directory that the scenario's manifest paths are relative to. @throws UserError */
+export function baseDirectoryOf(source: ScenarioSource): string {
+  return source.type === 'file' ? dirname(locateScenario(source.file).path) : process.cwd();
+}
+
+/** Resolves a path or the name of a shipped scenario. A file takes precedence. @throws UserError */
+export function locateScenario(file: string): { readonly path: string; readonly isShipped: boolean } {
+  const path = resolve(file);
+  const shipped = shippedScenarioPath(file);
+  const exists = existsSync(path);
+  if (shipped !== undefined && (!exists || statSync(path).isDirectory())) {
+    return { path: shipped, isShipped: true };
+  }
+  // readInput throws a more specific error if the path cannot be accessed.
+  if (exists || readInput(path) !== undefined) return { path, isShipped: false };
+  throw new UserError(
+    `scenario ${JSON.stringify(file)} not found: it is neither a file nor a shipped scenario; run \`drydock sim list\` for their names`,
+    { exitCode: 2 },
+  );
+}
+
+/** Parses a scenario. `file` names it in errors; manifests are read from `directory`. @throws UserError */
+export function readScenario(
+  text: string,
+  file: string,
+  directory: string,
+  loadExtension: LoadExtension = (path) => readExtension(path, directory),
+): ParsedScenario {
+  const parsed = parseScenario(
+    text,
+    file,
+    fileReader(directory),
+    (policy) => readScenarioPolicy(policy, directory),
+    (program) => prepareGuest(program, directory),
+    loadExtension,
+  );
+  if (!parsed.ok) throw new UserError(formatErrors(parsed.error), { exitCode: 2 });
+  return parsed.value;
+}
+
+/** @throws UserError (exit code 2) if the scenario's `modes` do not include `mode` */
+export function checkMode({ file, modes }: Scenario, mode: 'sim' | 'real'): void {
+  if (modes.includes(mode)) return;
+  throw new UserError(
+    mode === 'real'
+      ? `${file} runs only in simulation: add \`modes: [sim, real]\` to run it on real processes; unsupported steps are then reported`
+      : `${file} runs only on real processes: use --real, or add sim to its \`modes\``,
+    { exitCode: 2 },
+  );
+}
+
+/** Rewrites the relative paths of manifests, programs, extensions and the policy, so that the scenario also runs from the directory `to`. */
+export function rebaseManifests(scenario: RawScenario, from: string, to: string): RawScenario {
+  const rebasePath = (path: string): string =>
+    isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
+  const rebase = <T>(item: T): T => {
+    const { file } = item as { readonly file?: unknown };
+    return typeof file === 'string' ? { ...item, file: rebasePath(file) } : item;
+  };
+  const { cluster, extensions, objects, controllers, timeline } = scenario;
+  return {
+    ...scenario,
+    ...(cluster.policy !== undefined && {
+      cluster: { ...cluster, policy: rebasePolicy(cluster.policy, from, to) },
+    }),
+    ...(extensions && { extensions: extensions.map(rebasePath) }),
+    ...(objects && { objects: objects.map(rebase) }),
+    ...(controllers && {
+      controllers: controllers.map((one) => ({ ...one, program: rebasePath(one.program) })),
+    }),
+    ...(timeline && {
+      timeline: timeline.map((step) => ('apply' in step ? { ...step, apply: rebase(step['apply']) } : step)),
+    }),
+  };
+}
+
+function readText(path: string): string {
+  const text = readInput(path);
+  if (text === undefined) throw new UserError(`cannot read ${path}: it does not exist`, { exitCode: 2 });
+  return text;
+}

@@ -1,0 +1,199 @@
+import { tallyServices, type ServiceTally } from '../checks/availability/service-tally.ts';
+import { compareStrings } from '../../src/base/order.ts';
+import { faultKinds } from '../engine/core/fault-hits.ts';
+import { probes } from '../checks/probes/registry.ts';
+import type { Counts } from '../scenario/report.ts';
+import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
+import { tuneEngineForSweeps } from './engine-tuning.ts';
+import { SimulationThread } from './simulation-thread.ts';
+import type { TimedReport } from './scenario-run.ts';
+import { seedCount, seedsIn, type Seeds } from './seeds.ts';
+import { loadRawScenario, type ScenarioSource } from './source.ts';
+import { Progress } from './sweep-progress.ts';
+import { scopeOf, type SwarmScope } from '../search/swarm/scopes.ts';
+import { Steering } from '../search/swarm/steering.ts';
+
+export interface SweepOptions {
+  readonly source: ScenarioSource;
+  readonly seeds: Seeds;
+  /** The number of worker threads. Each runs one seed at a time. */
+  readonly jobs: number;
+  /** Whether to run each seed twice and require identical results. */
+  readonly twice: boolean;
+  /** No seed is started after this much time. */
+  readonly millisMax: number | undefined;
+  /** No seed is started after the first failure. */
+  readonly failFast?: boolean;
+  /** No seed is started after this signal aborts. */
+  readonly signal?: AbortSignal;
+  /** Called with the report of each run, in order of completion. */
+  readonly onReport?: (report: TimedReport) => void;
+  /** Suppresses the progress output on standard error. */
+  readonly quiet?: boolean;
+}
+
+/** For each name, the number of runs in which it occurred and its total number of occurrences. */
+export type OccurrenceCounts = Readonly<Record<string, { readonly runs: number; readonly times: number }>>;
+
+/** The aggregated results of a sweep. They do not depend on the order in which runs finish. */
+export interface SweepReport {
+  readonly seeds: number;
+  readonly passed: number;
+  /** The number of seeds of each scope. Both are 0 unless the swarm generated the scenarios. */
+  readonly scopes: Readonly<Record<SwarmScope, number>>;
+  /** The reports of the lowest failed seeds, up to a limit. `seeds` minus `passed` is the full count. */
+  readonly failed: readonly TimedReport[];
+  readonly simulatedMillis: number;
+  readonly cpuMillis: number;
+  readonly realMillis: number;
+  readonly events: number;
+  /** The executed timeline steps, by action. */
+  readonly steps: OccurrenceCounts;
+  /**
+   * The faults that took effect. This and the following tallies include zero entries for what never occurred.
+   */
+  readonly faults: OccurrenceCounts;
+  readonly points: OccurrenceCounts;
+  readonly branches: OccurrenceCounts;
+  readonly probes: OccurrenceCounts;
+  /** The runs that exercised each checker. */
+  readonly checkers: OccurrenceCounts;
+  /** The results of a scenario file's `service` workload. */
+  readonly services: Readonly<ServiceTally>;
+  /** The distinct notices of a scenario file's runs, up to a limit. */
+  readonly notices: readonly string[];
+}
+
+/** The maximum number of failure reports that a sweep retains. */
+const failureReportsMax = 100;
+const noticesMax = 50;
+
+/**
+ * Runs a scenario, or generated swarm scenarios, with many seeds in parallel. A swarm sweep without a last seed
+ * is steered by coverage, and skips seeds.
+ */
+export async function sweep(options: SweepOptions): Promise<SweepReport> {
+  tuneEngineForSweeps();
+  const startedAt = performance.now();
+  const cpuBefore = process.cpuUsage();
+  const totals = new Totals();
+  const total = seedCount(options.seeds);
+  const progress = options.quiet === true ? undefined : new Progress(total, options.millisMax);
+  const remaining = seedsIn(options.seeds);
+  const { source } = options;
+  const scopeOfSeed = (seed: number): SwarmScope =>
+    (source.type === 'swarm' && source.scope) || scopeOf(seed);
+  const steering =
+    options.source.type === 'swarm' && !Number.isFinite(total)
+      ? new Steering(remaining, (seed) => loadRawScenario(source, seed), scopeOfSeed)
+      : undefined;
+  const isOver = (): boolean =>
+    performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
+    options.signal?.aborted === true ||
+    (options.failFast === true && totals.failures > 0);
+  const work = async (): Promise<void> => {
+    const thread = new SimulationThread({ source: options.source, twice: options.twice });
+    try {
+      while (!isOver()) {
+        const seed = steering?.next() ?? (remaining.next().value as number | undefined);
+        if (seed === undefined) return;
+        const report = await thread.run(seed);
+        totals.add(report);
+        if (options.source.type === 'file') totals.addDetails(report);
+        if (options.source.type === 'swarm') totals.scopes[scopeOfSeed(seed)]++;
+        steering?.record(seed, report);
+        options.onReport?.(report);
+        if (report.verdict === 'failed') progress?.failed(report);
+        progress?.show(totals);
+      }
+    } finally {
+      await thread.terminate();
+    }
+  };
+  try {
+    await Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
+  } finally {
+    progress?.stop();
+  }
+  const { user, system } = process.cpuUsage(cpuBefore);
+  return totals.report((user + system) / 1000, performance.now() - startedAt);
+}
+
+class Totals {
+  seeds = 0;
+  readonly scopes = { store: 0, cluster: 0 };
+  failed: TimedReport[] = [];
+  failures = 0;
+  simulatedMillis = 0;
+  #events = 0;
+  readonly #services: ServiceTally = {};
+  readonly #notices = new Set<string>();
+  readonly #steps: Tally = new Map();
+  readonly #checkers: Tally = new Map();
+  readonly #faults: Tally = tallyOf(faultKinds);
+  readonly #points: Tally = tallyOf(crashPoints);
+  readonly #branches: Tally = tallyOf(Object.keys(rareBranches));
+  readonly #probes: Tally = tallyOf(probes.map(({ name }) => name));
+
+  add(report: TimedReport): void {
+    this.seeds++;
+    this.simulatedMillis += report.simulatedMillis;
+    this.#events += report.events;
+    count(this.#steps, report.steps);
+    const exercised = Object.entries(report.checkers).map(([name, outcome]) => [
+      name,
+      Number(outcome !== 'not-exercised'),
+    ]);
+    count(this.#checkers, Object.fromEntries(exercised));
+    count(this.#faults, report.faults);
+    count(this.#points, report.points);
+    count(this.#branches, report.branches);
+    count(this.#probes, report.probes);
+    if (report.verdict === 'passed') return;
+    this.failures++;
+    this.failed.push(report);
+    this.failed = this.failed.toSorted((a, b) => a.seed - b.seed).slice(0, failureReportsMax);
+  }
+
+  /** Adds what can be summed only if all runs have the same scenario. */
+  addDetails({ seed, services, notices }: TimedReport): void {
+    tallyServices(this.#services, seed, services);
+    for (const notice of notices) if (this.#notices.size < noticesMax) this.#notices.add(notice);
+  }
+
+  report(cpuMillis: number, realMillis: number): SweepReport {
+    return {
+      seeds: this.seeds,
+      passed: this.seeds - this.failures,
+      scopes: this.scopes,
+      failed: this.failed,
+      simulatedMillis: this.simulatedMillis,
+      cpuMillis,
+      realMillis,
+      events: this.#events,
+      steps: Object.fromEntries(this.#steps),
+      faults: Object.fromEntries(this.#faults),
+      points: Object.fromEntries(this.#points),
+      branches: Object.fromEntries(this.#branches),
+      probes: Object.fromEntries(this.#probes),
+      checkers: Object.fromEntries(this.#checkers),
+      services: this.#services,
+      notices: [...this.#notices].toSorted(compareStrings),
+    };
+  }
+}
+
+type Tally = Map<string, { runs: number; times: number }>;
+
+function tallyOf(names: readonly string[]): Tally {
+  return new Map(names.map((name) => [name, { runs: 0, times: 0 }]));
+}
+
+function count(totals: Tally, counts: Counts): void {
+  for (const [name, times] of Object.entries(counts)) {
+    const total = totals.get(name) ?? { runs: 0, times: 0 };
+    if (times > 0) total.runs++;
+    total.times += times;
+    totals.set(name, total);
+  }
+}

@@ -1,0 +1,106 @@
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+
+import { formatYaml } from '../../src/api/yaml/format.ts';
+import { UserError } from '../../src/base/user-error.ts';
+import { packageDirectory } from '../../src/host/program.ts';
+import type { PageData, Recording } from '../scenario/recording/recording.ts';
+import type { ReadFile } from '../cluster/manifests/read-files.ts';
+import { parseScenario } from '../scenario/parse-scenario.ts';
+import { recordSimulation } from '../scenario/simulation.ts';
+import { scenarioText } from '../search/swarm/generate-scenario.ts';
+import { style } from '../view/style.ts';
+import { prepareGuest } from './guest-programs.ts';
+import { fileReader } from './manifest-files.ts';
+import { nodeEngine } from './node-engine.ts';
+import { readExtension, readExtensionGraph } from './read-extension.ts';
+import { readScenarioPolicy } from './read-policy.ts';
+import { baseDirectoryOf, loadRawScenario, readScenario, type ScenarioSource } from './source.ts';
+
+/** Simulates one seed and returns the recording that the viewer displays. @throws UserError */
+export async function recordRun(source: ScenarioSource, seed: number): Promise<Recording> {
+  const text = scenarioText(loadRawScenario(source, seed));
+  const scenario = readScenario(text, 'scenario.yaml', baseDirectoryOf(source));
+  return await recordSimulation(scenario, text, { seed, engine: nodeEngine });
+}
+
+/** Renders a recording as a self-contained HTML page, which can also rerun the scenario. */
+export function renderViewPage(source: ScenarioSource, recording: Recording): string {
+  const raw = loadRawScenario(source, recording.report.seed);
+  // The page reruns the scenario, so it needs every file that parsing reads.
+  const files: Record<string, ReturnType<ReadFile>> = {};
+  const readFile = fileReader(baseDirectoryOf(source));
+  const policy =
+    raw.cluster.policy === undefined
+      ? undefined
+      : readScenarioPolicy(raw.cluster.policy, baseDirectoryOf(source));
+  parseScenario(
+    recording.scenario,
+    'scenario.yaml',
+    (name) => (files[name] = readFile(name)),
+    policy && (() => policy),
+    (program) => prepareGuest(program, baseDirectoryOf(source)),
+    (path) => readExtension(path, baseDirectoryOf(source)),
+  );
+  const extensions = Object.fromEntries(
+    (raw.extensions ?? []).map((path) => [path, readExtensionGraph(path, baseDirectoryOf(source))]),
+  );
+  const steps = (raw.timeline ?? []).map((step) => formatYaml(step, { isInline: () => true }).trim());
+  return htmlOf({
+    recording,
+    files,
+    policy: policy?.bundle,
+    extensions,
+    steps,
+    worker: readScript('worker'),
+  });
+}
+
+function htmlOf(data: PageData): string {
+  // A `</script>` inside a string would close the element that contains the data.
+  const json = JSON.stringify(data).replaceAll('<', '\\u003c');
+  return `<!doctype html>
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta http-equiv="Content-Security-Policy" content="default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline' 'unsafe-eval' blob:; worker-src blob:; img-src data:">
+<link rel="icon" href="data:,">
+<title>${data.recording.report.scenario}, seed ${data.recording.report.seed}</title>
+<style>${style}</style>
+</head>
+<body>
+<script type="application/json" id="data">${json}</script>
+<script>${readScript('page')}</script>
+</body>
+</html>
+`;
+}
+
+/** Reads a browser script that the build bundled from sim/view. */
+function readScript(name: 'page' | 'worker'): string {
+  const path = join(packageDirectory, 'dist/view', `${name}.js`);
+  try {
+    return readFileSync(path, 'utf8');
+  } catch (error) {
+    throw new UserError(`${path} is missing: run npm run build`, { cause: error });
+  }
+}
+
+/** Serves a page on 127.0.0.1 until the process exits, and returns its URL. @throws UserError */
+export async function servePage(html: string, port: number): Promise<string> {
+  const server = createServer((request, response) => {
+    if (request.url !== '/') response.writeHead(404).end();
+    else response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(html);
+  });
+  await new Promise<void>((listening, failed) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const remedy = error.code === 'EADDRINUSE' ? ': choose another with --port' : '';
+      failed(new UserError(`cannot listen on port ${port}: ${error.message}${remedy}`));
+    });
+    server.listen(port, '127.0.0.1', listening);
+  });
+  const { port: bound } = server.address() as { readonly port: number };
+  return `http://127.0.0.1:${bound}/`;
+}

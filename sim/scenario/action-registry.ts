@@ -1,0 +1,90 @@
+import type { Action } from './actions/action.ts';
+import { atPoint } from './actions/at-point.ts';
+import { apply } from './actions/apply.ts';
+import { atlas } from './actions/atlas.ts';
+import { changeAddress } from './actions/change-address.ts';
+import { clock } from './actions/clock.ts';
+import { clog } from './actions/clog.ts';
+import { crashPoint } from './actions/crash-point.ts';
+import { crash } from './actions/crash.ts';
+import { cut } from './actions/cut.ts';
+import { deleteAction } from './actions/delete.ts';
+import { cordon, drain, uncordon } from './actions/drain.ts';
+import { evict } from './actions/evict.ts';
+import { expireCertificates } from './actions/expire-certificates.ts';
+import { disk } from './actions/disk.ts';
+import { copyDisk, oldDisk, swapDisks, wipe } from './actions/disks.ts';
+import { flap } from './actions/flap.ts';
+import { flushNetwork } from './actions/flush-network.ts';
+import { halfOpen } from './actions/half-open.ts';
+import { heal } from './actions/heal.ts';
+import { join } from './actions/join.ts';
+import { kill } from './actions/kill.ts';
+import { killContainers } from './actions/kill-containers.ts';
+import { mend } from './actions/mend.ts';
+import { network } from './actions/network.ts';
+import { partition } from './actions/partition.ts';
+import { patch } from './actions/patch.ts';
+import { pause } from './actions/pause.ts';
+import { informerPerturbations } from './actions/perturb-informers.ts';
+import { writePerturbations } from './actions/perturb-writes.ts';
+import { rare } from './actions/rare.ts';
+import { recreate } from './actions/recreate.ts';
+import { renew } from './actions/renew.ts';
+import { reset } from './actions/reset.ts';
+import { restart } from './actions/restart.ts';
+import { rollout } from './actions/rollout.ts';
+import { scale } from './actions/scale.ts';
+import { swizzle } from './actions/swizzle.ts';
+import { testController } from './controller-run/test-controller.ts';
+import { rollBack, upgrade } from './actions/upgrade.ts';
+
+export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
+
+/** All actions that a timeline can use. */
+export const actions: readonly Action[] = [
+  crash,
+  crashPoint,
+  atPoint,
+  kill,
+  killContainers,
+  restart,
+  upgrade,
+  rollBack,
+  renew,
+  expireCertificates,
+  changeAddress,
+  flushNetwork,
+  join,
+  pause,
+  cut,
+  partition,
+  clog,
+  swizzle,
+  flap,
+  network,
+  reset,
+  halfOpen,
+  heal,
+  disk,
+  wipe,
+  swapDisks,
+  copyDisk,
+  oldDisk,
+  clock,
+  rare,
+  ...perturbationActions,
+  mend,
+  atlas,
+  apply,
+  patch,
+  deleteAction,
+  scale,
+  rollout,
+  evict,
+  drain,
+  cordon,
+  uncordon,
+  recreate,
+  testController,
+];

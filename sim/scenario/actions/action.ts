@@ -1,0 +1,198 @@
+import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import type { Result } from '../../../src/base/result.ts';
+import type { ApiClient } from '../../../src/client/api-client.ts';
+import type { ClusterState } from '../../cluster/cluster-state.ts';
+import { type Schema, objectSchema, labelsSchema, either } from '../../cluster/input/schema.ts';
+import type { FactSink } from '../../cluster/observations.ts';
+import { selectorKeys, type Role } from '../../cluster/roles.ts';
+import type { GuestLookup } from '../../cluster/guests/scenario-guest.ts';
+import type { Task } from '../../cluster/admin/task.ts';
+import type { Host } from '../../engine/host.ts';
+import type { ScenarioScope } from '../../cluster/input/scenario-scope.ts';
+import type { World } from '../../engine/world.ts';
+import type { FaultTarget, TargetHost } from '../../engine/fault-target.ts';
+
+/**
+ * Gives an action access to the hosts of a run by role. Available both in simulation and on real processes.
+ */
+export interface TargetContext<H extends TargetHost = TargetHost> {
+  readonly world: FaultTarget<H>;
+  /**
+   * Returns the hosts that currently have a role: `leader`, `follower[0]`, `followers`, `servers`, `agents`,
+   * `server-2`, `agent-1`, a selector, or a name bound by an earlier step's `as`.
+   *
+   * @throws ScenarioError if no host has the role
+   */
+  hosts(role: Role): readonly H[];
+  /** Sleeps on the run's clock, which is virtual in simulation. */
+  sleep(millis: number): Promise<void>;
+  /** The step's time limit. */
+  readonly task: Task;
+  /** Adds a notice to the report. */
+  notice(text: string): void;
+}
+
+/** Adds an API client for actions that act as the cluster operator. */
+export interface OperatorContext<H extends TargetHost = TargetHost> extends TargetContext<H> {
+  /** The operator's client. Its calls can fail like those of any other client, so actions retry them. */
+  readonly api: ApiClient;
+}
+
+export interface SimulationContext extends OperatorContext<Host> {
+  readonly world: World;
+  readonly state: ClusterState;
+  readonly facts: FactSink;
+  /** False in a store-only cluster, where `api` has no server. */
+  readonly hasApi: boolean;
+  readonly guests: GuestLookup;
+}
+
+/** An action that a timeline step can perform. To add one, create a file here and list it in registry.ts. */
+export type Action = SimulatedAction | PortableAction | PartlyPortableAction;
+
+interface ActionBase {
+  readonly name: string;
+  /** Schema of the action's value. */
+  readonly schema: Schema;
+  /** Returns the roles named in a schema-valid value. Empty if the action does not target hosts. */
+  roles(value: unknown): readonly Role[];
+  /** Keywords, such as `all`, that are accepted in place of a role. */
+  readonly keywords?: readonly string[];
+  /**
+   * Validates the value beyond its schema, before the run starts. Returns an error message that continues a
+   * sentence whose subject is the location in the scenario file.
+   */
+  check?(value: unknown, known: ScenarioScope): string | undefined;
+  /**
+   * Like `check`, for an action whose `perform` needs more than the value as written. Returns the value that
+   * `perform` receives. `locate` returns the file and line of a path within the value.
+   */
+  prepare?(value: unknown, known: ScenarioScope, locate: (path: YamlPath) => string): Result<unknown, string>;
+  /** Whether the action uses the API, and so runs in the operation queue (sim/cluster/admin/operation-queue.ts). */
+  readonly isOperation?: true;
+}
+
+/** An action that is only available in simulation. */
+export interface SimulatedAction extends ActionBase {
+  readonly real?: undefined;
+  /**
+   * Performs the action and resolves when it is complete. Returns the affected hosts, for the step's `as`.
+   */
+  perform(value: unknown, context: SimulationContext): readonly Host[] | Promise<readonly Host[]>;
+}
+
+/**
+ * How real processes are deployed: store members on one machine behind relays, or servers and agents on test
+ * hosts.
+ */
+export type RealDeployment = 'relays' | 'hosts';
+
+interface RealSupport {
+  /**
+   * Returns why the deployment does not support the value, in the format of `check`, or undefined if it does.
+   */
+  problem(value: unknown, deployment: RealDeployment): string | undefined;
+}
+
+/** An action that works both in simulation and on real processes. */
+export interface PortableAction extends ActionBase {
+  readonly real: RealSupport;
+  perform<H extends TargetHost>(
+    value: unknown,
+    context: OperatorContext<H>,
+  ): readonly H[] | Promise<readonly H[]>;
+}
+
+/** An action of which real processes support only a subset, with a separate implementation. */
+export interface PartlyPortableAction extends ActionBase {
+  readonly real: RealSupport & {
+    perform<H extends TargetHost>(value: unknown, context: OperatorContext<H>): readonly H[];
+  };
+  perform(value: unknown, context: SimulationContext): readonly Host[];
+}
+
+export function isPartlyPortable(
+  action: PortableAction | PartlyPortableAction,
+): action is PartlyPortableAction {
+  return 'perform' in action.real;
+}
+
+/** The `real` field of an action that every real deployment supports in full. */
+export const supportedEverywhere: RealSupport = { problem: () => undefined };
+
+/** The `real` field of an action that needs servers and agents, and so is unavailable behind relays. */
+export const supportedOnHosts: RealSupport = {
+  problem: (_value, deployment) =>
+    deployment === 'hosts'
+      ? undefined
+      : 'requires servers and agents; set `servers: 3` and `agents: 2` in cluster',
+};
+
+/** The fields that the actions which use the API have in common. */
+export const operation = {
+  isOperation: true,
+  real: supportedOnHosts,
+  roles: (): readonly Role[] => [],
+} as const;
+
+export const podSelectorProperties = {
+  pod: { type: 'string' },
+  pods: labelsSchema,
+  namespace: { type: 'string' },
+  count: { type: 'integer', minimum: 1 },
+} as const;
+
+/** Matches a selector, for an action whose value can also be another map. */
+export const selectorTest: Schema = {
+  type: 'object',
+  anyOf: selectorKeys.map((key) => ({ required: [key] })),
+};
+
+const roleDescription =
+  "a role such as leader, follower[0], servers or agents, a host's name, a name given with `as`, or a selector such as {zone: a}";
+
+export const roleSchema: Schema = { $ref: '#/definitions/role', description: roleDescription };
+export const rolesSchema: Schema = { $ref: '#/definitions/roles', description: roleDescription };
+
+/** The definitions that other schemas refer to. Inlined in every action, they would be slow to compile. */
+export const schemaDefinitions: Schema = {
+  role: either(
+    { type: 'object' },
+    objectSchema({ zone: { type: 'string' }, nodes: labelsSchema, ...podSelectorProperties }),
+    { type: 'string', description: roleDescription },
+  ),
+  roles: either(
+    { type: 'array' },
+    { type: 'array', items: roleSchema, minItems: 1, description: 'one or more roles' },
+    roleSchema,
+  ),
+};
+
+/** A file or directory of manifests, or an inline object. */
+export const manifestSchema: Schema = either(
+  { type: 'object', required: ['file'] },
+  objectSchema(
+    {
+      file: { type: 'string', minLength: 1, description: 'the path of a manifest or a directory' },
+      namespace: { type: 'string', minLength: 1 },
+    },
+    ['file'],
+  ),
+  {
+    type: 'object',
+    description: '`file: manifests/hello.yaml`, or an object with apiVersion, kind and metadata',
+  },
+);
+
+/** Normalizes a role or a list of roles to a list. */
+export function rolesOf(value: unknown): readonly Role[] {
+  return (Array.isArray(value) ? value : [value]) as readonly Role[];
+}
+
+/** Returns the hosts of a role or a list of roles, each of them once. */
+export function hostsOf<H extends TargetHost>(
+  value: unknown,
+  context: Pick<TargetContext<H>, 'hosts'>,
+): readonly H[] {
+  return [...new Set(rolesOf(value).flatMap((role) => context.hosts(role)))];
+}

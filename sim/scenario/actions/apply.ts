@@ -1,0 +1,23 @@
+import { err, ok } from '../../../src/base/result.ts';
+import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
+import { applyManifests } from '../../cluster/admin/apply-manifests.ts';
+import { manifestSchema, operation, type PortableAction } from './action.ts';
+
+/**
+ * `apply: {file: web.yaml}` applies a file, a directory or an inline object on the server side. Fields that an
+ * earlier manifest set and this one omits are removed.
+ */
+export const apply: PortableAction = {
+  ...operation,
+  name: 'apply',
+  schema: manifestSchema,
+  prepare(value, { catalog }, locate) {
+    const added = catalog.add([{ item: value as RawObject, locate }]);
+    return added.ok ? ok(added.value) : err(`has an invalid manifest: ${added.error[0]!.text}`);
+  },
+  async perform(value, context) {
+    await applyManifests(value as readonly Manifest[], context, { isInstall: false });
+    return [];
+  },
+};

@@ -1,0 +1,83 @@
+import { crashPoints, type CrashPoint } from '../../../src/platform/fault-points.ts';
+import type { Host } from '../../engine/host.ts';
+import type { World } from '../../engine/world.ts';
+import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import {
+  countRangeSchema,
+  durationRangeSchema,
+  sampleCount,
+  sampleMillis,
+  stepRandom,
+} from '../../cluster/input/ranges.ts';
+
+/** Each injects a fault into a host for `millis`. */
+const faults = {
+  crash(world, host, millis) {
+    host.crash();
+    world.schedule(millis, 'restart after a fault at a point', () => {
+      if (!host.isUp) host.restart();
+    });
+  },
+  cut(world, host, millis) {
+    world.partition([host]);
+    world.schedule(millis, 'heal after a fault at a point', () => {
+      for (const other of world.hosts) if (other !== host) world.heal(host, other);
+    });
+  },
+  pause: (_world, host, millis) => host.pause(millis),
+  stall(world, { disk }, millis) {
+    disk.faults.stalledUntilMillis = Math.max(disk.faults.stalledUntilMillis, world.now + millis);
+  },
+} satisfies Readonly<Record<string, (world: World, host: Host, millis: number) => void>>;
+
+export const pointFaults = Object.keys(faults);
+
+interface AtPoint {
+  readonly host: unknown;
+  readonly point: CrashPoint;
+  readonly fault: keyof typeof faults;
+  readonly for: string;
+  readonly after?: string;
+  readonly times?: number | string;
+}
+
+/**
+ * `at-point: {host: servers, point: raft.elected, fault: cut, after: 0ms..5ms, for: 1s, times: 3}` injects a
+ * fault into whichever of the hosts reaches the point next, the first `times` times. It aims a fault at a
+ * window that is too short to hit by its time.
+ */
+export const atPoint: Action = {
+  name: 'at-point',
+  schema: {
+    type: 'object',
+    description: '{host: servers, point: raft.elected, fault: cut, after: 0ms..5ms, for: 1s, times: 3}',
+    properties: {
+      host: rolesSchema,
+      point: { enum: crashPoints },
+      fault: { enum: pointFaults },
+      for: durationRangeSchema,
+      after: durationRangeSchema,
+      times: countRangeSchema,
+    },
+    required: ['host', 'point', 'fault', 'for'],
+    additionalProperties: false,
+  },
+  roles: (value) => rolesOf((value as AtPoint).host),
+  perform(value, context) {
+    const { host, point, fault, for: lasts, after = '0ms', times = 1 } = value as AtPoint;
+    const { world } = context;
+    const random = stepRandom('at-point', value, context);
+    const hosts = hostsOf(host, context);
+    let remaining = sampleCount(times, random);
+    for (const each of hosts) {
+      each.points.listen(point, (isActive) => {
+        if (remaining-- <= 0) return;
+        world.schedule(sampleMillis(after, random), 'fault at a point', () => {
+          // Clearing the host's faults also cancels one that has not started.
+          if (isActive()) faults[fault](world, each, sampleMillis(lasts, random));
+        });
+      });
+    }
+    return hosts;
+  },
+};

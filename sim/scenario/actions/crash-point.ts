@@ -1,0 +1,52 @@
+import { crashPoints, type CrashPoint } from '../../../src/platform/fault-points.ts';
+import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import {
+  countRangeSchema,
+  sampleCount,
+  sampleMillis,
+  stepRandom,
+  durationRangeSchema,
+} from '../../cluster/input/ranges.ts';
+
+interface CrashAt {
+  readonly host: unknown;
+  readonly point: CrashPoint;
+  readonly nth?: number | string;
+  readonly 'restart-after'?: string;
+}
+
+/**
+ * `crash-point: {host: server-2, point: wal.append.before-sync, nth: 3}` cuts the host's power the third time
+ * it reaches that crash point. With `restart-after: 2s` the host reboots; otherwise it stays down.
+ */
+export const crashPoint: Action = {
+  name: 'crash-point',
+  schema: {
+    type: 'object',
+    description: '{host: server-2, point: wal.append.before-sync, nth: 3, restart-after: 2s}',
+    properties: {
+      host: rolesSchema,
+      point: { enum: crashPoints },
+      nth: countRangeSchema,
+      'restart-after': durationRangeSchema,
+    },
+    required: ['host', 'point'],
+    additionalProperties: false,
+  },
+  roles: (value) => rolesOf((value as CrashAt).host),
+  perform(value, context) {
+    const { host, point, nth = 1, 'restart-after': restartAfter } = value as CrashAt;
+    const { world } = context;
+    const random = stepRandom('crash-point', value, context);
+    const hosts = hostsOf(host, context);
+    for (const each of hosts) {
+      each.points.arm(point, Math.max(1, sampleCount(nth, random)), () => {
+        if (restartAfter === undefined) return;
+        world.schedule(sampleMillis(restartAfter, random), 'restart after a crash point', () => {
+          if (!each.isUp) each.restart();
+        });
+      });
+    }
+    return hosts;
+  },
+};

@@ -1,0 +1,60 @@
+import { either } from '../../cluster/input/schema.ts';
+import { hostsOf, rolesOf, rolesSchema, selectorTest, type PortableAction } from './action.ts';
+import { countRangeSchema, sampleCount, stepRandom } from '../../cluster/input/ranges.ts';
+
+interface Crash {
+  readonly host: unknown;
+  readonly silently?: boolean;
+  readonly 'after-events'?: number | string;
+}
+
+/**
+ * `crash: leader` cuts the host's power, so unsynced writes may be lost. With `silently: true`, its peers'
+ * connections are not reset. With `after-events: 1..200`, the crash happens after that many more events on
+ * the host, in the middle of its work.
+ */
+export const crash: PortableAction = {
+  name: 'crash',
+  schema: either(
+    { type: 'object', not: selectorTest },
+    {
+      type: 'object',
+      description: '{host: leader, silently: true} or {host: leader, after-events: 1..200}',
+      properties: { host: rolesSchema, silently: { type: 'boolean' }, 'after-events': countRangeSchema },
+      required: ['host'],
+      additionalProperties: false,
+    },
+    rolesSchema,
+  ),
+  roles: (value) => rolesOf(crashOf(value).host),
+  check(value) {
+    const { silently, 'after-events': events } = crashOf(value);
+    return silently === true && events !== undefined
+      ? 'sets both silently and after-events; remove one'
+      : undefined;
+  },
+  real: {
+    problem(value, deployment) {
+      const { silently, 'after-events': events } = crashOf(value);
+      if (events !== undefined)
+        return 'sets after-events, which is not supported on real processes; use `kill`';
+      return silently === true && deployment === 'relays'
+        ? 'sets silently, but the kernel resets the connections of a killed process; remove silently'
+        : undefined;
+    },
+  },
+  perform(value, context) {
+    const { host, silently = false, 'after-events': events } = crashOf(value);
+    const random = stepRandom('crash', value, context);
+    const hosts = hostsOf(host, context);
+    for (const each of hosts) {
+      if (events === undefined) each.crash({ silently });
+      else if (each.isUp) each.crashAfterEvents(sampleCount(events, random));
+    }
+    return hosts;
+  },
+};
+
+function crashOf(value: unknown): Crash {
+  return typeof value === 'object' && value !== null && 'host' in value ? (value as Crash) : { host: value };
+}

@@ -1,0 +1,71 @@
+import { either } from '../../cluster/input/schema.ts';
+import { supportedEverywhere, roleSchema, rolesOf, selectorTest, type PortableAction } from './action.ts';
+import { roleText, type Role } from '../../cluster/roles.ts';
+
+interface OneWay {
+  readonly from: Role;
+  readonly to: Role;
+}
+
+/**
+ * Cuts network paths.
+ *
+ * - `cut: follower[0]` isolates the host from all others. Several hosts, such as a zone, stay connected to
+ *   each other.
+ * - `cut: [leader, follower[0]]` cuts both directions between the two.
+ * - `cut: {from: leader, to: follower[0]}` cuts one direction.
+ */
+export const cut: PortableAction = {
+  name: 'cut',
+  schema: either(
+    { type: 'object', not: selectorTest },
+    {
+      type: 'object',
+      properties: { from: roleSchema, to: roleSchema },
+      required: ['from', 'to'],
+      additionalProperties: false,
+    },
+    either(
+      { type: 'array' },
+      {
+        type: 'array',
+        items: roleSchema,
+        minItems: 2,
+        maxItems: 2,
+        description: 'the two hosts to disconnect, such as [leader, follower[0]]',
+      },
+      roleSchema,
+    ),
+  ),
+  roles,
+  check(value) {
+    const [a, b] = roles(value);
+    return roleText(a) === roleText(b)
+      ? `cuts ${roleText(a)} from itself; specify two different hosts`
+      : undefined;
+  },
+  real: supportedEverywhere,
+  perform(value, context) {
+    const { world } = context;
+    if (roles(value).length === 1) {
+      const group = context.hosts(value as Role);
+      world.partition(group);
+      return group;
+    }
+    const oneWay = !Array.isArray(value);
+    const [from, to] = roles(value).map((role) => context.hosts(role));
+    for (const one of from!) {
+      for (const other of to!.filter((host) => host !== one)) {
+        world.path(one, other).cut(world.now);
+        if (!oneWay) world.path(other, one).cut(world.now);
+      }
+    }
+    return [...from!, ...to!];
+  },
+};
+
+function roles(value: unknown): readonly Role[] {
+  if (typeof value !== 'object' || value === null || !('from' in value)) return rolesOf(value);
+  const { from, to } = value as OneWay;
+  return [from, to];
+}

@@ -1,0 +1,159 @@
+import { either, type Schema } from '../../cluster/input/schema.ts';
+import type { DiskFaults } from '../../engine/disk/host-disk.ts';
+import type { Host } from '../../engine/host.ts';
+import type { RandomStream } from '../../engine/core/random-streams.ts';
+import {
+  hostsOf,
+  supportedOnHosts,
+  rolesOf,
+  rolesSchema,
+  type PartlyPortableAction,
+  type SimulationContext,
+} from './action.ts';
+import {
+  bytesRangeSchema,
+  sampleBytes,
+  sampleMillis,
+  stepRandom,
+  sampleFraction,
+  durationRangeSchema,
+  percentRangeSchema,
+} from '../../cluster/input/ranges.ts';
+
+interface DiskFault {
+  readonly host: unknown;
+  readonly 'slow-read'?: string;
+  readonly 'slow-write'?: string;
+  readonly 'slow-sync'?: string;
+  readonly stall?: string;
+  readonly full?: boolean;
+  readonly room?: string;
+  readonly 'read-error'?: string;
+  readonly 'write-error'?: string;
+  readonly 'sync-error'?: string;
+  readonly 'read-rot'?: string;
+  readonly misdirect?: string;
+  readonly rot?: string;
+}
+
+const errorSchema: Schema = either(
+  { const: 'once' },
+  { const: 'once' },
+  { ...percentRangeSchema, description: 'a percentage such as 10%, or once' },
+);
+
+/**
+ * Injects disk faults, which last until they are cleared.
+ *
+ * - `slow-read`, `slow-write`, `slow-sync: 2s` add latency to each operation; `0s` removes it.
+ * - `stall: 5s` blocks all operations for that time.
+ * - `full: true` leaves no free space, `room: 64KiB` leaves that much, and `full: false` removes the limit.
+ * - `read-error`, `write-error`, `sync-error: 10%` set the probability of EIO; `once` fails only the next
+ *   one.
+ * - `read-rot: 1%` sets the probability that a read returns a flipped bit.
+ * - `misdirect: 1%` sets the probability that a sync writes a sector to the wrong place.
+ * - `rot: any` flips one bit now, in any file or in one whose path contains the given text.
+ */
+export const disk: PartlyPortableAction = {
+  name: 'disk',
+  schema: {
+    type: 'object',
+    description: '{host: leader, slow-sync: 2s}, {host: leader, full: true} or both',
+    properties: {
+      host: rolesSchema,
+      'slow-read': durationRangeSchema,
+      'slow-write': durationRangeSchema,
+      'slow-sync': durationRangeSchema,
+      stall: durationRangeSchema,
+      full: { type: 'boolean' },
+      room: bytesRangeSchema,
+      'read-error': errorSchema,
+      'write-error': errorSchema,
+      'sync-error': errorSchema,
+      'read-rot': percentRangeSchema,
+      misdirect: percentRangeSchema,
+      rot: { type: 'string', minLength: 1, description: 'any, or a path substring such as wal' },
+    },
+    required: ['host'],
+    minProperties: 2,
+    additionalProperties: false,
+  },
+  roles: (value) => rolesOf((value as DiskFault).host),
+  check(value) {
+    const { full, room } = value as DiskFault;
+    return full !== undefined && room !== undefined ? 'sets both full and room; remove one' : undefined;
+  },
+  real: {
+    problem(value, deployment) {
+      const { host: _, full: _full, ...others } = value as DiskFault;
+      const [other] = Object.keys(others);
+      return other === undefined
+        ? supportedOnHosts.problem(value, deployment)
+        : `sets ${other}, but real hosts support only full; remove it`;
+    },
+    perform(value, context) {
+      const { host, full = false } = value as DiskFault;
+      const hosts = hostsOf(host, context);
+      for (const each of hosts) each.setDiskFull(full);
+      return hosts;
+    },
+  },
+  perform(value, context) {
+    const fault = value as DiskFault;
+    const random = stepRandom('disk', value, context);
+    const hosts = hostsOf(fault.host, context);
+    for (const host of hosts) {
+      slowDown(fault, host, context, random);
+      fill(fault, host, random);
+      injectErrors(fault, host.disk.faults, random);
+      corrupt(fault, host, context, random);
+    }
+    return hosts;
+  },
+};
+
+function slowDown(
+  fault: DiskFault,
+  { disk: { faults } }: Host,
+  context: SimulationContext,
+  random: RandomStream,
+): void {
+  const { 'slow-read': read, 'slow-write': write, 'slow-sync': sync, stall } = fault;
+  if (read !== undefined) faults.slowReadMillis = sampleMillis(read, random);
+  if (write !== undefined) faults.slowWriteMillis = sampleMillis(write, random);
+  if (sync !== undefined) faults.slowSyncMillis = sampleMillis(sync, random);
+  if (stall !== undefined) faults.stalledUntilMillis = context.world.now + sampleMillis(stall, random);
+}
+
+function fill({ full, room }: DiskFault, host: Host, random: RandomStream): void {
+  const { faults, usedBytes } = host.disk;
+  if (full !== undefined) host.setDiskFull(full);
+  if (room !== undefined) faults.capacityBytes = usedBytes + sampleBytes(room, random);
+}
+
+function injectErrors(fault: DiskFault, faults: DiskFaults, random: RandomStream): void {
+  const { 'read-error': read, 'write-error': write, 'sync-error': sync } = fault;
+  if (read === 'once') faults.failReads = 1;
+  else if (read !== undefined) faults.readErrorProbability = sampleFraction(read, random);
+  if (write === 'once') faults.failWrites = 1;
+  else if (write !== undefined) faults.writeErrorProbability = sampleFraction(write, random);
+  if (sync === 'once') faults.failSyncs = 1;
+  else if (sync !== undefined) faults.syncErrorProbability = sampleFraction(sync, random);
+}
+
+/** Applies the faults that destroy data, if the fault atlas allows them. */
+function corrupt(
+  fault: DiskFault,
+  host: Host,
+  { world: { atlas } }: SimulationContext,
+  random: RandomStream,
+): void {
+  const { 'read-rot': readRot, misdirect, rot } = fault;
+  const { faults } = host.disk;
+  if (readRot === undefined && misdirect === undefined && rot === undefined) return;
+  if (!atlas.mayDamage(host)) return;
+  faults.corruptsTails = atlas.isUnlimited;
+  if (readRot !== undefined) faults.readRotProbability = sampleFraction(readRot, random);
+  if (misdirect !== undefined) faults.misdirectProbability = sampleFraction(misdirect, random);
+  if (rot !== undefined) host.disk.rot(rot === 'any' ? '' : rot, !atlas.isUnlimited);
+}

@@ -1,0 +1,90 @@
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import type { Host } from '../../engine/host.ts';
+import { hostsOf, roleSchema, rolesOf, rolesSchema, type Action } from './action.ts';
+import { roleText } from '../../cluster/roles.ts';
+
+/** `wipe: server-2` cuts the host's power and empties its disk. It restarts with the same flags. */
+export const wipe: Action = {
+  name: 'wipe',
+  schema: rolesSchema,
+  roles: rolesOf,
+  perform(value, context) {
+    const { world } = context;
+    const hosts = hostsOf(value, context);
+    for (const host of hosts) {
+      if (!world.atlas.mayWipe(host)) continue;
+      host.crash();
+      host.disk.wipe();
+    }
+    return hosts;
+  },
+};
+
+/**
+ * `swap-disks: [server-1, server-2]` cuts the power of both hosts. Each has the other's disk when restarted.
+ */
+export const swapDisks: Action = {
+  name: 'swap-disks',
+  schema: {
+    type: 'array',
+    items: roleSchema,
+    minItems: 2,
+    maxItems: 2,
+    description: 'the two hosts, such as [server-1, server-2]',
+  },
+  roles: rolesOf,
+  check(value) {
+    const [a, b] = rolesOf(value);
+    return roleText(a) === roleText(b)
+      ? `swaps the disk of ${roleText(a)} with itself; specify two different hosts`
+      : undefined;
+  },
+  perform(value, context) {
+    const { atlas } = context.world;
+    const hosts = rolesOf(value).flatMap((role) => context.hosts(role));
+    if (hosts.length > 2)
+      throw new ScenarioError(`cannot swap ${hosts.length} disks; specify two single hosts`);
+    const [a, b] = hosts as [Host, Host];
+    if (a === b)
+      throw new ScenarioError(`cannot swap the disk of ${a.name} with itself; specify two different hosts`);
+    if (!atlas.mayReplace(a) || !atlas.mayReplace(b)) return [a, b];
+    a.crash();
+    b.crash();
+    a.disk.swap(b.disk);
+    return [a, b];
+  },
+};
+
+/** `copy-disk: server-2` snapshots the durable contents of the disk, for a later `old-disk`. */
+export const copyDisk: Action = {
+  name: 'copy-disk',
+  schema: rolesSchema,
+  roles: rolesOf,
+  perform(value, context) {
+    const hosts = hostsOf(value, context);
+    for (const { disk } of hosts) disk.copy();
+    return hosts;
+  },
+};
+
+/** `old-disk: server-2` cuts the host's power and rolls its disk back to the last `copy-disk` snapshot. */
+export const oldDisk: Action = {
+  name: 'old-disk',
+  schema: rolesSchema,
+  roles: rolesOf,
+  perform(value, context) {
+    const { atlas } = context.world;
+    const hosts = hostsOf(value, context);
+    for (const host of hosts) {
+      if (!host.disk.hasCopy) {
+        throw new ScenarioError(
+          `the disk of ${host.name} has no copy; add \`copy-disk: ${host.name}\` in an earlier step`,
+        );
+      }
+      if (!atlas.mayReplace(host)) continue;
+      host.crash();
+      host.disk.restore();
+    }
+    return hosts;
+  },
+};

@@ -1,0 +1,24 @@
+import { objectSchema } from '../../cluster/input/schema.ts';
+import { evictPods } from '../../cluster/admin/evictions.ts';
+import { readPods } from '../../cluster/admin/pod-selection.ts';
+import { validateSelector } from '../../cluster/input/scenario-scope.ts';
+import { operation, podSelectorProperties, type PortableAction } from './action.ts';
+import type { PodSelector } from '../../cluster/roles.ts';
+
+/** `evict: {pod: db-0}` evicts pods through the Eviction API, and retries while a disruption budget rejects it. */
+export const evict: PortableAction = {
+  ...operation,
+  name: 'evict',
+  schema: {
+    ...objectSchema(podSelectorProperties),
+    description: '{pod: db-0} or {pods: {app: web}, count: 1}',
+  },
+  check(value, scope) {
+    const problem = validateSelector(value as PodSelector, scope);
+    return problem && `selects nothing: ${problem}`;
+  },
+  async perform(value, context) {
+    await evictPods(await readPods(value as PodSelector, context), context);
+    return [];
+  },
+};

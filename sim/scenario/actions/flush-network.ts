@@ -1,0 +1,33 @@
+import { objectSchema } from '../../cluster/input/schema.ts';
+import { hostsOf, rolesOf, rolesSchema, supportedOnHosts, type PortableAction } from './action.ts';
+import { networkParts, type NetworkPart } from '../../engine/fault-target.ts';
+
+interface Flush {
+  readonly host: unknown;
+  readonly what: NetworkPart;
+}
+
+/**
+ * `flush-network: {host: agent-1, what: nftables}` removes kernel state of an agent, as another program on its host
+ * might. The run fails unless the agent restores it within 10 s. Simulated hosts have no kernel, so there the step only
+ * adds a notice.
+ */
+export const flushNetwork: PortableAction = {
+  name: 'flush-network',
+  schema: {
+    ...objectSchema({ host: rolesSchema, what: { enum: networkParts } }, ['host', 'what']),
+    description: '{host: agent-1, what: nftables}',
+  },
+  roles: (value) => rolesOf((value as Flush).host),
+  real: supportedOnHosts,
+  perform(value, context) {
+    const { host, what } = value as Flush;
+    const hosts = hostsOf(host, context);
+    for (const { name, commands } of hosts) {
+      if (commands?.flushNetwork !== undefined) commands.flushNetwork(what);
+      else
+        context.notice(`flush-network has no effect on ${name}, because it has no pod network in a kernel`);
+    }
+    return hosts;
+  },
+};

@@ -1,0 +1,49 @@
+import { rareBranches, type RareBranch } from '../../../src/platform/fault-points.ts';
+import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
+import { stepRandom, sampleFraction, percentRangeSchema } from '../../cluster/input/ranges.ts';
+
+interface Rare {
+  readonly host: unknown;
+  readonly branch?: RareBranch;
+  readonly active?: string;
+  readonly fires?: string;
+}
+
+/** As in FoundationDB, a quarter of the rare branches are active in a run. */
+const activeDefault = '25%';
+
+/**
+ * `rare: {host: servers}` makes rarely taken code paths more likely. Each rare branch in
+ * src/platform/fault-points.ts is activated on a host with probability `active` (default 25%). An active
+ * branch is taken with probability `fires`, which defaults to the branch's registered probability. With
+ * `branch`, only that one is activated, by default on every host.
+ */
+export const rare: Action = {
+  name: 'rare',
+  schema: {
+    type: 'object',
+    description: '{host: servers} or {host: servers, active: 25%, fires: 25%}',
+    properties: {
+      host: rolesSchema,
+      branch: { enum: Object.keys(rareBranches) },
+      active: percentRangeSchema,
+      fires: percentRangeSchema,
+    },
+    required: ['host'],
+    additionalProperties: false,
+  },
+  roles: (value) => rolesOf((value as Rare).host),
+  perform(value, context) {
+    const { host, branch, active = branch === undefined ? activeDefault : '100%', fires } = value as Rare;
+    const random = stepRandom('rare', value, context);
+    const hosts = hostsOf(host, context);
+    for (const { points } of hosts) {
+      points.enableRareBranches({
+        activeProbability: sampleFraction(active, random),
+        ...(branch === undefined ? {} : { only: branch }),
+        ...(fires === undefined ? {} : { firesProbability: sampleFraction(fires, random) }),
+      });
+    }
+    return hosts;
+  },
+};

@@ -1,0 +1,51 @@
+import { supportedEverywhere, hostsOf, rolesOf, rolesSchema, type PortableAction } from './action.ts';
+import {
+  sampleMillis,
+  stepRandom,
+  durationRangeSchema,
+  millisBounds,
+  validateRange,
+} from '../../cluster/input/ranges.ts';
+import { selectPaths } from './path-selector.ts';
+
+interface Swizzle {
+  readonly host: unknown;
+  readonly for: string;
+}
+
+/**
+ * `swizzle: {host: servers, for: 10s}` clogs a random subset of the hosts one by one, then unclogs them in a
+ * different order. This is FoundationDB's swizzle-clogging, which its authors found effective at exposing
+ * bugs.
+ */
+export const swizzle: PortableAction = {
+  name: 'swizzle',
+  schema: {
+    type: 'object',
+    description: '{host: servers, for: 10s}',
+    properties: { host: rolesSchema, for: durationRangeSchema },
+    required: ['host', 'for'],
+    additionalProperties: false,
+  },
+  roles: (value) => rolesOf((value as Swizzle).host),
+  check: (value) => validateRange((value as Swizzle).for, millisBounds),
+  real: supportedEverywhere,
+  perform(value, context) {
+    const { host, for: duration } = value as Swizzle;
+    const random = stepRandom('swizzle', value, context);
+    const candidates = hostsOf(host, context);
+    const halfMillis = sampleMillis(duration, random) / 2;
+    const sampled = candidates.filter(() => random.chance(0.5));
+    const hosts = sampled.length > 0 ? sampled : [random.pick(candidates)];
+    for (const { name } of hosts) {
+      const clogMillis = random.between(0, halfMillis);
+      const unclogMillis = halfMillis + random.between(0, halfMillis);
+      for (const path of selectPaths({ host: name }, { ...context, hosts: () => [context.world.host(name)] })
+        .paths) {
+        path.addRecurringFault(context.world.schedule(clogMillis, 'clog', () => path.clog()));
+        path.addRecurringFault(context.world.schedule(unclogMillis, 'unclog', () => path.unclog()));
+      }
+    }
+    return hosts;
+  },
+};

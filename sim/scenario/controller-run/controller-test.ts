@@ -1,0 +1,44 @@
+/**
+ * sim/search/controller-test searches for bugs in a user's controller without an oracle, after Sieve (Sun et al., OSDI
+ * 2022). search.ts decides which runs to perform, an Executor provides a cluster for each, and run/ drives it.
+ */
+
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import type { Behaviour } from '../../cluster/containers/behaviour.ts';
+
+/** What the user wants to test. It is plain data, for worker threads. */
+export interface ControllerTest {
+  readonly controller: TestedController;
+  /** The objects that are installed before the controller starts: definitions, RBAC and everything else. */
+  readonly objects: readonly NewObject<ApiObject>[];
+  readonly changes: readonly Change[];
+  readonly behaviours: readonly Behaviour[];
+  readonly webhooks?: ControllerWebhooks;
+}
+
+/** The webhooks that the manifests direct to the controller (webhooks.ts). */
+export interface ControllerWebhooks {
+  /** The port of its container. */
+  readonly port: number;
+  /** Webhook configurations and CustomResourceDefinitions, reduced to their names and these webhooks. */
+  readonly objects: readonly NewObject<ApiObject>[];
+}
+
+export interface TestedController {
+  readonly name: string;
+  /** The path of the program, relative to the working directory. */
+  readonly program: string;
+  /** The user's additions to the arguments and the environment. */
+  readonly args: readonly string[];
+  readonly env: Readonly<Record<string, string>>;
+  /** `namespace/name` of a ServiceAccount in `objects`. */
+  readonly serviceAccount: string;
+  /** The image of the controller's container, if `objects` has its workload. */
+  readonly image?: string;
+}
+
+/** Operations that the user performs together. The cluster settles before the next change. */
+export type Change = readonly Operation[];
+
+/** Has one key: `apply`, `patch`, `scale` or `delete`, with the value of that scenario action. */
+export type Operation = Readonly<Record<string, unknown>>;

@@ -1,0 +1,286 @@
+import { textOf } from '../../../src/api/formats/json.ts';
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { namespaceOf } from '../../cluster/manifests/manifest.ts';
+import type { TestCluster } from './executor.ts';
+import type { Fault } from './plan.ts';
+import type { Checkpoint } from './state/checkpoint.ts';
+import { compareCheckpoint } from './state/compare.ts';
+import { expectedAt } from './state/reference.ts';
+import { sortSymptoms, type Symptom } from './state/symptom.ts';
+import { ControllerMonitor } from './controller-monitor.ts';
+import { FaultInjector } from './fault-injector.ts';
+import { conditionOf, ObjectTracker } from './object-tracker.ts';
+import { appliedBy, performChange, type PreparedChange } from './prepare-test.ts';
+import type { RunRecord, RunRequest } from './run-record.ts';
+
+const pollMillis = 100;
+/** How much longer than in the fault-free run nothing must happen before a run with the right state proceeds. */
+const marginMillis = 1000;
+const startMillisMax = 60_000;
+const staleMillisMax = 30_000;
+/** The controller is taken to crash in a loop after this many exits at its start. */
+const startExitsMax = 3;
+/** The same during one change, not counting the exits while a fault lasts. */
+const changeExitsMax = 5;
+/** Activity with pauses of this length may be periodic by design. */
+const scheduleMillisMin = 10_000;
+/** A hot loop is cut short, because it would take too long to simulate until the deadline. */
+const hotLoop = { requests: 1000, millis: 50_000, eventsPerChange: 5000 };
+
+/** Makes the plan's changes under its faults, and records what happens. */
+export function runPlan(
+  changes: readonly PreparedChange[],
+  request: RunRequest,
+  cluster: TestCluster,
+): Promise<RunRecord> {
+  return new PlanRun(changes, request, cluster).run();
+}
+
+/** Returns everything that is wrong with a run, most important first. */
+export function symptomsOf(
+  record: RunRecord,
+  { reference }: Pick<RunRequest, 'reference'>,
+): readonly Symptom[] {
+  const { checkpoints } = record;
+  const differences = checkpoints
+    .map((_, i) => (reference === undefined ? [] : compareCheckpoint(checkpoints.slice(0, i + 1), reference)))
+    .find((symptoms) => symptoms.length > 0);
+  return sortSymptoms([...record.symptoms, ...(differences ?? [])]);
+}
+
+function scheduleHint(pauseMillis: number): string {
+  if (pauseMillis < scheduleMillisMin) return '';
+  return `. It pauses for up to ${Math.round(pauseMillis / 1000)} s; if it acts on a schedule, --ignore what it writes then, or use a longer interval than --settle`;
+}
+
+class PlanRun {
+  readonly #changes: readonly PreparedChange[];
+  readonly #request: RunRequest;
+  readonly #cluster: TestCluster;
+  readonly #objects: ObjectTracker;
+  readonly #controller: ControllerMonitor;
+  readonly #faults: FaultInjector;
+  readonly #checkpoints: Checkpoint[] = [];
+  readonly #unschedulable = new Set<string>();
+  readonly #notices = new Set<string>();
+  /** The changes since the latest checkpoint. */
+  #unchecked: number[] = [];
+  #unsettled: string | undefined;
+
+  constructor(changes: readonly PreparedChange[], request: RunRequest, cluster: TestCluster) {
+    this.#changes = changes;
+    this.#request = request;
+    this.#cluster = cluster;
+    this.#objects = new ObjectTracker(cluster.clock, request.ignore);
+    this.#controller = new ControllerMonitor(cluster);
+    this.#faults = new FaultInjector(request.plan.faults, cluster, this.#objects, this.#controller);
+  }
+
+  async run(): Promise<RunRecord> {
+    const [objects, controller, faults] = [this.#objects, this.#controller, this.#faults];
+    this.#cluster.attach({
+      objectChanged: (object, isRemoval, revision) => {
+        const tracked = objects.add(object, isRemoval, revision);
+        if (tracked !== undefined) faults.objectChanged(tracked);
+      },
+      intercept: (request, send) => faults.intercept(request, send),
+      logged: (line) => controller.logged(line),
+      panicked: (message) => controller.panicked(message),
+      noticed: (text) => this.#notices.add(text),
+      exited: (code) => controller.exited(code),
+    });
+    let error: string | undefined;
+    try {
+      await this.#start();
+      await this.#makeChanges();
+    } catch (failure) {
+      if (!(failure instanceof ScenarioError)) throw failure;
+      error = failure.message;
+    }
+    const unsettled: readonly Symptom[] =
+      this.#unsettled === undefined
+        ? []
+        : [{ type: 'never-settles', message: `the controller never settles: ${this.#unsettled}` }];
+    return {
+      events: [...objects.events],
+      checkpoints: this.#checkpoints,
+      symptoms: [...controller.panics, ...unsettled],
+      change: objects.change,
+      ...(error !== undefined && { error }),
+      ineffective: this.#request.plan.faults.flatMap((fault, i) => (faults.effective.has(fault) ? [] : i)),
+      watched: [...faults.informers.watched].flatMap((resource) => objects.kindOf(resource) ?? []),
+      denials: [...controller.denials],
+      exits: [...controller.exits],
+      unschedulable: [...this.#unschedulable],
+      notices: [...this.#notices],
+      log: [...controller.log],
+    };
+  }
+
+  get #now(): number {
+    return this.#cluster.clock.monotonicMillis();
+  }
+
+  async #start(): Promise<void> {
+    const { clock } = this.#cluster;
+    const { nodes, plan } = this.#request;
+    const deadline = this.#now + startMillisMax;
+    const hasNodes = (): boolean =>
+      this.#objects.list('Node').filter((node) => conditionOf(node, 'Ready')['status'] === 'True').length >=
+      nodes;
+    while (!this.#controller.isWorking || !hasNodes()) {
+      if (this.#controller.exits.length >= startExitsMax)
+        throw new ScenarioError(
+          `the controller exits with code ${this.#controller.exits.at(-1)} at its start`,
+        );
+      if (this.#now > deadline) {
+        const pods = this.#objects
+          .list('Pod')
+          .filter((pod) => conditionOf(pod, 'Ready')['status'] !== 'True');
+        const waiting = pods.map(({ metadata }) => `; Pod ${metadata.name} is not ready`).join('');
+        throw new ScenarioError(`the controller read no objects within ${startMillisMax / 1000} s${waiting}`);
+      }
+      await clock.sleep(pollMillis);
+    }
+    // Seeds start in different seconds, so that whatever is computed from the time differs between them.
+    await clock.sleep(1000 + 1100 * (plan.seed % 2));
+    const notice = await this.#cluster.connectWebhooks();
+    if (notice !== undefined) this.#notices.add(notice);
+    this.#controller.endStart();
+    this.#objects.markCheckpoint();
+  }
+
+  async #makeChanges(): Promise<void> {
+    const { changes, faults } = this.#request.plan;
+    for (const [i, number] of changes.entries()) {
+      this.#objects.change = number;
+      this.#unchecked.push(number);
+      const made = this.#faults.beginChange();
+      await performChange(this.#changes[number - 1]!, number, this.#cluster).catch((error: unknown) => {
+        throw error instanceof ScenarioError
+          ? new ScenarioError(`change ${number} failed: ${error.message.replace(`change ${number}: `, '')}`)
+          : error;
+      });
+      await this.#cluster.sync();
+      made();
+      const next = this.#changes[(changes[i + 1] ?? 0) - 1];
+      if (!(await this.#settle(next))) return;
+      for (const fault of faults) {
+        if (fault.fault !== 'stale' || fault.restart !== number) continue;
+        await this.#restartStale(fault);
+        if (!(await this.#settle(next))) return;
+      }
+    }
+  }
+
+  /** Waits until the cluster has settled or a fault needs the `next` change. Returns whether the run goes on. */
+  async #settle(next: PreparedChange | undefined): Promise<boolean> {
+    const [objects, controller, faults] = [this.#objects, this.#controller, this.#faults];
+    const { settleMillis, differenceMillis = settleMillis, waitMillis, plan } = this.#request;
+    const enoughMillis = this.#quietMillisOf(this.#unchecked.length > 0 ? this.#unchecked : [objects.change]);
+    const [startedAt, eventsBefore] = [this.#now, objects.events.length];
+    let [quietSince, requestsBefore, pauseMillis] = [startedAt, controller.requests, 0];
+    let [isOvertaking, comparedAt, exitsBefore] = [false, -1, controller.exits.length];
+    for (;;) {
+      if (faults.wantsNextChange) {
+        isOvertaking = next !== undefined;
+        if (isOvertaking && this.#canMake(next!)) return true;
+        faults.stopWaiting();
+      }
+      if (isOvertaking && this.#canMake(next!)) return true;
+      await this.#cluster.clock.sleep(pollMillis);
+      const now = this.#now;
+      if (faults.isHiding && now - objects.changedAtMillis >= Math.min(enoughMillis, settleMillis))
+        faults.endHiding();
+      const isDisturbed = faults.isActive || faults.isHiding || !controller.isWorking;
+      if (isDisturbed || objects.activeAtMillis > quietSince) {
+        pauseMillis = Math.max(pauseMillis, objects.activeAtMillis - quietSince);
+        [quietSince, requestsBefore] = [isDisturbed ? now : objects.activeAtMillis, controller.requests];
+      }
+      const quietMillis = now - quietSince;
+      const requests = controller.requests - requestsBefore;
+      if (faults.isActive) exitsBefore = controller.exits.length;
+      if (controller.exits.length - exitsBefore >= changeExitsMax)
+        this.#unsettled = `it keeps exiting with code ${controller.exits.at(-1)}`;
+      else if (requests >= hotLoop.requests && quietMillis < hotLoop.millis)
+        this.#unsettled = `it sent over ${hotLoop.requests} requests in ${Math.ceil(quietMillis / 1000)} s without changing anything that matters`;
+      else if (
+        quietSince - startedAt > waitMillis ||
+        objects.events.length - eventsBefore > hotLoop.eventsPerChange
+      )
+        this.#unsettled = this.#describeActivity(now - startedAt) + scheduleHint(pauseMillis);
+      if (this.#unsettled !== undefined) return false;
+      const isFinal = quietMillis >= (plan.faults.length === 0 ? settleMillis : differenceMillis);
+      if (!isFinal && (quietMillis < enoughMillis || comparedAt === objects.changedAtMillis)) continue;
+      comparedAt = objects.changedAtMillis;
+      const checkpoint = objects.describe(this.#unchecked, pauseMillis);
+      const { reference } = this.#request;
+      const isExpected =
+        reference !== undefined &&
+        compareCheckpoint([...this.#checkpoints, checkpoint], reference).length === 0;
+      if (!isExpected && !isFinal) continue;
+      this.#record(checkpoint);
+      return isExpected || plan.faults.length === 0;
+    }
+  }
+
+  /** Returns how long nothing must happen before the state may be compared with the reference. */
+  #quietMillisOf(changes: readonly number[]): number {
+    const pauses = changes.map(
+      (change) => expectedAt(this.#request.reference, change)?.pauseMillis ?? Infinity,
+    );
+    return Math.max(...pauses) + marginMillis;
+  }
+
+  /** A user cannot create an object again while it is terminating. */
+  #canMake(change: PreparedChange): boolean {
+    return appliedBy(change).every((manifest) => {
+      const { object } = manifest;
+      const current = this.#objects.find(object, namespaceOf(manifest), object.metadata.name ?? '');
+      return current?.metadata.deletionTimestamp === undefined;
+    });
+  }
+
+  #record(checkpoint: Checkpoint): void {
+    this.#checkpoints.push(checkpoint);
+    this.#unchecked = [];
+    this.#objects.markCheckpoint();
+    for (const pod of this.#objects.list('Pod')) {
+      const { reason, message } = conditionOf(pod, 'PodScheduled');
+      if (reason === 'Unschedulable') this.#unschedulable.add(`Pod ${pod.metadata.name}: ${textOf(message)}`);
+    }
+  }
+
+  #describeActivity(millis: number): string {
+    const seconds = Math.round(millis / 1000);
+    if (!this.#controller.isWorking) return `it has not resumed its work after ${seconds} s`;
+    const recent = this.#objects.events.slice(-20);
+    const writes = recent.filter(({ isByController }) => isByController);
+    const last = writes.findLast(({ field }) => field !== undefined) ?? writes.at(-1) ?? recent.at(-1);
+    const text = `${last?.kind} ${last?.name} still changes after ${seconds} s`;
+    if (last?.field === undefined) return text;
+    return `${last.field} of ${text}; if that is intended, add --ignore '${last.kind}:${last.field}'`;
+  }
+
+  async #restartStale(fault: Fault & { readonly fault: 'stale' }): Promise<void> {
+    const objects = this.#objects;
+    const point = fault.before ?? fault.event;
+    const event = objects.events.find(
+      (one) => one.change === fault.change && one.point === (point ?? one.point),
+    );
+    if (event === undefined) return;
+    const thaw = this.#faults.informers.freeze(
+      event.revision - (fault.before === undefined ? 0 : 1),
+      (resource) => fault.only === undefined || objects.kindOf(resource) === fault.only,
+    );
+    this.#faults.killController();
+    await this.#controller.releaseLease();
+    const quietMillis = this.#quietMillisOf([fault.change, fault.restart]);
+    const deadline = this.#now + staleMillisMax;
+    for (let since = this.#now; this.#now - since < quietMillis && this.#now < deadline;) {
+      await this.#cluster.clock.sleep(pollMillis);
+      since = this.#controller.isWorking ? Math.max(since, objects.activeAtMillis) : this.#now;
+    }
+    if (thaw()) this.#faults.effective.add(fault);
+  }
+}

@@ -1,0 +1,151 @@
+import { err, ok } from '../../../src/base/result.ts';
+import { defaultRestartBackoff } from '../../../src/kubelet/container/restart-backoff.ts';
+import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { objectSchema, type Schema } from '../../cluster/input/schema.ts';
+import type { Change, ControllerWebhooks } from './controller-test.ts';
+import type { TestCluster } from './executor.ts';
+import { faultSchema, type Disruption } from './plan.ts';
+import { changeActions, prepareChanges, type PreparedChange } from './prepare-test.ts';
+import { runPlan, symptomsOf } from './run-plan.ts';
+import type { RunRecord, RunRequest } from './run-record.ts';
+import { connectWebhooks } from './webhooks.ts';
+import { GuestError } from '../../cluster/guests/guest-error.ts';
+import type { SimulatedAction, SimulationContext } from '../actions/action.ts';
+import { heal } from '../actions/heal.ts';
+import { network } from '../actions/network.ts';
+import { reset } from '../actions/reset.ts';
+import { clock } from '../actions/clock.ts';
+
+type Guest = NonNullable<ReturnType<SimulationContext['guests']['get']>>;
+
+export interface ControllerStep<C = Change> extends RunRequest {
+  readonly controller: string;
+  readonly changes: readonly C[];
+  readonly webhooks?: ControllerWebhooks;
+  /** Receives the record. The step then does not fail the run. */
+  readonly onRecord?: (record: RunRecord) => void;
+}
+
+export const operationSchema: Schema = {
+  ...objectSchema(Object.fromEntries(changeActions.map(({ name, schema }) => [name, schema]))),
+  minProperties: 1,
+  maxProperties: 1,
+  description: 'a manifest, or a map with one of the keys apply, patch, scale and delete',
+};
+
+const number: Schema = { type: 'integer', minimum: 0 };
+const listOf = (items: Schema): Schema => ({ type: 'array', items });
+const required = {
+  controller: { type: 'string' },
+  changes: listOf(listOf(operationSchema)),
+  plan: objectSchema({ seed: number, changes: listOf(number), faults: listOf(faultSchema) }, [
+    'seed',
+    'changes',
+    'faults',
+  ]),
+  nodes: number,
+  settleMillis: number,
+  waitMillis: number,
+  ignore: listOf({ type: 'string' }),
+};
+
+/** One run of `drydock sim test --controller`. `--save` writes this step; it is not meant to be written by hand. */
+export const testController: SimulatedAction = {
+  name: 'test-controller',
+  schema: {
+    ...objectSchema(
+      {
+        ...required,
+        webhooks: objectSchema({ port: number, objects: listOf({ type: 'object' }) }, ['port', 'objects']),
+        reference: objectSchema({ noise: { type: 'object' }, states: listOf({ type: 'object' }) }, [
+          'noise',
+          'states',
+        ]),
+      },
+      Object.keys(required),
+    ),
+    description: 'the step that `drydock sim test --controller --save` writes',
+  },
+  roles: () => [],
+  prepare(value, scope) {
+    const step = value as ControllerStep;
+    if (step.plan.changes.some((change) => step.changes[change - 1] === undefined))
+      return err(`has a plan with a change that is not one of its ${step.changes.length}`);
+    const changes = prepareChanges(step.changes, scope);
+    return changes.ok ? ok({ ...step, changes: changes.value }) : changes;
+  },
+  async perform(value, context) {
+    const step = value as ControllerStep<PreparedChange>;
+    const guest = context.guests.get(step.controller);
+    if (guest === undefined) throw new ScenarioError(`\`controllers\` has none named ${step.controller}`);
+    const record = await runPlan(step.changes, step, clusterOf(guest, step.webhooks, context));
+    if (step.onRecord !== undefined) step.onRecord(record);
+    else {
+      const [symptom] = symptomsOf(record, step);
+      if (symptom !== undefined) throw new GuestError('controller-test', symptom.message);
+      if (record.error !== undefined) throw new ScenarioError(record.error);
+    }
+    return [];
+  },
+};
+
+export function isControllerTest(timeline: readonly { readonly action: unknown }[]): boolean {
+  return timeline.some(({ action }) => action === testController);
+}
+
+/** A run kills the controller several times, and would otherwise spend minutes in CrashLoopBackOff. */
+export const controllerTestTiming = { restartBackoff: { ...defaultRestartBackoff, resetMillis: 1000 } };
+
+function clusterOf(
+  guest: Guest,
+  webhooks: ControllerWebhooks | undefined,
+  context: SimulationContext,
+): TestCluster {
+  const { api, state, task } = context;
+  return {
+    api,
+    clock: task.clock,
+    attach(observer) {
+      for (const object of state.all()) observer.objectChanged(object, false, 0);
+      state.onObjectChanged = (object, isDeleted, revision) =>
+        observer.objectChanged(object, isDeleted, revision);
+      guest.attach(observer);
+      // The observer must see the requests of a process from its start.
+      guest.kill();
+    },
+    async connectWebhooks() {
+      if (webhooks === undefined) return undefined;
+      const address = await guest.expose(webhooks.port);
+      return connectWebhooks(webhooks, address && { address }, { api, clock: task.clock });
+    },
+    sync: () => Promise.resolve(),
+    killController: () => guest.kill(),
+    disrupt: (disruption, millis) => disrupt(disruption, millis, guest, context),
+  };
+}
+
+async function disrupt(
+  disruption: Disruption,
+  millis: number,
+  guest: Guest,
+  context: SimulationContext,
+): Promise<void> {
+  const [own] = guest.hosts;
+  if (disruption === 'server-crash' || disruption === 'node-crash') {
+    const host = context.hosts(disruption === 'server-crash' ? 'servers' : 'agents').at(-1)!;
+    host.crash({ silently: false });
+    await context.sleep(millis);
+    host.restart();
+    return;
+  }
+  if (own === undefined) return;
+  const aimed = { ...context, hosts: () => [own] };
+  const host = own.name;
+  if (disruption === 'pause') own.pause(millis);
+  else if (disruption === 'partition') context.world.partition([own]);
+  else if (disruption === 'reset') await reset.perform({ host }, aimed);
+  else if (disruption === 'packet-loss') await network.perform({ host, loss: '10%' }, aimed);
+  else await clock.perform({ host, jump: `${millis}ms` }, aimed);
+  await context.sleep(millis);
+  await heal.perform(host, aimed);
+}

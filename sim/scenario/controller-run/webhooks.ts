@@ -1,0 +1,126 @@
+/**
+ * The admission and conversion webhooks that the controller serves. The manifests are installed without webhooks
+ * (sim/cluster/manifests/adapt.ts). If the controller turns out to listen, they are restored with its URL, as in envtest.
+ */
+
+import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { builtinResources } from '../../../src/api/meta/resources.ts';
+import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
+import { must } from '../../../src/base/assert.ts';
+import { encodeBase64 } from '../../../src/base/base64.ts';
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import type { Address } from '../../../src/platform/network.ts';
+import { specOf, workloadsOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { webhooksOf } from '../../cluster/manifests/adapt.ts';
+import { isDefinition } from '../../cluster/manifests/kinds.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { patchObject } from '../../cluster/admin/requests.ts';
+import type { ControllerWebhooks } from './controller-test.ts';
+import type { TestCluster } from './executor.ts';
+import { operatorOf } from './prepare-test.ts';
+
+/** controller-runtime's default. */
+const webhookPortDefault = 9443;
+/** The time until the API server has seen the restored webhooks. */
+const propagationMillis = 500;
+
+/** Finds the webhooks whose Service leads to the container with `image`, or to no workload if that is undefined. */
+export function findWebhooks(
+  manifests: readonly Manifest[],
+  image: string | undefined,
+): { readonly webhooks: ControllerWebhooks | undefined; readonly notices: readonly string[] } {
+  const workloads = workloadsOf(manifests);
+  const portOf = (webhook: JsonMap) => containerPortOf(webhook, manifests, workloads, image);
+  const port = manifests
+    .flatMap(({ original }) => (original === undefined ? [] : webhooksOf(original)))
+    .map(portOf)
+    .find((one) => one !== undefined);
+  const objects: NewObject<ApiObject>[] = [];
+  const notices: string[] = [];
+  for (const { original, location } of manifests) {
+    if (original === undefined) continue;
+    const all = webhooksOf(original);
+    const served = all.filter((webhook) => port !== undefined && portOf(webhook) === port);
+    if (served.length < all.length) {
+      const which = served.length === 0 ? 'the webhooks' : 'some webhooks';
+      notices.push(
+        `${location}: ${which} of ${titleOf(original)} are not called, because the controller does not serve them`,
+      );
+    }
+    const { apiVersion, kind, metadata } = original;
+    if (served.length > 0)
+      objects.push({
+        apiVersion,
+        kind,
+        metadata: { name: metadata.name ?? '' },
+        ...fieldsWith(original, served),
+      });
+  }
+  return { webhooks: port === undefined ? undefined : { port, objects }, notices };
+}
+
+/** The inverse of `webhooksOf`. */
+function fieldsWith(object: NewObject<ApiObject>, webhooks: readonly JsonMap[]): JsonMap {
+  return isDefinition(object)
+    ? { spec: { conversion: { strategy: 'Webhook', webhook: webhooks[0] } } }
+    : { webhooks };
+}
+
+function containerPortOf(
+  webhook: JsonMap,
+  manifests: readonly Manifest[],
+  workloads: readonly Workload[],
+  image: string | undefined,
+): number | undefined {
+  const { namespace, name, port = 443 } = mapOf(mapOf(webhook['clientConfig'])['service']);
+  if (name === undefined) return undefined;
+  const service = manifests.findLast(
+    (one) =>
+      one.object.kind === 'Service' && one.object.metadata.name === name && namespaceOf(one) === namespace,
+  );
+  if (service === undefined) return image === undefined ? webhookPortDefault : undefined;
+  const { selector, ports } = specOf(service);
+  const containers = workloads
+    .filter((one) => one.namespace === namespace)
+    .filter(({ labels }) => Object.entries(mapOf(selector)).every(([key, value]) => labels[key] === value))
+    .flatMap(({ spec }) => spec.containers);
+  const own = containers.find((one) => one.image === image);
+  if (image === undefined ? containers.length > 0 : own === undefined) return undefined;
+  const { targetPort = port } = mapOf(listOf(ports).find((one) => mapOf(one)['port'] === port));
+  if (typeof targetPort === 'number') return targetPort;
+  return own?.ports?.find((one) => one.name === targetPort)?.containerPort ?? webhookPortDefault;
+}
+
+/** Where the API server reaches the controller's webhook server. */
+export interface WebhookServer {
+  readonly address: Address;
+  /** The CA of its certificate, in PEM. The simulated network has no certificates. */
+  readonly ca?: string;
+}
+
+/** Restores the webhooks, or returns a notice if the controller has no server for them. @throws ScenarioError */
+export async function connectWebhooks(
+  { objects, port }: ControllerWebhooks,
+  server: WebhookServer | undefined,
+  cluster: Pick<TestCluster, 'clock' | 'api'>,
+): Promise<string | undefined> {
+  if (server === undefined)
+    return `the webhooks of ${objects.map(titleOf).join(', ')} are not called, because no server of the controller was found on port ${port}; in the simulator, only a Go package can serve them`;
+  const { address, ca } = server;
+  const withUrl = (webhook: JsonMap): JsonMap => {
+    const path = textOf(mapOf(mapOf(webhook['clientConfig'])['service'])['path']);
+    const clientConfig = {
+      url: `https://${address.host}:${address.port}${path}`,
+      ...(ca !== undefined && { caBundle: encodeBase64(encodeUtf8(ca)) }),
+    };
+    return { ...webhook, clientConfig };
+  };
+  for (const object of objects) {
+    const resource = must(builtinResources.find(({ kind }) => kind === object.kind));
+    const ref = { resource, name: object.metadata.name ?? '', namespace: undefined };
+    const patch = fieldsWith(object, webhooksOf(object).map(withUrl));
+    await patchObject(ref, { type: 'merge' }, () => patch, operatorOf(cluster, 0));
+  }
+  await cluster.clock.sleep(propagationMillis);
+  return undefined;
+}

@@ -1,0 +1,144 @@
+/** The `expect` section of a scenario file: its type, schema and validation. */
+
+import type { Release } from '../engine/fault-target.ts';
+import { bounds, type Bounds } from '../checks/checkers/bounds.ts';
+import { checkers, storeCheckers, type CheckerName } from '../checks/checkers/registry.ts';
+import {
+  durationMillis,
+  durationSchema,
+  either,
+  objectSchema,
+  type Schema,
+  type Report,
+} from '../cluster/input/schema.ts';
+import type { Checker } from '../cluster/observations.ts';
+import { releases } from '../cluster/releases.ts';
+import { withinMillisDefault } from './read-timeline.ts';
+import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
+import type { Expectations, FinalExpectation } from './scenario.ts';
+import {
+  alwaysSchema,
+  assertionNameSchema,
+  conditionSchemas,
+  eventuallySchema,
+  readAlways,
+  readCondition,
+  readEventually,
+  type RawAlways,
+  type RawCondition,
+  type RawEventually,
+} from '../checks/assertions/assertion.ts';
+
+export interface RawExpectations {
+  readonly always?: readonly (CheckerName | RawAlways)[];
+  readonly eventually?: readonly RawEventually[];
+  readonly bounds?: Bounds;
+  readonly liveness?: string;
+  readonly finally?: readonly RawFinal[];
+  readonly within?: string;
+}
+
+interface RawFinal extends RawCondition {
+  readonly 'processes-running'?: { readonly count: number };
+  readonly converged?: true;
+  readonly release?: Release;
+  readonly stays?: string;
+}
+
+export const releaseSchema: Schema = { enum: Object.keys(releases), description: '`older` or `newer`' };
+
+const finalConditions = {
+  ...conditionSchemas,
+  'processes-running': objectSchema({ count: { type: 'integer', minimum: 0 } }, ['count']),
+  converged: { const: true },
+  release: releaseSchema,
+};
+
+const finalChoices =
+  '`pods-running: {count: 3}`, `cel: EXPRESSION`, `processes-running: {count: 3}`, `converged: true` or `release: newer`';
+
+/** Returns the schema of `expect`. `added` are the names of the extensions' checkers. */
+export function expectationsSchemaWith(added: readonly string[]): Schema {
+  const checkerNames = [...Object.keys(checkers), ...added];
+  const checkerSchema: Schema = { enum: checkerNames, description: `one of ${checkerNames.join(', ')}` };
+  return objectSchema({
+    always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
+    eventually: { type: 'array', items: eventuallySchema },
+    bounds: objectSchema(
+      Object.fromEntries(Object.entries(bounds).map(([word, { schema }]) => [word, schema])),
+    ),
+    liveness: durationSchema,
+    finally: {
+      type: 'array',
+      items: {
+        ...objectSchema({ ...finalConditions, name: assertionNameSchema, stays: durationSchema }),
+        description: finalChoices,
+      },
+    },
+    within: durationSchema,
+  });
+}
+
+/** Reads the `expect` section and reports its errors. */
+export function readExpectations(
+  raw: RawExpectations,
+  {
+    scope,
+    isStoreOnly,
+    added,
+  }: {
+    readonly scope: ScenarioScope;
+    readonly isStoreOnly: boolean;
+    readonly added: ReadonlyMap<string, () => Checker>;
+  },
+  report: Report,
+): Expectations {
+  const at = (key: string, i: number) => ({ path: ['expect', key, i], scope, report });
+  const { always = isStoreOnly ? storeCheckers : [], eventually = [], finally: finals = [], within } = raw;
+  if (within !== undefined && raw.finally === undefined) {
+    report(['expect', 'within'], ' only applies to `finally`; add `finally` or remove it');
+  } else if (within !== undefined && durationMillis(within) === 0) {
+    report(['expect', 'within'], ` is ${within}; expected a positive duration such as 60s`);
+  }
+  const invariants = always.flatMap((one, i) =>
+    typeof one === 'string' ? [] : readAlways(one, at('always', i)),
+  );
+  if (isStoreOnly && invariants.length + eventually.length > 0)
+    report(
+      ['expect'],
+      ' has assertions on objects, which require API servers; set `servers` and `agents` in cluster',
+    );
+  const names = always.filter((one) => typeof one === 'string');
+  return {
+    always: names.filter((name) => !added.has(name)),
+    extensionCheckers: [...new Set(names)].flatMap((name) => added.get(name) ?? []),
+    invariants,
+    eventually: eventually.map((one, i) => readEventually(one, at('eventually', i))),
+    bounds: raw.bounds ?? {},
+    livenessMillis: raw.liveness === undefined ? undefined : durationMillis(raw.liveness),
+    finally: finals.flatMap((one, i) => readFinal(one, at('finally', i)) ?? []),
+    withinMillis: within === undefined ? withinMillisDefault : durationMillis(within),
+  };
+}
+
+function readFinal(
+  raw: RawFinal,
+  context: Parameters<typeof readCondition>[1],
+): FinalExpectation | undefined {
+  const { path, report } = context;
+  if (Object.keys(finalConditions).filter((key) => key in raw).length !== 1) {
+    report(path, ` needs exactly one of ${finalChoices}`);
+    return undefined;
+  }
+  const staysMillis = durationMillis(raw.stays ?? '0s');
+  if (raw.cel !== undefined || raw['pods-running'] !== undefined)
+    return { ...readCondition(raw, context), staysMillis };
+  for (const key of ['stays', 'name'] as const) {
+    if (key in raw) report([...path, key], ' does not apply to this condition; remove it');
+  }
+  if (raw.release !== undefined) return { type: 'release', release: raw.release, staysMillis };
+  const options = raw['processes-running'];
+  return options === undefined
+    ? { type: 'converged', staysMillis }
+    : { type: 'processes-running', options, staysMillis };
+}

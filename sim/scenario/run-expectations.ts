@@ -1,0 +1,99 @@
+import { ClusterRelease } from '../checks/checkers/cluster-release.ts';
+import { Converged } from '../checks/checkers/converged.ts';
+import { ProcessesRunning } from '../checks/checkers/processes-running.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { Checker, Violation } from '../cluster/observations.ts';
+import type { World } from '../engine/world.ts';
+import type { Condition, FinalExpectation, Scenario } from './scenario.ts';
+import { Always } from '../checks/assertions/always.ts';
+import { monitorOf, type EventuallyAssertion } from '../checks/assertions/assertion.ts';
+import { Eventually, type Start } from '../checks/assertions/eventually.ts';
+import { Finally } from '../checks/assertions/finally.ts';
+import { observerOf, type Monitor } from '../checks/assertions/monitor.ts';
+
+/** The conditions and assertions of one simulated run. */
+export class RunExpectations {
+  /** The monitors of the steps' `when` conditions. */
+  readonly conditions = new Map<Condition, Monitor>();
+  readonly #always: readonly Always[];
+  readonly #eventually: readonly Eventually[];
+  readonly #finals: readonly Finally[];
+  readonly #withinMillis: number;
+
+  constructor({ timeline, expect }: Scenario, world: World, cluster: () => Cluster) {
+    for (const { trigger } of timeline) {
+      if (trigger.type === 'when' && trigger.condition.type !== 'leader')
+        this.conditions.set(trigger.condition, monitorOf(trigger.condition));
+    }
+    this.#always = expect.invariants.map(
+      ({ condition, fromMillis }) => new Always(monitorOf(condition), fromMillis),
+    );
+    this.#eventually = expect.eventually.map(
+      (one) => new Eventually(monitorOf(one.condition), one.withinMillis, startOf(one)),
+    );
+    this.#finals = expect.finally.map(
+      (one) => new Finally(finalMonitorOf(one, world, cluster), one.staysMillis),
+    );
+    this.#withinMillis = expect.withinMillis;
+  }
+
+  /** The assertions that can fail during the run. */
+  get checkers(): readonly Checker[] {
+    return [...this.#always, ...this.#eventually];
+  }
+
+  /** What must observe the run without failing it. */
+  get observers(): readonly Checker[] {
+    return [...[...this.conditions.values()].map(observerOf), ...this.#finals];
+  }
+
+  /** Called when the timeline's last step has completed. */
+  stepsEnded(atMillis: number): void {
+    for (const one of this.#eventually) one.stepsEnded(atMillis);
+  }
+
+  /** Reports whether every expectation is met or has timed out, after the scenario has finished. */
+  isDecided(nowMillis: number, finishedAtMillis: number): boolean {
+    if (this.#eventually.some(({ isPending }) => isPending)) return false;
+    const deadline = finishedAtMillis + this.#withinMillis;
+    let isStaying = false;
+    for (const final of this.#finals) {
+      const status = final.status(nowMillis, finishedAtMillis, deadline);
+      if (status === 'unmet' && nowMillis < deadline) return false;
+      isStaying ||= status === 'staying';
+    }
+    return !isStaying;
+  }
+
+  /** Returns the expectations that are not met, once `isDecided` is true. */
+  finalViolations(nowMillis: number, finishedAtMillis: number): readonly Violation[] {
+    const deadline = finishedAtMillis + this.#withinMillis;
+    return [
+      ...this.#always.flatMap((one) => one.finalViolation(nowMillis) ?? []),
+      ...this.#finals
+        .filter((final) => final.status(nowMillis, finishedAtMillis, deadline) === 'unmet')
+        .map((final) => final.violation(nowMillis)),
+    ];
+  }
+}
+
+function startOf({ whenever, fromMillis }: EventuallyAssertion): Start {
+  if (whenever !== undefined) return { type: 'whenever', monitor: monitorOf(whenever) };
+  return fromMillis === undefined ? { type: 'last-step' } : { type: 'time', millis: fromMillis };
+}
+
+function finalMonitorOf(expected: FinalExpectation, world: World, cluster: () => Cluster): Monitor {
+  switch (expected.type) {
+    case 'pods-running':
+    case 'cel':
+      return monitorOf(expected);
+    case 'processes-running':
+      return new ProcessesRunning(expected.options, () =>
+        cluster().agents.reduce((sum, { processes }) => sum + processes.running.size, 0),
+      );
+    case 'converged':
+      return new Converged(() => cluster().store, world.atlas.damaged);
+    case 'release':
+      return new ClusterRelease(() => cluster().store, expected.release);
+  }
+}

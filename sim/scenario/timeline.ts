@@ -1,0 +1,291 @@
+import { deferred } from '../../src/base/deferred.ts';
+import { must } from '../../src/base/assert.ts';
+import type { ApiClient } from '../../src/client/api-client.ts';
+import type { Platform } from '../../src/platform/platform.ts';
+import type { TargetContext } from './actions/action.ts';
+import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
+import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
+import { stepRandom } from '../cluster/input/ranges.ts';
+import type { ClusterState } from '../cluster/cluster-state.ts';
+import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
+import { applyManifests } from '../cluster/admin/apply-manifests.ts';
+import { OperationQueue } from '../cluster/admin/operation-queue.ts';
+import { sampleOf } from '../cluster/admin/pod-selection.ts';
+import { Task } from '../cluster/admin/task.ts';
+import { areNodesReady, leaseHolder, selectHosts } from './host-selection.ts';
+import type { Monitor } from '../checks/assertions/monitor.ts';
+import type { Condition, Scenario, Step } from './scenario.ts';
+
+/** Interval at which a waiting step polls its condition. */
+const pollMillis = 20;
+/** Time allowed for applying the scenario's objects. */
+const installMillisMax = 600_000;
+/** How long the objects wait for the nodes. */
+const nodesMillisMax = 30_000;
+
+/** A step's `when` did not become true. */
+class ConditionTimeout extends ScenarioError {}
+
+/** The current roles of a cluster's hosts. */
+export interface Roles<H> {
+  readonly servers: readonly H[];
+  readonly agents: readonly H[];
+  readonly store: {
+    readonly hosts: readonly H[];
+    leader(): H | undefined;
+    followers(): readonly H[];
+  };
+}
+
+export interface TimelineOptions<H extends TargetHost> {
+  readonly scenario: Scenario;
+  readonly world: FaultTarget<H>;
+  readonly cluster: Roles<H>;
+  /** The operator's client. Undefined if the cluster has no API servers. */
+  readonly api: ApiClient | undefined;
+  /** The ground truth that selectors are resolved from. Real processes have none. */
+  readonly state?: ClusterState;
+  /** Called with each step that is skipped or continues in the background. */
+  readonly notice: (text: string) => void;
+  /** Performs one step on the fault target. */
+  readonly perform: (step: Step, context: TargetContext<H>) => readonly H[] | Promise<readonly H[]>;
+  /** Called before roles are resolved, for targets that must query which member is the leader. */
+  readonly refreshRoles?: () => Promise<void>;
+  /** The monitors that track the steps' `when` conditions during the run. */
+  readonly conditions: ReadonlyMap<Condition, Monitor>;
+  /** Called after each completed step. */
+  readonly done: (action: string, hosts: readonly H[]) => void;
+  /** Called when the scenario's objects have been applied. */
+  readonly installed?: () => void;
+  /** Returns the hosts of the scenario's controller with this name, if it has one. */
+  readonly guestHosts?: (name: string) => readonly H[] | undefined;
+  /** Called after the last step. */
+  readonly stepsEnded?: () => void;
+}
+
+/** Applies a scenario's objects and runs its steps in order from a dedicated host, in simulation or on real processes. */
+export class Timeline<H extends TargetHost> {
+  readonly #options: TimelineOptions<H>;
+  readonly #platform: Platform;
+  readonly #named = new Map<string, readonly H[]>();
+  readonly #operations: OperationQueue;
+  /** Rejects when an operation fails, which may be while a later step is running. */
+  readonly #failure = deferred<never>();
+  #hasFailed = false;
+
+  constructor(platform: Platform, options: TimelineOptions<H>) {
+    this.#options = options;
+    this.#platform = platform;
+    this.#operations = new OperationQueue(platform.clock);
+  }
+
+  /** Resolves when all steps have started and the scenario's duration has passed. */
+  async run(): Promise<void> {
+    await Promise.race([this.#failure.promise, this.#runSteps()]);
+  }
+
+  /** Waits for the operations that still run in the background. */
+  async finish(): Promise<void> {
+    await Promise.race([this.#failure.promise, this.#operations.drained()]);
+  }
+
+  async #runSteps(): Promise<void> {
+    const { world, scenario, api } = this.#options;
+    if (api !== undefined) {
+      const context = this.#contextOf(new Task(this.#platform.clock, installMillisMax));
+      if (scenario.manifests.some(podTemplateOf)) await this.#awaitNodes();
+      await applyManifests(scenario.manifests, { ...context, api }, { isInstall: true });
+      this.#options.installed?.();
+    }
+    for (const step of scenario.timeline) {
+      try {
+        await this.#awaitTrigger(step);
+        await this.#options.refreshRoles?.();
+        // On real processes, a step after the end of the run could restart a host.
+        if (this.#hasFailed) return;
+        await (step.action.isOperation === true ? this.#startOperation(step) : this.#perform(step));
+      } catch (error) {
+        this.#skipOrThrow(step, error);
+      }
+    }
+    this.#options.stepsEnded?.();
+    while (world.now < scenario.durationMillis)
+      await this.#sleep(Math.max(1, scenario.durationMillis - world.now));
+  }
+
+  /** Waits until every agent can take pods. Otherwise all replicas would land on the first node to register. */
+  async #awaitNodes(): Promise<void> {
+    const { world, scenario, state } = this.#options;
+    // Real processes have no ground truth, and their run starts after all agents have started.
+    if (state === undefined) return;
+    const deadline = world.now + nodesMillisMax;
+    while (!areNodesReady(scenario.cluster, state) && world.now < deadline) await this.#sleep(pollMillis);
+  }
+
+  async #perform(step: Step): Promise<void> {
+    const context = this.#contextOf(new Task(this.#platform.clock, step.timeoutMillis));
+    const notice = (text: string): void => context.notice(this.#locate(step, text));
+    const hosts = await this.#options.perform(step, { ...context, notice });
+    this.#complete(step, hosts);
+    if (step.as !== undefined) this.#named.set(step.as, hosts);
+  }
+
+  async #startOperation(step: Step): Promise<void> {
+    const { action, value, as, wait, timeoutMillis } = step;
+    // Roles are resolved at the step's time, although the operation may start later.
+    const resolved = new Map(action.roles(value).map((role) => [role, this.#hosts(role)]));
+    if (as !== undefined) this.#named.set(as, [...new Set([...resolved.values()].flat())]);
+    const hosts = (role: Role): readonly H[] => resolved.get(role) ?? this.#hosts(role);
+    const ended = this.#operations.start(
+      timeoutMillis,
+      async (task) =>
+        this.#complete(step, await this.#options.perform(step, { ...this.#contextOf(task), hosts })),
+      (error) => {
+        try {
+          this.#skipOrThrow(step, error);
+        } catch (failure) {
+          this.#hasFailed = true;
+          this.#failure.reject(failure);
+        }
+      },
+    );
+    if (wait === true) await ended;
+    else if (
+      wait === undefined &&
+      !(await this.#operations.awaitUnlessStalled(ended, () => this.#hasFaults()))
+    ) {
+      this.#options.notice(
+        this.#locate(step, 'is delayed while faults are in effect, so the next steps do not wait for it'),
+      );
+    }
+  }
+
+  /** Reports whether a host is down, or cut off from a server. */
+  #hasFaults(): boolean {
+    const { world, cluster } = this.#options;
+    const isCut = (a: H, b: H): boolean => a !== b && (world.path(a, b).isCut || world.path(b, a).isCut);
+    return [...cluster.servers, ...cluster.agents].some(
+      (host) => !host.isUp || cluster.servers.some((server) => isCut(host, server)),
+    );
+  }
+
+  #complete({ action }: Step, hosts: readonly H[]): void {
+    const names = hosts.map(({ name }) => name).join(' ');
+    this.#platform.logger.info('step', { action: action.name, hosts: names });
+    this.#options.done(action.name, hosts);
+  }
+
+  #skipOrThrow(step: Step, error: unknown): void {
+    if (!(error instanceof ScenarioError)) throw error;
+    if (!step.optional) {
+      const message =
+        error instanceof ConditionTimeout ? error.message : `${step.action.name}: ${error.message}`;
+      throw new ScenarioError(`${this.#options.scenario.file}:${step.line}: ${message}`, { cause: error });
+    }
+    // The remedy follows the first semicolon.
+    this.#options.notice(this.#locate(step, `was skipped: ${error.message.split('; ')[0]}`));
+  }
+
+  #locate({ line, action }: Step, text: string): string {
+    return `${this.#options.scenario.file}:${line}: ${action.name} ${text}`;
+  }
+
+  #contextOf(task: Task): TargetContext<H> {
+    const { world, notice } = this.#options;
+    return {
+      world,
+      task,
+      notice,
+      hosts: (role) => this.#hosts(role),
+      sleep: (millis) => this.#sleep(millis),
+    };
+  }
+
+  async #sleep(millis: number): Promise<void> {
+    await this.#platform.clock.sleep(millis);
+  }
+
+  async #awaitTrigger({ trigger }: Step): Promise<void> {
+    const { world, conditions } = this.#options;
+    switch (trigger.type) {
+      case 'after':
+        await this.#sleep(trigger.millis);
+        return;
+      case 'at':
+        while (world.now < trigger.millis) await this.#sleep(Math.max(1, trigger.millis - world.now));
+        return;
+      case 'when': {
+        const deadline = world.now + trigger.withinMillis;
+        while (!(await this.#holds(trigger.condition))) {
+          if (world.now > deadline) {
+            const found = conditions.get(trigger.condition)?.explain().message;
+            throw new ConditionTimeout(
+              `the step's condition was not met within ${trigger.withinMillis} ms${found === undefined ? '' : ` (${found})`}; increase \`within\`, or change the condition`,
+            );
+          }
+          await this.#sleep(pollMillis);
+        }
+      }
+    }
+  }
+
+  async #holds(condition: Condition): Promise<boolean> {
+    await this.#options.refreshRoles?.();
+    switch (condition.type) {
+      case 'leader':
+        return this.#options.cluster.store.leader() !== undefined;
+      case 'pods-running':
+      case 'cel':
+        return this.#options.conditions.get(condition)!.holds;
+    }
+  }
+
+  #hosts(role: Role): readonly H[] {
+    const hosts =
+      typeof role === 'string'
+        ? (this.#named.get(role) ?? this.#hostsOfRole(role) ?? this.#withNames([role]))
+        : this.#select(role);
+    if (hosts.length > 0) return hosts;
+    const condition =
+      typeof role === 'string' && !leaseRoles.has(role) ? '`when: {leader: present}`' : '`when`';
+    throw new ScenarioError(
+      `no host currently has the role ${roleText(role)}; wait for one with ${condition}, name a host, or skip the step with \`else: skip\``,
+    );
+  }
+
+  #select(selector: HostSelector): readonly H[] {
+    const { scenario, state } = this.#options;
+    const hosts = this.#withNames(selectHosts(selector, scenario.cluster, must(state)));
+    return sampleOf(hosts, selector.count, stepRandom('hosts', selector, this.#options));
+  }
+
+  #withNames(names: readonly (string | undefined)[]): readonly H[] {
+    const { servers, agents } = this.#options.cluster;
+    return [...servers, ...agents].filter((host) => names.includes(host.name));
+  }
+
+  #hostsOfRole(role: string): readonly H[] | undefined {
+    const { store, agents } = this.#options.cluster;
+    const lease = leaseRoles.get(role);
+    if (lease !== undefined) return this.#withNames([leaseHolder(lease, must(this.#options.state))]);
+    switch (role) {
+      case 'servers':
+        return store.hosts;
+      case 'agents':
+        return agents;
+      case 'followers':
+        return store.followers();
+      case 'leader': {
+        const leader = store.leader();
+        return leader === undefined ? [] : [leader];
+      }
+      default: {
+        const match = /^follower\[(\d+)\]$/.exec(role);
+        if (match === null) return this.#options.guestHosts?.(role);
+        const follower = store.followers()[Number(match[1])];
+        return follower === undefined ? [] : [follower];
+      }
+    }
+  }
+}

@@ -1,0 +1,74 @@
+import type { NewObject } from '../../src/api/types/meta.ts';
+import type { Service } from '../../src/api/types/service.ts';
+import { suggestion } from '../../src/base/nearest.ts';
+import type { Report } from '../cluster/input/schema.ts';
+import type { RawScenario } from './raw-scenario.ts';
+import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
+import {
+  everyMillisOf,
+  isPort,
+  isService,
+  targetLabel,
+  timeoutMillisOf,
+  type ServiceTarget,
+} from '../checks/availability/service-workload.ts';
+
+const everyMillisMin = 10;
+/** Together with `everyMillisMin`, this bounds the number of requests in flight. */
+const timeoutMillisMax = 60_000;
+
+/** Validates the workload and its bounds beyond their schemas. */
+export function validateServiceWorkload(
+  { workload, expect }: Pick<RawScenario, 'workload' | 'expect'>,
+  { agents, objects }: Pick<ScenarioScope, 'agents' | 'objects'>,
+  report: Report,
+): void {
+  const targets = workload?.service;
+  if (targets === undefined) {
+    for (const bound of ['availability', 'longest-outage'] as const) {
+      if (expect.bounds?.[bound] === undefined) continue;
+      report(['expect', 'bounds', bound], ' measures nothing; add `workload: {service: [{name: NAME}]}`');
+    }
+    return;
+  }
+  if (agents === 0) report(['workload', 'service'], ' requires nodes; set `servers` and `agents` in cluster');
+  const labels = targets.map(targetLabel);
+  for (const [i, target] of targets.entries()) {
+    const problem =
+      labels.indexOf(labels[i]!) < i
+        ? ` repeats ${labels[i]}; remove it`
+        : (timingProblem(target) ?? (objects && referenceProblem(target, objects.filter(isService))));
+    if (problem !== undefined) report(['workload', 'service', i], problem);
+  }
+}
+
+function timingProblem(target: ServiceTarget): string | undefined {
+  if (everyMillisOf(target) < everyMillisMin)
+    return `.every is ${target.every}; expected at least ${everyMillisMin}ms`;
+  const timeoutMillis = timeoutMillisOf(target);
+  return timeoutMillis > 0 && timeoutMillis <= timeoutMillisMax
+    ? undefined
+    : `.timeout is ${target.timeout}; expected a positive duration of at most ${timeoutMillisMax / 1000}s`;
+}
+
+function referenceProblem(
+  { name, namespace = 'default', port }: ServiceTarget,
+  services: readonly NewObject<Service>[],
+): string | undefined {
+  const keyOf = ({ metadata }: NewObject<Service>): string =>
+    `${metadata.namespace ?? 'default'}/${metadata.name}`;
+  const key = `${namespace}/${name}`;
+  const versions = services.filter((service) => keyOf(service) === key);
+  if (versions.length === 0) {
+    const known = [...new Set(services.map(keyOf))];
+    const remedy =
+      known.length === 0
+        ? 'add it to `objects`'
+        : `its Services are ${known.join(', ')}${suggestion(key, known)}`;
+    return `: the scenario creates no Service ${key}; ${remedy}`;
+  }
+  const ports = versions.flatMap(({ spec }) => spec.ports ?? []);
+  if (port === undefined || ports.some((one) => isPort(one, port))) return undefined;
+  const remedy = ports.length === 0 ? 'remove `port`' : `use ${ports.map((one) => one.port).join(' or ')}`;
+  return `: Service ${key} has no port ${port}; ${remedy}`;
+}

@@ -1,0 +1,117 @@
+import type { KeyRange, Watch } from '../../../src/etcd/client/client.ts';
+import type { Platform } from '../../../src/platform/platform.ts';
+import { reconnectMillis, Session, type ClientKind, type WorkloadContext } from './workload.ts';
+
+/** The options and behaviour of one watch. */
+export interface WatchPlan {
+  readonly range: KeyRange;
+  readonly prevKv?: boolean;
+  readonly filters?: readonly ('no-put' | 'no-delete')[];
+  readonly progressNotify?: boolean;
+  /** Replays this many already seen revisions. 0 or unset resumes after the last one seen. */
+  readonly back?: number;
+  /** Interval between progress requests. */
+  readonly progressIntervalMillis?: number;
+  /** Pauses the watch once, so that it falls behind the store. */
+  readonly pause?: { readonly afterMillis: number; readonly forMillis: number };
+  /** Cancels the watch after this time. If unset, the watch lasts as long as the connection. */
+  readonly endAfterMillis?: number;
+}
+
+/** Runs watches one after another, each at the next member and with a new plan. */
+export async function watchRepeatedly(
+  platform: Platform,
+  context: WorkloadContext,
+  kind: ClientKind,
+  planOf: () => WatchPlan,
+): Promise<void> {
+  const { clock, hostname } = platform;
+  const session = new Session(platform, context, kind);
+  let lastRevision: number | undefined;
+  for (let attempt = 0; !context.stopped(); attempt++) {
+    const plan = planOf();
+    const etcd = await session.open();
+    if (etcd === undefined) continue;
+    lastRevision = await watchOnce(platform, context, etcd, `${hostname}.${attempt}`, plan, lastRevision);
+    session.disconnect();
+    await clock.sleep(reconnectMillis);
+  }
+}
+
+/** Runs one watch and returns the revision after which the next one should resume. */
+function watchOnce(
+  { clock }: Platform,
+  { bus }: WorkloadContext,
+  etcd: NonNullable<Awaited<ReturnType<Session['open']>>>,
+  watch: string,
+  plan: WatchPlan,
+  lastRevision: number | undefined,
+): Promise<number | undefined> {
+  const { range, back = 0, endAfterMillis, pause, progressIntervalMillis } = plan;
+  const startRevision = lastRevision === undefined ? 0 : Math.max(1, lastRevision + 1 - back);
+  const options = {
+    ...(plan.prevKv === undefined ? {} : { prevKv: plan.prevKv }),
+    ...(plan.filters === undefined ? {} : { filters: plan.filters }),
+  };
+  return new Promise((resolve) => {
+    let started = false;
+    let ended = false;
+    let seen = lastRevision;
+    const end = (compactRevision?: number): void => {
+      if (ended) return;
+      ended = true;
+      const compacted = compactRevision === undefined ? {} : { compactRevision };
+      if (started) bus.emit({ type: 'watch-ended', watch, ...compacted });
+      // After a compaction, etcd's clients would read the range again. This one skips the compacted
+      // revisions.
+      resolve(compactRevision === undefined ? seen : compactRevision - 1);
+    };
+    const handle: Watch = etcd.watch(
+      {
+        ...range,
+        ...options,
+        startRevision,
+        ...(plan.progressNotify === undefined ? {} : { progressNotify: plan.progressNotify }),
+      },
+      {
+        created: (revision) => {
+          if (ended) return;
+          started = true;
+          const afterRevision = startRevision === 0 ? revision : startRevision - 1;
+          seen = Math.max(seen ?? 0, afterRevision);
+          bus.emit({ type: 'watch-started', watch, range, afterRevision, ...options });
+        },
+        events: (events, revision) => {
+          bus.emit({ type: 'watch-events', watch, events, revision });
+          seen = Math.max(seen ?? 0, revision);
+        },
+        progress: (revision) => {
+          bus.emit({ type: 'watch-progress', watch, revision });
+          seen = Math.max(seen ?? 0, revision);
+        },
+        closed: ({ compactRevision }) => end(compactRevision),
+      },
+    );
+    if (pause !== undefined) {
+      clock.setTimer(pause.afterMillis, () => {
+        handle.pause();
+        clock.setTimer(pause.forMillis, () => handle.resume());
+      });
+    }
+    if (progressIntervalMillis !== undefined) {
+      const requestProgress = (): void => {
+        if (ended) return;
+        handle.requestProgress();
+        clock.setTimer(progressIntervalMillis, requestProgress);
+      };
+      clock.setTimer(progressIntervalMillis, requestProgress);
+    }
+    if (endAfterMillis !== undefined) {
+      clock.setTimer(endAfterMillis, () => {
+        if (ended) return;
+        handle.cancel();
+        end();
+      });
+    }
+  });
+}

@@ -1,0 +1,43 @@
+/**
+ * sim/search/application generates the scenarios of `drydock sim test` from a user's manifests, and summarizes their
+ * runs. A scenario is a pure function of the manifests, the flags and the seed.
+ */
+
+import type { FailoverProfile } from '../../../src/cluster/timing.ts';
+import type { Behaviour } from '../../cluster/containers/behaviour.ts';
+import type { ServiceTarget } from '../../checks/availability/service-workload.ts';
+import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
+
+export const faultKinds = ['node-loss', 'zone-loss', 'drain', 'rollout', 'control-plane'] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+/** The choices that a user makes with flags. Durations and percentages have the syntax of scenario files. */
+export interface TestSettings {
+  readonly faults: readonly FaultKind[];
+  readonly failover: FailoverProfile;
+  readonly outageMax: string;
+  readonly availabilityMin: string | undefined;
+  /** The time that the application may take to start, and to recover from each fault. */
+  readonly wait: string;
+  readonly behaviours: readonly Behaviour[];
+}
+
+/** Nodes with the same zone and labels, as an item of `cluster.agents`. */
+export interface NodeGroup {
+  readonly count: number;
+  readonly zone: string;
+  readonly labels?: Readonly<Record<string, string>>;
+  readonly capacity: Readonly<Record<string, string>>;
+}
+
+/** Everything from which the scenario of a seed is generated. It is plain data, for worker threads. */
+export interface Application {
+  readonly settings: TestSettings;
+  readonly objects: readonly RawObject[];
+  readonly nodeGroups: readonly NodeGroup[];
+  readonly services: readonly ServiceTarget[];
+  /** The workloads that `rollout restart` applies to, as references such as `{deployment: web}`. */
+  readonly restartable: readonly Readonly<Record<string, string>>[];
+  /** The time after which a drain counts as blocked. */
+  readonly drainSecondsMax: number;
+}

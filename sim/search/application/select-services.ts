@@ -1,0 +1,73 @@
+import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import type { NewObject } from '../../../src/api/types/meta.ts';
+import type { Service } from '../../../src/api/types/service.ts';
+import {
+  isService,
+  targetLabel,
+  testedPort,
+  type ServiceTarget,
+} from '../../checks/availability/service-workload.ts';
+import { decode } from '../../cluster/manifests/decode.ts';
+import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import type { Workload } from '../../cluster/manifests/workloads.ts';
+
+export interface UntestedService {
+  /** `namespace/name`. */
+  readonly service: string;
+  readonly reason: string;
+}
+
+/** With more Services than this, clients send fewer requests, because they would dominate the run's cost. */
+const frequentServicesMax = 8;
+
+/** Divides the application's Services into those that clients can test and the others. */
+export function selectServices(
+  manifests: readonly Manifest[],
+  workloads: readonly Workload[],
+): { readonly tested: readonly ServiceTarget[]; readonly untested: readonly UntestedService[] } {
+  const hasCustomResources = manifests.some(({ resource }) => resource.isCustom === true);
+  const tested: ServiceTarget[] = [];
+  const untested: UntestedService[] = [];
+  for (const { object, hook } of manifests.map(decode)) {
+    if (!isService(object) || hook !== undefined) continue;
+    const { name = '', namespace = 'default' } = object.metadata;
+    const target = { name, ...(namespace !== 'default' && { namespace }) };
+    const reason = whyUntested(object, workloads, hasCustomResources);
+    if (reason === undefined) tested.push(target);
+    else untested.push({ service: targetLabel(target), reason });
+  }
+  const isMany = tested.length > frequentServicesMax;
+  return { tested: isMany ? tested.map((target) => ({ ...target, every: '250ms' })) : tested, untested };
+}
+
+function whyUntested(
+  service: NewObject<Service>,
+  workloads: readonly Workload[],
+  hasCustomResources: boolean,
+): string | undefined {
+  const port = testedPort(service);
+  if (!port.ok) return port.error;
+  const { namespace = 'default' } = service.metadata;
+  const selected = workloads.filter(
+    (one) =>
+      one.namespace === namespace &&
+      matchesLabelSelector({ matchLabels: withoutPodIdentity(service.spec.selector ?? {}, one) }, one.labels),
+  );
+  if (selected.length === 0) {
+    if (namespace === 'kube-system') return "it selects pods of the cluster's own components";
+    // Otherwise the selector is probably wrong, and the Service fails because it never answers.
+    return hasCustomResources ? 'no manifest creates its pods; an operator may' : undefined;
+  }
+  if (selected.every(({ replicas }) => replicas === 0)) return 'its workload has 0 replicas';
+  return selected.every(({ kind }) => kind === 'Job' || kind === 'CronJob')
+    ? 'only Jobs serve it'
+    : undefined;
+}
+
+/** Removes the labels that the StatefulSet controller adds to each pod. */
+function withoutPodIdentity(selector: Workload['labels'], { kind }: Workload): Workload['labels'] {
+  if (kind !== 'StatefulSet') return selector;
+  return Object.fromEntries(
+    Object.entries(selector).filter(([key]) => !/^(statefulset|apps)\.kubernetes\.io\//.test(key)),
+  );
+}

@@ -1,0 +1,150 @@
+import type { Executor } from '../../scenario/controller-run/executor.ts';
+import type { Plan } from '../../scenario/controller-run/plan.ts';
+import type { RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
+import { learnNoise } from '../../scenario/controller-run/state/noise.ts';
+import { referenceOf, type Reference } from '../../scenario/controller-run/state/reference.ts';
+
+export interface RunSettings extends Omit<RunRequest, 'plan' | 'reference' | 'nodes'> {
+  readonly seed: number;
+  /** If undefined, the smallest of `nodeCounts` on which all pods can be scheduled. */
+  readonly nodes: number | undefined;
+}
+
+/** The reference decides when a run proceeds, so a search and the replay of any seed must have the same one. */
+export const firstSeed = 1;
+const nodeCounts = [1, 3, 6];
+/** The number of fault-free runs before the search, and before the first difference is reported. */
+const seedCounts = { simulated: [4, 8], real: [2, 3] } as const;
+
+/** The fault-free runs of a test, and the reference that they give. */
+export class Baseline {
+  /** The number of fault-free runs so far. */
+  runs = 0;
+  readonly #executor: Executor;
+  readonly #settings: RunSettings;
+  readonly #changes: readonly number[];
+  readonly #records = new Map<number, RunRecord>();
+  #nodes = 1;
+  #reference: Reference | undefined;
+
+  constructor(executor: Executor, settings: RunSettings, changeCount: number) {
+    this.#executor = executor;
+    this.#settings = settings;
+    this.#changes = Array.from({ length: changeCount }, (_, i) => i + 1);
+  }
+
+  get reference(): Reference | undefined {
+    return this.#reference;
+  }
+
+  /** The fault-free runs of all changes, by seed. */
+  get records(): ReadonlyMap<number, RunRecord> {
+    return this.#records;
+  }
+
+  get nodes(): number {
+    return this.#nodes;
+  }
+
+  planOf(faults: Plan['faults'], seed = this.#settings.seed): Plan {
+    return { seed, changes: this.#changes, faults };
+  }
+
+  requestOf(plan: Plan, reference = this.#reference): RunRequest {
+    const { settleMillis, differenceMillis, waitMillis, ignore } = this.#settings;
+    return {
+      plan,
+      nodes: this.#nodes,
+      settleMillis,
+      waitMillis,
+      ignore,
+      ...(differenceMillis !== undefined && { differenceMillis }),
+      ...(reference && { reference }),
+    };
+  }
+
+  /** Performs the first run, on the smallest cluster that serves. */
+  async runFirst(): Promise<RunRecord> {
+    const { nodes } = this.#settings;
+    let record: RunRecord | undefined;
+    for (const count of nodes === undefined ? nodeCounts : [nodes]) {
+      this.#nodes = count;
+      record = await this.#run(this.planOf([], firstSeed));
+      if (
+        !record.unschedulable.some((reason) =>
+          /affinity rules|topology spread|free ports|Too many pods/.test(reason),
+        )
+      )
+        break;
+    }
+    this.#records.set(firstSeed, record!);
+    return record!;
+  }
+
+  /** Runs further seeds, to learn what differs between them. */
+  async calibrate(): Promise<void> {
+    this.#learn();
+    // The second run shows most of the noise, so that later ones need not wait for the whole settle time.
+    await this.#addSeeds(this.#firstSeeds(2));
+    await this.#addSeeds(this.#firstSeeds(this.#seedCounts[0]));
+  }
+
+  /** Runs yet more seeds, including `seed`, so that a rare fault-free outcome is not blamed on a fault. */
+  confirm(seed: number): Promise<void> {
+    return this.#addSeeds([...this.#firstSeeds(this.#seedCounts[1]), seed]);
+  }
+
+  /** Returns the reference for some of the changes, or undefined if they do not work on their own. */
+  async referenceFor(changes: readonly number[]): Promise<Reference | undefined> {
+    if (changes.every((change, i) => change === i + 1)) return this.#reference;
+    const record = await this.#run({ ...this.planOf([], firstSeed), changes });
+    const isComplete = record.checkpoints.length === changes.length;
+    return isComplete ? referenceOf([record.checkpoints], this.#reference!.noise) : undefined;
+  }
+
+  /**
+   * Performs a fault-free run up to `change` that then waits as long as a run with a difference does. It shows what
+   * the controller does after the reference was taken. Returns undefined if all runs wait equally long.
+   */
+  async runLonger(change: number): Promise<RunRecord | undefined> {
+    const { differenceMillis } = this.#settings;
+    if (differenceMillis === undefined || change < 1) return undefined;
+    const { noise, states } = this.#reference!;
+    const longer = states.map((state) =>
+      state.change === change ? { ...state, pauseMillis: differenceMillis } : state,
+    );
+    const plan = { ...this.planOf([], firstSeed), changes: this.#changes.slice(0, change) };
+    this.runs++;
+    return this.#executor.run({
+      ...this.requestOf(plan, { noise, states: longer }),
+      settleMillis: differenceMillis,
+    });
+  }
+
+  get #seedCounts(): readonly [number, number] {
+    return seedCounts[this.#executor.isSimulated ? 'simulated' : 'real'];
+  }
+
+  #firstSeeds(count: number): readonly number[] {
+    return Array.from({ length: count }, (_, i) => firstSeed + i);
+  }
+
+  async #addSeeds(seeds: readonly number[]): Promise<void> {
+    const added = [...new Set(seeds)].filter((seed) => !this.#records.has(seed));
+    const records = await Promise.all(added.map((seed) => this.#run(this.planOf([], seed))));
+    for (const [i, seed] of added.entries()) this.#records.set(seed, records[i]!);
+    if (added.length > 0) this.#learn();
+  }
+
+  #learn(): void {
+    const runs = [...this.#records.values()]
+      .map(({ checkpoints }) => checkpoints)
+      .filter(({ length }) => length === this.#changes.length);
+    this.#reference = referenceOf(runs, learnNoise(runs));
+  }
+
+  #run(plan: Plan): Promise<RunRecord> {
+    this.runs++;
+    return this.#executor.run(this.requestOf(plan));
+  }
+}

@@ -1,0 +1,92 @@
+import type { RawScenario } from '../../scenario/raw-scenario.ts';
+import { clusterSimplifications } from './cluster-simplifications.ts';
+import { simplifications } from './simplifications.ts';
+
+/** Reports whether a candidate scenario still has the failure being shrunk. */
+export type StillFails = (candidate: RawScenario) => Promise<boolean>;
+
+export interface ShrinkOptions {
+  /** Maximum number of candidate runs. */
+  readonly runsMax: number;
+  /**
+   * Keeps the objects, nodes and behaviours. A scenario's own expectation would fail without them for another
+   * reason.
+   */
+  readonly keepsCluster?: boolean;
+  /** Keeps the steps that change the desired state, such as `scale`, for the same reason. */
+  readonly keepsChanges?: boolean;
+  /** Called after each candidate has run. */
+  readonly tried?: (smallest: RawScenario, runs: number, failed: boolean) => void;
+}
+
+export interface Shrunk {
+  readonly scenario: RawScenario;
+  readonly runs: number;
+  /** True if no further simplification preserves the failure; false if `runsMax` was reached first. */
+  readonly minimal: boolean;
+}
+
+/**
+ * Returns the smallest failing scenario that it can find. It removes steps and objects by delta debugging
+ * (Zeller and Hildebrandt, 2002), then applies each simplification, and repeats until nothing more preserves
+ * the failure.
+ *
+ * `failing` must fail. The candidates depend only on it, so shrinking is deterministic.
+ */
+export async function shrink(
+  failing: RawScenario,
+  stillFails: StillFails,
+  { runsMax, keepsCluster = false, keepsChanges = false, tried }: ShrinkOptions,
+): Promise<Shrunk> {
+  let smallest = failing;
+  let runs = 0;
+  const attempt = async (candidate: RawScenario): Promise<boolean> => {
+    if (runs >= runsMax) return false;
+    runs++;
+    const failed = await stillFails(candidate);
+    if (failed) smallest = candidate;
+    tried?.(smallest, runs, failed);
+    return failed;
+  };
+  const lists: readonly ListKey[] = keepsCluster ? ['timeline'] : ['timeline', 'objects', 'behaviours'];
+  const applicable = keepsCluster ? simplifications : [...clusterSimplifications, ...simplifications];
+  for (;;) {
+    const before = smallest;
+    for (const list of lists) {
+      const isKept = (item: object): boolean =>
+        keepsChanges && list === 'timeline' && changes.some((action) => action in item);
+      await dropItems(list, () => smallest, isKept, attempt);
+    }
+    for (const simplify of applicable) {
+      // Repeat a successful simplification, for example to halve the clients again.
+      for (let next = simplify(smallest); next !== undefined; next = simplify(smallest)) {
+        if (!(await attempt(next))) break;
+      }
+    }
+    if (smallest === before) break;
+  }
+  return { scenario: smallest, runs, minimal: runs < runsMax };
+}
+
+/** The actions that change the desired state of the cluster. */
+const changes = ['apply', 'patch', 'scale', 'rollout', 'delete', 'join'];
+
+type ListKey = 'timeline' | 'objects' | 'behaviours';
+
+/** Tries to remove halves of a list, then quarters, and so on down to single items. */
+async function dropItems(
+  key: ListKey,
+  current: () => RawScenario,
+  isKept: (item: object) => boolean,
+  attempt: (candidate: RawScenario) => Promise<boolean>,
+): Promise<void> {
+  const all = (): readonly object[] => current()[key] ?? [];
+  const items = (): readonly number[] => all().flatMap((item, i) => (isKept(item) ? [] : i));
+  for (let chunk = Math.ceil(items().length / 2); chunk >= 1; chunk = Math.floor(chunk / 2)) {
+    for (let from = 0; from < items().length;) {
+      const dropped = new Set(items().slice(from, from + chunk));
+      const without = all().filter((_, i) => !dropped.has(i));
+      if (!(await attempt({ ...current(), [key]: without }))) from += chunk;
+    }
+  }
+}

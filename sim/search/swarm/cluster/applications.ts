@@ -1,0 +1,97 @@
+import type { RandomStreams } from '../../../engine/core/random-streams.ts';
+import { variedPicker } from '../weights.ts';
+import { manifest, type Application, type ApplicationContext, type ClusterShape } from './application.ts';
+import { cronJob, job } from './batch.ts';
+import { autoscaler, disruptionBudget, isScalable, service } from './companions.ts';
+import { count, type Features } from './features.ts';
+import { deletedNamespace, ownerGraph, quota } from './housekeeping.ts';
+import { hasPriorities, priorities } from './pod-template.ts';
+import { barePod, daemonSet, deployment, replicaSet, replicationController } from './replicated.ts';
+import { statefulSet } from './stateful-set.ts';
+import { staticVolumes } from './volumes.ts';
+
+type Generator = (context: ApplicationContext) => Application;
+
+/** The applications with pods. Those with more features have a higher weight. */
+const kinds: readonly { readonly prefix: string; readonly generate: Generator; readonly weight: number }[] = [
+  { prefix: 'web', generate: deployment, weight: 9 },
+  { prefix: 'db', generate: statefulSet, weight: 8 },
+  { prefix: 'job', generate: job, weight: 7 },
+  { prefix: 'daemon', generate: daemonSet, weight: 3 },
+  { prefix: 'set', generate: replicaSet, weight: 1.5 },
+  { prefix: 'rc', generate: replicationController, weight: 1 },
+  { prefix: 'cron', generate: cronJob, weight: 3.5 },
+  { prefix: 'pod', generate: barePod, weight: 3 },
+];
+
+/** Generates a seed's applications, in the order in which their objects must be created. */
+export function generateApplications(
+  streams: RandomStreams,
+  features: Features,
+  shape: ClusterShape,
+): readonly Application[] {
+  const random = streams.stream('swarm/applications');
+  const neighbours: string[] = [];
+  const contextOf = (name: string, namespace?: string): ApplicationContext => ({
+    random: streams.stream(`swarm/application/${name}`),
+    features,
+    shape,
+    name,
+    namespace,
+    neighbours: namespace === undefined ? [...neighbours] : [],
+  });
+  const applications: Application[] = [];
+  if (hasPriorities(features)) applications.push(priorityClasses);
+  if (features.has('quota', 0.2)) applications.push(quota(contextOf('limits')));
+  const pickKind = variedPicker(random, kinds);
+  for (let i = count(random, 4, 7); i > 0; i--) {
+    const { prefix, generate } = pickKind();
+    const name = `${prefix}${i}`;
+    const namespace = i === 1 && features.has('namespace', 0.2) ? 'team' : undefined;
+    const application = withCompanions(contextOf(name, namespace), generate);
+    if (namespace === undefined) neighbours.push(name);
+    else applications.push(deletedNamespace(contextOf(namespace), application.objects));
+    applications.push(application);
+  }
+  // Applications without pods cost little CPU time.
+  if (features.has('owner graph', 0.8)) applications.push(ownerGraph(contextOf('owner')));
+  if (features.has('static volumes', 0.35)) applications.push(staticVolumes(contextOf('static')));
+  if (features.has('namespace without pods', 0.6)) {
+    const contents = [manifest('v1 ConfigMap', { name: 'settings', namespace: 'scratch' })];
+    const namespace = deletedNamespace(contextOf('scratch'), contents);
+    applications.push({ ...namespace, objects: [...namespace.objects, ...contents], settleMillis: 1500 });
+  }
+  return applications;
+}
+
+const priorityClasses: Application = {
+  objects: Object.entries(priorities).map(([name, fields]) =>
+    manifest('scheduling.k8s.io/v1 PriorityClass', { name }, fields),
+  ),
+  operations: {},
+  writers: [],
+};
+
+/** Merges the companions into the application, so that its operations also aim faults at their controllers. */
+function withCompanions(context: ApplicationContext, generate: Generator): Application {
+  const { random, features } = context;
+  const application = generate(context);
+  const owner = application.objects[0]!;
+  const isBatch = owner.apiVersion.startsWith('batch/');
+  const isAutoscaled = isScalable(owner) && features.has('autoscalers', 0.15) && random.chance(0.5);
+  const parts = [
+    application,
+    ...(!isBatch && features.has('services', 0.85) && random.chance(0.4) ? [service(context)] : []),
+    ...(!isBatch && features.has('budgets', 0.85) && random.chance(isScalable(owner) ? 0.5 : 0.15)
+      ? [disruptionBudget(context, owner)]
+      : []),
+    ...(isAutoscaled ? [autoscaler(context, owner)] : []),
+  ];
+  return {
+    ...application,
+    ...(isAutoscaled && { behaviours: application.behaviours!.map((each) => ({ ...each, cpu: '100m' })) }),
+    objects: parts.flatMap(({ objects }) => objects),
+    writers: parts.flatMap(({ writers }) => writers),
+    operations: Object.fromEntries(parts.flatMap(({ operations }) => Object.entries(operations))),
+  };
+}

@@ -1,0 +1,71 @@
+import type { CheckerName } from '../../../checks/checkers/registry.ts';
+import { RandomStreams, type RandomStream } from '../../../engine/core/random-streams.ts';
+import type { RawScenario } from '../../../scenario/raw-scenario.ts';
+import { formatMillis } from '../fault.ts';
+import { inNamespace, type Fields, type Manifest } from './application.ts';
+import { generateApplications } from './applications.ts';
+import { count, Features } from './features.ts';
+import { generateNodeGroups, generateShape, nodeOperations } from './nodes.ts';
+import { hasProbes } from './pod-template.ts';
+import { brokenTag } from './running.ts';
+import { faultsEndMillis, generateTimeline } from './timeline.ts';
+
+/** Checked in addition to the checkers that every cluster run has. */
+const always: readonly CheckerName[] = ['election-safety', 'api-consistent', 'no-lost-update'];
+
+/**
+ * Generates a seed's cluster scenario: nodes, applications, operations on them, and faults that are aimed at the
+ * operations. Pods cost most of the CPU time, so one run has many applications with few pods each.
+ */
+export function generateClusterScenario(seed: number): RawScenario {
+  const streams = new RandomStreams(seed);
+  const features = new Features(streams);
+  const random = streams.stream('swarm/cluster');
+  const shape = generateShape(random, features);
+  const applications = [
+    ...generateApplications(streams, features, shape),
+    nodeOperations(streams.stream('swarm/nodes'), shape),
+  ];
+  // The kinds that a quota limits come before it, because their rejection would fail the scenario.
+  const rankOf = ({ kind }: Manifest): number => Number(kind !== 'Pod' && kind !== 'ConfigMap');
+  const objects = applications.flatMap((each) => each.objects).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const demand = applications.reduce((sum, each) => sum + (each.demand ?? 0), 0);
+  const timeline = generateTimeline(streams, features, shape, applications);
+  const hasBrokenImage = JSON.stringify(timeline).includes(`:${brokenTag}"`);
+  const fail = hasProbes(features) ? { readiness: 'always' } : { pull: 'always' };
+  const scenario = {
+    name: `swarm-${seed}`,
+    cluster: {
+      servers: shape.servers.length,
+      ...(shape.joiningServer !== undefined && { spares: 1 }),
+      agents: generateNodeGroups(random, features, shape, demand),
+      ...(timeline.some((each) => 'upgrade' in each) && { release: 'older' }),
+      ...(features.has('snapshots', 0.15) && { 'snapshot-entries': 200, 'catch-up-entries': 20 }),
+    },
+    behaviours: [
+      ...(hasBrokenImage ? [{ image: `*:${brokenTag}`, fail }] : []),
+      ...applications.flatMap(({ behaviours = [] }) => behaviours),
+    ],
+    objects,
+    workload: generateWorkloads(streams.stream('swarm/cluster workloads'), features, objects),
+    timeline,
+    expect: { always, liveness: '20s' },
+    duration: formatMillis(faultsEndMillis),
+  };
+  return scenario as unknown as RawScenario;
+}
+
+function generateWorkloads(random: RandomStream, features: Features, objects: readonly Manifest[]): Fields {
+  const services = objects
+    .filter(({ kind, spec }) => kind === 'Service' && !('clusterIP' in (spec as Fields)))
+    .map(({ metadata }) => ({ name: metadata.name, ...inNamespace(metadata.namespace), every: '500ms' }));
+  return {
+    ...(features.has('api clients', 0.3) && {
+      api: { writers: count(random, 2, 3), readers: count(random, 1, 2), pause: '300ms' },
+    }),
+    ...(features.has('compaction', 0.2) && {
+      compact: { every: formatMillis(random.between(1000, 5000)), keep: random.integer(50) },
+    }),
+    ...(services.length > 0 && features.has('service clients', 0.3) && { service: services }),
+  };
+}

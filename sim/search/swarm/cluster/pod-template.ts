@@ -1,0 +1,218 @@
+/** The pods of a generated application: their requests, placement rules and container behaviour. */
+
+import type { RandomStream } from '../../../engine/core/random-streams.ts';
+import { formatMillis } from '../fault.ts';
+import {
+  inNamespace,
+  operation,
+  type Application,
+  type ApplicationContext,
+  type Fields,
+} from './application.ts';
+import { count, sometimes, type Features } from './features.ts';
+
+export const zoneLabel = 'topology.kubernetes.io/zone';
+const hostnameLabel = 'kubernetes.io/hostname';
+/** A node label and a taint key that the generated nodes may have, and that operations change. */
+export const diskLabel = 'disk';
+export const dedicatedTaint = 'dedicated';
+/** A taint key that all generated pods tolerate. */
+export const sharedTaint = 'shared';
+/** A taint key that most generated pods tolerate for a few seconds. */
+export const maintenanceTaint = 'maintenance';
+export const containerPort = 8080;
+/** The priority classes of a seed with priorities. */
+export const priorities = {
+  low: { value: 10 },
+  patient: { value: 500, preemptionPolicy: 'Never' },
+  high: { value: 1000 },
+};
+
+export interface PodTemplate {
+  /** How much of the scarce resource one pod requests, in units. */
+  readonly units: number;
+  readonly template: { readonly metadata: Fields; readonly spec: Fields };
+}
+
+/** Returns a quantity of a resource, given in units. A unit of `pods` is one pod. */
+export function quantityOf(resource: string, units: number): string {
+  if (resource === 'pods') return String(units);
+  return resource === 'cpu' ? `${250 * units}m` : `${256 * units}Mi`;
+}
+
+export function hasProbes(features: Features): boolean {
+  return features.has('probes', 0.7);
+}
+
+export function hasFullNodes(features: Features): boolean {
+  return features.has('full nodes', 0.35);
+}
+
+/** Priorities matter mainly on full nodes, where they cause preemption. */
+export function hasPriorities(features: Features): boolean {
+  return features.has('priorities', hasFullNodes(features) ? 0.7 : 0.05);
+}
+
+function hasLivenessProbes(features: Features): boolean {
+  return features.has('liveness probes', 0.3);
+}
+
+export function generatePodTemplate(
+  context: ApplicationContext,
+  { spec = {}, container = {} }: { readonly spec?: Fields; readonly container?: Fields } = {},
+): PodTemplate {
+  const { random, features, name, shape } = context;
+  const units = shape.scarceResource === 'pods' ? 1 : random.pick([1, 1, 2, 3]);
+  const requestOf = (size: number): Fields => ({
+    cpu: '100m',
+    ...(shape.scarceResource !== 'pods' && {
+      [shape.scarceResource]: quantityOf(shape.scarceResource, size),
+    }),
+  });
+  const probe = { httpGet: { path: '/', port: containerPort }, periodSeconds: 1, failureThreshold: 2 };
+  const main = {
+    name: 'main',
+    image: `${name}:1`,
+    ports: [
+      {
+        name: 'http',
+        containerPort,
+        ...(features.has('host ports', 0.25) && sometimes(random, 0.3, { hostPort: 8000 })),
+      },
+    ],
+    resources: { requests: requestOf(units) },
+    ...(hasProbes(features) && {
+      readinessProbe: probe,
+      ...(hasLivenessProbes(features) &&
+        sometimes(random, 0.5, { livenessProbe: { ...probe, initialDelaySeconds: 3 } })),
+      ...sometimes(random, 0.1, { startupProbe: { ...probe, failureThreshold: 10 } }),
+    }),
+    ...sometimes(random, 0.1, { lifecycle: { preStop: { sleep: { seconds: 1 } } } }),
+    ...container,
+  };
+  const init = { name: 'init', image: 'init:1', resources: { requests: requestOf(count(random, 1, 3)) } };
+  return {
+    units,
+    template: {
+      metadata: { labels: { app: name } },
+      spec: {
+        terminationGracePeriodSeconds: random.pick([1, 2, 4]),
+        ...(features.has('init containers', 0.5) &&
+          sometimes(random, 0.25, {
+            initContainers: [{ ...init, ...sometimes(random, 0.4, { restartPolicy: 'Always' }) }],
+          })),
+        containers: [main, ...(random.chance(0.08) ? [{ ...init, name: 'helper', image: 'helper:1' }] : [])],
+        ...(hasPriorities(features) &&
+          sometimes(random, 0.7, { priorityClassName: random.pick(Object.keys(priorities)) })),
+        ...generatePlacement(context),
+        ...spec,
+      },
+    },
+  };
+}
+
+function generatePlacement({ random, features, name, neighbours, shape }: ApplicationContext): Fields {
+  const topologyKey = (): string =>
+    shape.zones.length > 1 && random.chance(0.5) ? zoneLabel : hostnameLabel;
+  const termOf = (app: string): Fields => ({
+    labelSelector: { matchLabels: { app } },
+    topologyKey: topologyKey(),
+  });
+  const required = (app: string): Fields => ({
+    requiredDuringSchedulingIgnoredDuringExecution: [termOf(app)],
+  });
+  const uses = (feature: string, share = 0.2): boolean => features.has(feature, 0.6) && random.chance(share);
+  const onDisk = { key: diskLabel, operator: random.pick(['In', 'NotIn']), values: ['ssd'] };
+  const affinity = {
+    ...(uses('anti-affinity') && { podAntiAffinity: required(random.pick([name, ...neighbours])) }),
+    ...(uses('affinity') && { podAffinity: required(random.pick([name, ...neighbours])) }),
+    ...(uses('node affinity') && {
+      nodeAffinity: {
+        requiredDuringSchedulingIgnoredDuringExecution: {
+          nodeSelectorTerms: [{ matchExpressions: [onDisk] }],
+        },
+      },
+    }),
+  };
+  const spread = {
+    maxSkew: random.pick([1, 1, 1, 2]),
+    whenUnsatisfiable: 'DoNotSchedule',
+    ...termOf(name),
+    ...random.pick([
+      {},
+      {},
+      {},
+      { minDomains: 3 },
+      { nodeTaintsPolicy: 'Honor' },
+      { nodeAffinityPolicy: 'Ignore' },
+      { matchLabelKeys: ['pod-template-hash'] },
+    ]),
+  };
+  return {
+    ...(Object.keys(affinity).length > 0 && { affinity }),
+    ...(random.chance(0.35) && { topologySpreadConstraints: [spread] }),
+    ...(affinity.nodeAffinity === undefined &&
+      uses('node selector') && { nodeSelector: { [diskLabel]: 'ssd' } }),
+    tolerations: generateTolerations(random),
+  };
+}
+
+function generateTolerations(random: RandomStream): readonly Fields[] {
+  const timed = (key: string): Fields => ({
+    key,
+    effect: 'NoExecute',
+    tolerationSeconds: count(random, 2, 6),
+  });
+  const dedicated = {
+    key: dedicatedTaint,
+    ...random.pick([{}, { effect: 'NoSchedule' }, { effect: 'NoExecute' }]),
+  };
+  return [
+    { key: sharedTaint },
+    ...(random.chance(0.3) ? [dedicated] : []),
+    ...(random.chance(0.9) ? [timed(maintenanceTaint)] : []),
+    ...(random.chance(0.25) ? [timed('node.kubernetes.io/unreachable')] : []),
+  ].map((toleration) => ({ ...toleration, operator: 'Exists' }));
+}
+
+/** Returns the behaviour of an application's main container. `exit` is for containers that finish. */
+export function generateBehaviour({ random, features, name }: ApplicationContext, exit?: Fields): Fields {
+  // A range lets the pods of one application overtake each other.
+  const delay = (feature: string, share: number, millisMax: number): Fields | false =>
+    features.has(`slow ${feature}`, share) &&
+    random.chance(0.7) && { [feature]: `50ms..${formatMillis(random.between(millisMax / 3, millisMax))}` };
+  const crashes = features.has('crashing containers', 0.4) && random.chance(0.2);
+  const crash = { after: formatMillis(random.between(500, 8000)), code: 1, times: count(random, 1, 2) };
+  const failsProbes = hasProbes(features) && features.has('failing probes', 0.6) && random.chance(0.3);
+  const probe = hasLivenessProbes(features) ? random.pick(['readiness', 'liveness']) : 'readiness';
+  const period = {
+    at: formatMillis(random.between(4000, 17_000)),
+    for: formatMillis(random.between(2500, 4000)),
+  };
+  return {
+    labels: { app: name },
+    container: 'main',
+    ...delay('pull', 0.2, 1000),
+    ...delay('start', 0.4, 800),
+    ...delay('ready', 0.7, 2000),
+    ...delay('stop', 0.9, 3000),
+    ...(failsProbes && { fail: { [probe]: period } }),
+    ...(exit === undefined ? crashes && { exit: crash } : { exit }),
+  };
+}
+
+/** Returns the selector of an application's pods, as steps specify it. */
+export function podsOf({ name, namespace }: ApplicationContext): Fields {
+  return { pods: { app: name }, ...inNamespace(namespace) };
+}
+
+/** Returns the operations that remove or disturb some of an application's pods, each with about this weight. */
+export function podOperations(context: ApplicationContext, weight: number): Application['operations'] {
+  const some = (): Fields => ({ ...podsOf(context), count: count(context.random, 1, 2) });
+  return {
+    'delete pods': operation(weight, () => [[0, { delete: some() }]]),
+    'force-delete pods': operation(weight / 2, () => [[0, { delete: { ...some(), 'grace-period': '0s' } }]]),
+    'evict pods': operation(weight, () => [[0, { evict: some() }]]),
+    'kill containers': operation(weight, () => [[0, { 'kill-containers': some() }]]),
+  };
+}

@@ -1,0 +1,28 @@
+import { RandomStreams } from '../../engine/core/random-streams.ts';
+import type { RawScenario } from '../../scenario/raw-scenario.ts';
+import { generateClusterScenario } from './cluster/generate-cluster-scenario.ts';
+import { generateSwarmScenario } from './generate-scenario.ts';
+
+/** What a generated scenario tests: the store alone, or a whole cluster. */
+export const swarmScopes = ['store', 'cluster'] as const;
+export type SwarmScope = (typeof swarmScopes)[number];
+
+/**
+ * One of this many seeds is a cluster. It costs about ten times as much as a store seed, so clusters get about
+ * two thirds of the CPU time.
+ */
+const seedsPerCluster = 6;
+
+/**
+ * Returns the scope of a seed in a swarm that covers both. Each block of seeds has one cluster, so that a short
+ * sweep gets both scopes. Its position is random, so that every shard does too.
+ */
+export function scopeOf(seed: number): SwarmScope {
+  const block = new RandomStreams(Math.floor(seed / seedsPerCluster)).stream('swarm/scope');
+  return seed % seedsPerCluster === block.integer(seedsPerCluster) ? 'cluster' : 'store';
+}
+
+/** Generates the scenario of a seed. Selecting the seed's own scope gives the same scenario as selecting none. */
+export function generateScenario(seed: number, scope = scopeOf(seed)): RawScenario {
+  return scope === 'store' ? generateSwarmScenario(seed) : generateClusterScenario(seed);
+}
