@@ -15,7 +15,12 @@ const components = inSrc(
     'network-policy linux streaming',
 );
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
-const allButCli = [...hostAndBelow, 'sim', 'sim/runner', 'sim/live', 'bench/scheduling'];
+
+/** The layers of sim/, lowest first. */
+const simLayers = 'engine cluster checks scenario search view runner envtest live'.split(' ').map((name) => `sim/${name}`);
+const simBelow = (layer: string) => simLayers.slice(0, simLayers.indexOf(layer));
+const simulated = [...components, 'src/cluster'];
+const allButCli = [...hostAndBelow, ...simLayers, 'bench/scheduling'];
 
 /** The layers that each layer may import, besides itself and src/base. */
 const allowedImports: Readonly<Record<string, readonly string[]>> = {
@@ -46,18 +51,25 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/host': hostAndBelow,
   'src/cli': allButCli,
   'src/tools': inSrc('host'),
-  sim: [...components, ...inSrc('cluster page')],
-  'sim/runner': ['sim', ...inSrc('api host platform')],
-  'sim/live': [...hostAndBelow, 'sim', 'sim/runner'],
-  'bench/scheduling': ['sim', ...inSrc('scheduler client api platform host')],
+  'sim/engine': inSrc('platform wal mvcc etcd proxy cluster'),
+  'sim/cluster': [...simBelow('sim/cluster'), ...simulated],
+  'sim/checks': [...simBelow('sim/checks'), ...simulated],
+  'sim/scenario': [...simBelow('sim/scenario'), ...simulated],
+  'sim/search': [...simBelow('sim/search'), ...simulated],
+  'sim/view': [...simBelow('sim/view'), ...simulated, 'src/page'],
+  'sim/runner': [...simBelow('sim/runner'), ...inSrc('api host platform')],
+  'sim/envtest': [...simBelow('sim/envtest'), ...hostAndBelow],
+  'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
+  'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
-  'bench/mutants': ['sim', 'sim/runner', 'src/host'],
+  'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
 
 /** The layers that may use Node.js, the browser and any package directly. */
 const nondeterministicLayers = new Set([
   ...inSrc('platform/os platform/browser host cli tools'),
   'sim/runner',
+  'sim/envtest',
   'sim/live',
   'bench/scheduling',
   'bench/performance',
@@ -72,7 +84,9 @@ const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   'src/apiserver': ['@noble/hashes'],
   'src/controllers': ['@noble/hashes'],
   'src/kubelet': ['@noble/hashes'],
-  sim: ['seedrandom', 'ajv'],
+  'sim/engine': ['seedrandom'],
+  'sim/scenario': ['ajv'],
+  'sim/search': ['ajv'],
 };
 
 const yamlImport = /(?:\bfrom\s+|(?:\bimport|\brequire|\))\()'(?:js-)?yaml['/]/;
@@ -195,7 +209,9 @@ describe('the checks', () => {
     ['src/apiserver/a.ts', "import { Member } from '../etcd/member/member.ts';"],
     ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],
     ['src/host/a.ts', "const { flags } = await import('../cli/flags/flag.ts');"],
-    ['sim/engine/core/a.ts', "import { Relay } from '../live/relay.ts';"],
+    ['sim/checks/a.ts', "import type { Scenario } from '../scenario/scenario.ts';"],
+    ['sim/unknown/a.ts', ''],
+    ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],
   ])('reject %s with: %s', (file, text) => {
     expect(findViolations(file, text)).toHaveLength(1);
