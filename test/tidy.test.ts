@@ -17,7 +17,9 @@ const components = inSrc(
 const hostAndBelow = [...components, ...inSrc('cluster host console platform/os kubelet/runtime/cri')];
 
 /** The layers of sim/, lowest first. */
-const simLayers = 'engine cluster checks scenario search view runner envtest live'.split(' ').map((name) => `sim/${name}`);
+const simLayers = 'engine cluster checks scenario search view runner envtest live'
+  .split(' ')
+  .map((name) => `sim/${name}`);
 const simBelow = (layer: string) => simLayers.slice(0, simLayers.indexOf(layer));
 const simulated = [...components, 'src/cluster'];
 const allButCli = [...hostAndBelow, ...simLayers, 'bench/scheduling'];

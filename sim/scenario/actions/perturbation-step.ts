@@ -2,7 +2,6 @@
 
 import { suggestion } from '../../../src/base/nearest.ts';
 import * as resources from '../../../src/client/resources.ts';
-import { controllers } from '../../../src/controllers/registry.ts';
 import { objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import {
