@@ -1,0 +1,61 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+    tags: ['v*']
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  # What a new contributor runs: only Node.js, and no root.
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: ${{ matrix.node }}
+          cache: npm
+      - run: npm ci
+      - run: npm test
+
+  # The scripts in .ci/ install Debian's packages, and test hosts need namespaces, cgroups and loop devices.
+  system:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
+    container:
+      image: node:${{ matrix.node }}-bookworm
+      # /tmp is a volume, because an overlay cannot be the upper layer of another.
+      options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
+    env:
+      IS_RELEASE: ${{ github.ref_type == 'tag' || github.event_name == 'workflow_dispatch' }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The upgrade tests build the released commits.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: |
+          git config --system --add safe.directory '*'
+          apt-get update && apt-get install -y --no-install-recommends systemd python3-venv
+      - if: env.IS_RELEASE != 'true'
+        run: .ci/run
+        timeout-minutes: 90
+      - if: env.IS_RELEASE == 'true'
+        run: .ci/release-check
