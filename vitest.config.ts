@@ -7,7 +7,7 @@ const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
 const slow = 'test/**/*.slow.test.ts';
 const system = [
   'test/**/*.system.test.ts',
-  'test/{e2e,hosts,kubernetes,monitoring,package,upgrade}/**/*.test.ts',
+  'test/{e2e,kubernetes,monitoring,multi-host,package,upgrade}/**/*.test.ts',
   'test/{etcd/differential,kubelet/runtime,sim/live}/**/*.test.ts',
 ];
 

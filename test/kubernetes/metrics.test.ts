@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { eventually } from '../e2e/live-cluster.ts';
-import { TestCluster } from '../hosts/test-cluster.ts';
+import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { MixedCluster } from './mixed-cluster.ts';

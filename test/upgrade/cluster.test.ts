@@ -7,7 +7,7 @@ import { createApiClient } from '../../src/client/http-api-client.ts';
 import { configMaps, pods, secrets } from '../../src/client/resources.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
-import { Writer } from '../hosts/test-cluster.ts';
+import { Writer } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { releases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';

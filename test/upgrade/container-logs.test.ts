@@ -3,7 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { TestCluster } from '../hosts/test-cluster.ts';
+import { TestCluster } from '../multi-host/test-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';

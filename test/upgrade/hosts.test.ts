@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, nodes, pods } from '../../src/client/resources.ts';
-import { TestCluster } from '../hosts/test-cluster.ts';
+import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { programs } from './builds.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { TestCluster } from '../hosts/test-cluster.ts';
+import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { programs, releases } from './builds.ts';

@@ -5,7 +5,7 @@ import { TestHosts } from '../../linux/test-hosts.ts';
 import { fetchFrom } from '../../linux/traffic.ts';
 import { requires } from '../../requirements.ts';
 
-// test/hosts/exposure.test.ts covers IPv4.
+// test/multi-host/exposure.test.ts covers IPv4.
 it('tunnels between nodes with IPv6 addresses', requires('test-hosts', 'busybox'), async () => {
   using machines = new TestHosts(2);
   const ends = [1, 2].map((i) => ({ address: `fd77::${i}`, podCidr: `fd00:0:0:${i}::/64` }));
