@@ -105,7 +105,7 @@ export const componentMutants: readonly Mutant[] = [
   {
     name: 'orphans-survive-restart',
     about: 'A restarted kubelet does not stop the containers of pods that were deleted in the meantime.',
-    edits: [{ file: 'src/kubelet/pod/workers.ts', find: 'if (!isKnown(config.uid))', replace: 'if (false)' }],
+    edits: [{ file: 'src/kubelet/pod/workers.ts', find: 'if (isKnown(config.uid))', replace: 'if (true)' }],
     witnesses: [`${witnesses}/deleted-while-down.yaml`],
     witnessSeeds: 2,
   },
