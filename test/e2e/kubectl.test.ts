@@ -60,7 +60,7 @@ const service = {
 
 /** Runs the real kubectl against a live cluster. The tests are consecutive steps on one cluster. */
 describe('kubectl', requires('kubectl'), () => {
-  const cluster = new LiveCluster({ basePort: 17_540, loopbackBlock: 192 });
+  const cluster = new LiveCluster({ basePort: 17_540, loopbackBlock: 96 });
   let summary: Summary;
 
   beforeAll(async () => {

@@ -416,7 +416,8 @@ describe('a connection', () => {
     await client.resource(namespaces).create({ metadata: { name: 'a' } });
     respond = () => [429, { 'retry-after': '0' }];
     await expect(client.read('/version')).rejects.toMatchObject({ status: { code: 429 } });
-    expect(seen).toHaveLength(3 + 11);
+    // A client that has waited for a second also probes its server.
+    expect(seen.filter(({ path }) => path !== '/livez')).toHaveLength(3 + 11);
   });
 
   it("sends none of the user's credentials with a controller's token", async () => {
