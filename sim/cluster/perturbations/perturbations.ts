@@ -12,9 +12,10 @@ import type { Platform } from '../../../src/platform/platform.ts';
 import type { Host, Interceptor } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
 import type { TapOptions } from '../../engine/network/simulated-http.ts';
+import { interceptRequest, type StaleServer } from './interception.ts';
 import { PerturbedWatch } from './perturbed-watch.ts';
 import { componentOf, selects, type ComponentRequest, type Selection, type Sender } from './selection.ts';
-import { failureResponse, type WriteFault } from './write-faults.ts';
+import type { WriteFault } from './write-faults.ts';
 
 export const writeVerbs = ['create', 'update', 'patch', 'delete'] as const;
 
@@ -42,9 +43,6 @@ interface StaleCache {
 
 /** Heartbeats, events and credential checks, which count as writes only if a step names their resource. */
 const routineWrites = /^(leases|events|tokenreviews|subjectaccessreviews)\/|^serviceaccounts\/token$/;
-
-const streamingListsDisabled =
-  'sendInitialEvents is forbidden for watch unless the WatchList feature gate is enabled';
 
 /** Makes a watch accept only JSON, so that a perturbation can add an event to it. */
 function withJsonEvents(request: HttpRequest): HttpRequest {
@@ -152,34 +150,34 @@ export class Perturbations implements Interceptor {
         const send = (each: HttpRequest = original) => network.http.request(address, each, options, accept);
         // Requests without TLS are probes of containers.
         const info = options.tls === 'none' ? undefined : parseRequestInfo(original.method, original.path);
-        if (info?.isResource !== true || info.verb === 'get') return send();
+        if (info?.isResource !== true) return send();
         const request = { ...client, http: original, info };
-        if (info.verb === 'list') return this.#list(request, send);
-        if (info.verb === 'watch') {
-          // A streaming list is always consistent. A stale server is one that does not support them, so that the
-          // client falls back to a list.
-          if (info.query.get('sendInitialEvents') === 'true' && this.#staleCacheOf(request) !== undefined)
-            return clock.sleep(1).then(() => failureResponse(422, 'Invalid', streamingListsDisabled));
-          return send(withJsonEvents(original)).then((response) => this.#watch(request, response, clock));
-        }
-        const fault = this.#faultOf(request);
-        if (fault === undefined) return send();
-        const presented = options.tls === 'mutual' ? identity : undefined;
-        const ended = this.#world.fabric.httpListener?.sent(host.name, presented, original);
-        const reported: HttpRequestOptions & TapOptions = { tls: options.tls, isReported: true };
-        const response = fault({
-          sender,
-          clock,
-          signal: options.signal,
-          send: () => network.http.request(address, original, { ...options, ...reported }),
-          sendFrom: (relay) => relay.platformAs(identity).network.http.request(address, original, reported),
-          hold: (millis, release) => this.#later(new Set([host]), millis, release),
+        const write = (): Promise<HttpResponse> => {
+          const fault = this.#faultOf(request);
+          if (fault === undefined) return send();
+          const presented = options.tls === 'mutual' ? identity : undefined;
+          const ended = this.#world.fabric.httpListener?.sent(host.name, presented, original);
+          const reported: HttpRequestOptions & TapOptions = { tls: options.tls, isReported: true };
+          const response = fault({
+            sender,
+            clock,
+            signal: options.signal,
+            send: () => network.http.request(address, original, { ...options, ...reported }),
+            sendFrom: (relay) => relay.platformAs(identity).network.http.request(address, original, reported),
+            hold: (millis, release) => this.#later(new Set([host]), millis, release),
+          });
+          response.then(
+            ({ status }) => ended?.(status),
+            () => ended?.(undefined),
+          );
+          return response;
+        };
+        return interceptRequest(original, info, send, {
+          staleServer: () => this.#staleServerOf(request, clock),
+          watch: () =>
+            send(withJsonEvents(original)).then((response) => this.#watch(request, response, clock)),
+          write,
         });
-        response.then(
-          ({ status }) => ended?.(status),
-          () => ended?.(undefined),
-        );
-        return response;
       },
     };
     return { ...platform, network: { ...network, http } };
@@ -201,34 +199,23 @@ export class Perturbations implements Interceptor {
     return due?.fault;
   }
 
-  #staleCacheOf(request: ComponentRequest): StaleCache | undefined {
-    const { now } = this.#world;
-    return this.#staleCaches.find((each) => each.untilMillis > now && selects(each.selection, request));
-  }
-
-  async #list(
-    request: ComponentRequest,
-    send: (request?: HttpRequest) => Promise<HttpResponse>,
-  ): Promise<HttpResponse> {
-    const { hits } = this.#world;
-    const cache = this.#staleCacheOf(request);
-    const { path, query, resource } = request.info;
-    // A list without a resourceVersion is linearizable, so a stale server cannot respond to it.
-    const atLeast = query.get('resourceVersion') ?? '';
-    const isExact = query.has('continue') || query.get('resourceVersionMatch') === 'Exact';
-    if (cache === undefined || atLeast === '' || isExact || Number(atLeast) > cache.revision) return send();
-    const stale = new URLSearchParams(query);
-    stale.set('resourceVersion', String(cache.revision));
-    stale.set('resourceVersionMatch', 'Exact');
-    stale.delete('limit');
-    const response = await send({ ...request.http, path: `${path}?${stale.toString()}` });
-    // The revision may have been compacted.
-    if (response.status !== 200) return send();
-    hits.hit('list-stale');
-    // The watch that follows the list goes to the same server, which has no newer events.
-    const selection = { ...cache.selection, hosts: new Set([request.host]), resource };
-    this.lag(selection, Infinity, cache.untilMillis - this.#world.now);
-    return response;
+  #staleServerOf(request: ComponentRequest, clock: Clock): StaleServer | undefined {
+    const { now, hits } = this.#world;
+    const cache = this.#staleCaches.find(
+      (each) => each.untilMillis > now && selects(each.selection, request),
+    );
+    if (cache === undefined) return undefined;
+    const onList = (): void => {
+      hits.hit('list-stale');
+      // The watch that follows the list goes to the same server, which has no newer events.
+      const selection = {
+        ...cache.selection,
+        hosts: new Set([request.host]),
+        resource: request.info.resource,
+      };
+      this.lag(selection, Infinity, cache.untilMillis - this.#world.now);
+    };
+    return { revision: cache.revision, onList, delay: () => clock.sleep(1) };
   }
 
   #watch(request: ComponentRequest, response: HttpResponse, clock: Clock): HttpResponse {

@@ -1,13 +1,8 @@
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Clock, Timer } from '../../../src/platform/clock.ts';
-import { failureStatus } from './write-faults.ts';
+import { expiredEvent } from './interception.ts';
 
 /** With this many chunks held, the watch stops reading, so that flow control slows the server down. */
 const heldChunksMax = 10_000;
-
-const expiredEvent = encodeUtf8(
-  `${JSON.stringify({ type: 'ERROR', object: failureStatus(410, 'Expired', 'too old resource version') })}\n`,
-);
 
 interface WatchSchedule {
   /** The virtual time in milliseconds. */

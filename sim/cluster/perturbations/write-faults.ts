@@ -1,12 +1,11 @@
 /** What a perturbation can do to one write. */
 
-import type { Status, StatusReason } from '../../../src/api/meta/status.ts';
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpResponse } from '../../../src/platform/http.ts';
 import type { Host } from '../../engine/host.ts';
 import type { World } from '../../engine/world.ts';
+import { failureResponse, internalError, lostResponseError } from './interception.ts';
 import type { Sender } from './selection.ts';
 
 /** A write that a component is about to send. */
@@ -71,24 +70,14 @@ export function loseResponse(world: World): WriteFault {
   return async (write) => {
     await write.send();
     world.hits.hit('response-lost');
-    throw new NetworkError('ECONNRESET', 'the connection was reset before the response arrived');
+    throw lostResponseError();
   };
 }
 
 /** Responds with status 500 without processing the write, as a server does if an admission webhook is down. */
 export function rejectWrite(world: World): WriteFault {
-  return async ({ clock }) => {
+  return ({ clock }) => {
     world.hits.hit('write-rejected');
-    await clock.sleep(1);
-    return failureResponse(500, 'InternalError', 'Internal error occurred: injected by reject-write');
+    return internalError(clock);
   };
-}
-
-export function failureStatus(code: number, reason: StatusReason, message: string): Status {
-  return { apiVersion: 'v1', kind: 'Status', metadata: {}, status: 'Failure', message, reason, code };
-}
-
-export function failureResponse(code: number, reason: StatusReason, message: string): HttpResponse {
-  const body = encodeUtf8(JSON.stringify(failureStatus(code, reason, message)));
-  return { status: code, headers: { 'content-type': 'application/json' }, body };
 }

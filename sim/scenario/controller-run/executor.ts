@@ -18,7 +18,7 @@ export interface Executor {
   readonly isSimulated: boolean;
   /**
    * Starts a new cluster with `request.nodes` nodes, installs the test's objects, and returns the result of
-   * `runPlan` (run/run-plan.ts). `onLog` receives the log of the run.
+   * `runPlan` (run-plan.ts). `onLog` receives the log of the run.
    *
    * @throws UserError if the run cannot be performed, for example because the program does not start
    */

@@ -1,13 +1,17 @@
 import { parseRequestInfo, type ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
 import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
-import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
-import { failureResponse } from '../../cluster/perturbations/write-faults.ts';
+import {
+  interceptRequest,
+  internalError,
+  lostResponseError,
+  type Send,
+} from '../../cluster/perturbations/interception.ts';
 import type { TestCluster } from './executor.ts';
 import type { Fault } from './plan.ts';
 import type { ControllerMonitor } from './controller-monitor.ts';
-import { InformerFaults, type Send } from './informer-faults.ts';
+import { InformerFaults } from './informer-faults.ts';
 import type { ObjectTracker, TrackedEvent } from './object-tracker.ts';
 import type { ObjectEvent } from './run-record.ts';
 import { WriteAttribution } from './write-attribution.ts';
@@ -125,12 +129,12 @@ export class FaultInjector {
     if (!info.isResource) return send(request);
     const { incarnation } = this.#controller;
     const isAlive = (): boolean => this.#controller.incarnation === incarnation;
-    let response: HttpResponse;
-    if (info.verb === 'list') response = await this.informers.list(request, info, send);
-    else if (info.verb === 'watch') response = await this.informers.watch(request, info, send, isAlive);
-    else if (info.verb === 'get' || routineWrites.test(info.resource) || info.query.has('dryRun'))
-      response = await send(request);
-    else response = await this.#write(request, info, send, isAlive);
+    const isRoutine = routineWrites.test(info.resource) || info.query.has('dryRun');
+    const response = await interceptRequest(request, info, send, {
+      staleServer: () => this.informers.staleServerOf(info),
+      watch: () => this.informers.watch(request, info, send, isAlive),
+      write: () => (isRoutine ? send(request) : this.#write(request, info, send, isAlive)),
+    });
     if (!isAlive()) return deferred<never>().promise;
     this.#controller.answered(info, response);
     return response;
@@ -151,10 +155,7 @@ export class FaultInjector {
       (one) => 'nth' in one && number >= one.nth && number < one.nth + one.count,
     );
     if (fault !== undefined) this.effective.add(fault);
-    if (fault?.fault === 'reject-write') {
-      await this.#cluster.clock.sleep(1);
-      return failureResponse(500, 'InternalError', 'Internal error occurred: injected by reject-write');
-    }
+    if (fault?.fault === 'reject-write') return internalError(this.#cluster.clock);
     if (fault?.fault === 'delay-write') await this.#during(this.#cluster.clock.sleep(writeDelayMillis));
     if (this.informers.isBehind && ++this.#writesWhileBehind > behindLoop.slowAfter) {
       await this.#cluster.clock.sleep(behindLoop.delayMillis);
@@ -168,8 +169,7 @@ export class FaultInjector {
     });
     await this.#cluster.sync();
     for (const event of end(response.status >= 400 && response.status < 500)) await this.#afterWrite(event);
-    if (fault?.fault === 'lose-response' && isAlive())
-      throw new NetworkError('ECONNRESET', 'the connection was reset before the response arrived');
+    if (fault?.fault === 'lose-response' && isAlive()) throw lostResponseError();
     return response;
   }
 

@@ -1,19 +1,15 @@
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import type { ResourceRequest } from '../../../src/apiserver/requests/request-info.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
-import { failureResponse, failureStatus } from '../../cluster/perturbations/write-faults.ts';
+import { expiredEvent, type Send, type StaleServer } from '../../cluster/perturbations/interception.ts';
 import { resourceName } from './object-tracker.ts';
 
-export type Send = (request: HttpRequest) => Promise<HttpResponse>;
 type Selector = (resource: string) => boolean;
 
 const expiredResponse: HttpResponse = {
   status: 200,
   headers: { 'content-type': 'application/json' },
-  body: encodeUtf8(
-    `${JSON.stringify({ type: 'ERROR', object: failureStatus(410, 'Expired', 'too old resource version') })}\n`,
-  ),
+  body: expiredEvent,
 };
 
 /** Delays, drops and rewinds what the controller's informers receive. It works with any encoding. */
@@ -77,20 +73,10 @@ export class InformerFaults {
     };
   }
 
-  async list(request: HttpRequest, info: ResourceRequest, send: Send): Promise<HttpResponse> {
+  staleServerOf(info: ResourceRequest): StaleServer | undefined {
     const stale = this.#stale;
-    const { path, query } = info;
-    // A list without a resourceVersion is linearizable, so no real server may respond with stale data.
-    if (stale?.selects(resourceName(info)) !== true || query.get('resourceVersion') !== '0')
-      return send(request);
-    const exact = new URLSearchParams(query);
-    exact.set('resourceVersion', String(stale.revision));
-    exact.set('resourceVersionMatch', 'Exact');
-    exact.delete('limit');
-    const response = await send({ ...request, path: `${path}?${exact.toString()}` });
-    if (response.status !== 200) return send(request);
-    stale.served.add(resourceName(info));
-    return response;
+    if (stale?.selects(resourceName(info)) !== true) return undefined;
+    return { revision: stale.revision, onList: () => stale.served.add(resourceName(info)) };
   }
 
   async watch(
@@ -102,11 +88,8 @@ export class InformerFaults {
     const resource = resourceName(info);
     const from = Number(info.query.get('resourceVersion'));
     this.watched.add(resource);
-    if (info.query.get('sendInitialEvents') === 'true') {
-      // A streaming list is consistent. The stale server is one without that feature, so client-go lists.
-      if (this.#stale?.selects(resource) === true)
-        return failureResponse(422, 'Invalid', 'sendInitialEvents is forbidden unless WatchList is enabled');
-    } else if (from > 0 && from < (this.#compactions.get(resource) ?? 0)) {
+    const isStreamingList = info.query.get('sendInitialEvents') === 'true';
+    if (!isStreamingList && from > 0 && from < (this.#compactions.get(resource) ?? 0)) {
       this.#expired.add(resource);
       return expiredResponse;
     }
