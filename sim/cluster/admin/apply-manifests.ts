@@ -32,7 +32,7 @@ const hookMillisMax = 30_000;
 export async function applyManifests(
   manifests: readonly Manifest[],
   operator: Operator,
-  { isInstall }: { readonly isInstall: boolean },
+  { isInstall, crdPollMillis = pollMillis }: { readonly isInstall: boolean; readonly crdPollMillis?: number },
 ): Promise<void> {
   let temporary: Manifest[] = [];
   for (const [i, unnamed] of manifests.entries()) {
@@ -42,7 +42,7 @@ export async function applyManifests(
       if (hook !== undefined) await remove(manifest, operator);
       if (object.kind === 'Node') await awaitRegistration(manifest, operator);
       await apply(manifest, operator, isInstall);
-      if (isDefinition(object)) await awaitEstablished(manifest, operator);
+      if (isDefinition(object)) await awaitEstablished(manifest, operator, crdPollMillis);
       if (hook === undefined) continue;
       if ((await awaitHook(manifest, operator)) && hook.isTemporary) temporary.push(manifest);
       if (manifests[i + 1]?.hook?.phase === hook.phase) continue;
@@ -117,7 +117,7 @@ async function awaitRegistration(manifest: Manifest, operator: Operator): Promis
   );
 }
 
-async function awaitEstablished(manifest: Manifest, operator: Operator): Promise<void> {
+async function awaitEstablished(manifest: Manifest, operator: Operator, everyMillis: number): Promise<void> {
   const title = titleOf(manifest.object);
   // `waitUntil` would let later operations start, which may need the definition.
   while (true) {
@@ -128,7 +128,7 @@ async function awaitEstablished(manifest: Manifest, operator: Operator): Promise
       throw new ScenarioError(`the names of ${title} were rejected: ${String(names['message'])}`);
     }
     if (operator.task.isOverdue) throw new ScenarioError(`${title} was not established in time`);
-    await operator.sleep(pollMillis);
+    await operator.sleep(everyMillis);
   }
 }
 

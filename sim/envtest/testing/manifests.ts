@@ -12,8 +12,8 @@ import { Task } from '../../cluster/admin/task.ts';
 import type { TestControlPlane } from '../control-plane/control-plane.ts';
 
 const installMillisMax = 30_000;
-/** Replaces the operator's shortest pause, which it makes for each CRD, because the server is in the same thread. */
-const pollMillis = { operator: 100, here: 5 };
+/** A CRD is established almost at once, because the server is in the same thread. */
+const crdPollMillis = 5;
 
 /**
  * Reads and validates the option `manifests`, and returns the function that applies them.
@@ -34,14 +34,13 @@ export function readManifests(
   return async ({ platform: { clock, logger }, client }) => {
     const operator = {
       api: client,
-      sleep: async (millis: number) =>
-        void (await clock.sleep(millis === pollMillis.operator ? pollMillis.here : millis)),
+      sleep: (millis: number) => clock.sleep(millis),
       task: new Task(clock, installMillisMax),
       notice: (notice: string) => logger.warn('manifest not applied as written', { notice }),
       world: { random: new RandomStreams(1), hosts: [] },
     };
     try {
-      await applyManifests(added.value, operator, { isInstall: true });
+      await applyManifests(added.value, operator, { isInstall: true, crdPollMillis });
     } catch (error) {
       throw error instanceof ScenarioError ? new UserError(error.message, { cause: error }) : error;
     }
