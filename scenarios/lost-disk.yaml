@@ -6,7 +6,7 @@ about: A member that restarts on an emptied disk is rejected, and no acknowledge
 cluster: {store: 3, tick: 50ms}
 workload: {kv: {clients: 3, keys: 3, watchers: 1}}
 timeline:
-  - {at: 3s, mend: 'follower[1]', as: emptied} # Only names the host.
+  - {at: 3s, clear-faults: 'follower[1]', as: emptied} # Only names the host.
   - {at: +1ms, crash: 'follower[0]', as: lagging}
   - {at: +2s, crash: leader, as: former}
   - {at: +1ms, wipe: emptied}

@@ -13,7 +13,7 @@ timeline:
   - {at: 11s, crash-point: {host: servers, point: apply.conf-change, nth: 1, restart-after: 10ms..1s}}
   - {at: 12s, disk: {host: servers, slow-sync: 40ms}}
   - {at: 12s, at-point: {host: servers, point: raft.read-index-sent, fault: stall, after: 0ms..50ms, for: 50ms..200ms, times: 200}}
-  - {at: 12s, rare: {host: servers, branch: leader.transfer, fires: 25%}}
+  - {at: 12s, rare-paths: {host: servers, branch: leader.transfer, fires: 25%}}
   - {at: 16s, partition: {kind: halves}}
   - {at: +2s, heal: all}
 expect:

@@ -14,7 +14,7 @@ timeline:
   # Slow syncs leave writes in the page cache when the power fails.
   - {at: +700ms, disk: {host: servers, slow-sync: 500ms}}
   - {at: +300ms, crash: servers}
-  - {at: +0s, mend: all}
+  - {at: +0s, clear-faults: all}
   - {at: +2s, restart: servers}
   # One server restarts late, after the others have compacted the entries that it needs.
   - {when: {leader: present}, crash: 'follower[0]', as: late}

@@ -14,7 +14,7 @@ timeline:
 expect:
   always:
     - at-most-one-running
-    - claims-kept
+    - claims-stay-bound
     - pods-running: {at-least: 2}
   finally:
     - pods-running: {count: 3}

@@ -34,7 +34,7 @@ timeline:
   - {at: +100ms, scale: {rc: db, replicas: 4}}
   - {at: +9s, heal: all}
 expect:
-  always: [claims-kept, no-zombie-writes, no-double-bind, caches-forward, no-hot-loop]
+  always: [claims-stay-bound, no-zombie-writes, no-double-bind, caches-forward, no-hot-loop]
   finally: [{pods-running: {count: 4, labels: {app: db}}}]
   within: 60s
 duration: 30s

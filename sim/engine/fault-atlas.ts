@@ -69,7 +69,7 @@ export class FaultAtlas {
       return damaged > limit(group);
     });
     if (exceedsLimit && !this.#unlimited) {
-      this.#hits.hit('spared');
+      this.#hits.hit('skipped-by-limits');
       return false;
     }
     this.#damaged.add(host);

@@ -223,7 +223,7 @@ export class World {
       message: 'process exited because of disk damage',
       fields: { message },
     });
-    this.hits.hit('died-of-harm');
+    this.hits.hit('exit-on-disk-damage');
     host.kill();
     return true;
   }

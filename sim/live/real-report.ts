@@ -13,6 +13,8 @@ export interface RealReport extends Omit<SimulationReport, 'podProblems'> {
   readonly mode: 'real';
   readonly realMillis: number;
   /** The checkers that were skipped because they need the members' internal state. */
+  readonly skippedCheckers: readonly CheckerName[];
+  /** An alias of `skippedCheckers`. */
   readonly notJudged: readonly CheckerName[];
   /** The scenario settings that have no effect on real processes. */
   readonly notes: readonly string[];

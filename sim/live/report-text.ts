@@ -4,17 +4,19 @@ import type { RealReport } from './real-report.ts';
 
 /** Formats the report of a run on real processes. */
 export function renderReal(scenario: Scenario, report: RealReport): string {
-  const { violations, notJudged, notes, folder, faults, events, simulatedMillis, realMillis } = report;
-  const checked = scenario.expect.always.filter((name) => !notJudged.includes(name));
+  const { skippedCheckers, notes, folder, faults, events, simulatedMillis, realMillis } = report;
+  const checked = scenario.expect.always.filter((name) => !skippedCheckers.includes(name));
   const counted = Object.entries(faults).map(([name, times]) => `${name} ${times}`);
   const rows: readonly (readonly [string, string])[] = [
     ['ran', `${(simulatedMillis / 1000).toFixed(1)} s of ${(realMillis / 1000).toFixed(1)} s total`],
     ['observed', `${events} requests, responses and changes`],
     ['faults', counted.join(', ') || 'none'],
-    ['held', checked.filter((name) => !violations.some((one) => one.checker === name)).join(', ')],
+    ['held', checked.filter((name) => report.checkers[name] !== 'violated').join(', ')],
     [
       'unchecked',
-      notJudged.length === 0 ? 'none' : `${notJudged.join(', ')} (these need the members' internal state)`,
+      skippedCheckers.length === 0
+        ? 'none'
+        : `${skippedCheckers.join(', ')} (these need the members' internal state)`,
     ],
     ...[...notes, ...report.notices].map((note): [string, string] => ['note', note]),
     ...(folder === undefined ? [] : [['data', folder] as const]),

@@ -8,6 +8,7 @@ import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import { OfflineChecker } from '../checks/checkers/offline/offline-checker.ts';
 import { checkersForRealRun } from '../checks/checkers/offline/supported-checkers.ts';
+import { withAliases } from '../scenario/aliases.ts';
 import { LiveObjects } from './live-objects.ts';
 import { HistoryCollector } from '../checks/checkers/offline/history-collector.ts';
 import { outcomesOf } from '../scenario/report.ts';
@@ -122,7 +123,7 @@ class LiveRun {
     // Make sure that child processes do not outlive this one, however it exits.
     const killAll = (): void => void cluster.close();
     process.once('exit', killAll);
-    const { checkers, notJudged } = checkersForRealRun(expect.always);
+    const { checkers, skippedCheckers } = checkersForRealRun(expect.always);
     let playedMillis = 0;
     try {
       await Promise.race([this.#run(cluster), this.#ended]);
@@ -145,7 +146,7 @@ class LiveRun {
       .toSorted((a, b) => a.atMillis - b.atMillis);
     const passed = violations.length === 0;
     if (passed) rmSync(this.#directory, { recursive: true, force: true });
-    return {
+    return withAliases<RealReport>({
       mode: 'real',
       scenario: this.#scenario.name,
       seed,
@@ -162,10 +163,11 @@ class LiveRun {
       probes: {},
       realMillis: performance.now() - startedAt,
       notices: [...this.#scenario.notices, ...this.#notices],
-      notJudged,
+      skippedCheckers,
+      notJudged: skippedCheckers,
       notes,
       ...(passed ? {} : { folder: this.#directory }),
-    };
+    });
   }
 
   /**

@@ -4,6 +4,7 @@ import { tallyLines } from '../checks/availability/service-tally.ts';
 import { serviceLines } from '../checks/availability/service-text.ts';
 import type { Probe } from '../checks/probes/probe.ts';
 import { probesByScope } from '../checks/probes/registry.ts';
+import { currentName, withoutAliases } from '../scenario/aliases.ts';
 import { swarmScopes } from '../search/swarm/scopes.ts';
 import type { CheckerOutcome } from '../scenario/report.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -59,10 +60,10 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds passed; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
-    table(['step', 'runs', 'times'], report.steps),
-    table(['fault', 'runs', 'times'], report.faults),
+    table(['step', 'runs', 'times'], withoutAliases('steps', report.steps)),
+    table(['fault', 'runs', 'times'], withoutAliases('faults', report.faults)),
     table(['probe', 'runs', 'times'], report.probes),
-    reachedLine('checkers', report.checkers, 'exercised'),
+    reachedLine('checkers', withoutAliases('checkers', report.checkers), 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
     ...tallyLines(report.services),
@@ -106,7 +107,9 @@ export function violationLines({ violations }: Pick<TimedReport, 'violations'>):
   return violations.flatMap(({ checker, atMillis, where, message, objects = [], operations = [] }) => {
     const place = where === undefined ? '' : ` on ${where}`;
     return [
-      stdoutColors.red(`  violated   ${checker} at ${secondsText(atMillis, 3)}${place}: ${message}`),
+      stdoutColors.red(
+        `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
+      ),
       ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
       ...labelled(
         'operations',
@@ -121,7 +124,9 @@ export function violationLines({ violations }: Pick<TimedReport, 'violations'>):
 
 function outcomeLines({ checkers }: TimedReport): readonly string[] {
   const line = (outcome: CheckerOutcome, label: string): readonly string[] => {
-    const names = Object.keys(checkers).filter((name) => checkers[name] === outcome);
+    const names = Object.keys(withoutAliases('checkers', checkers)).filter(
+      (name) => checkers[name] === outcome,
+    );
     return labelled(label, names.length === 0 ? [] : [names.join(', ')]);
   };
   return [...line('held', 'held'), ...line('not-exercised', 'not exercised:')];

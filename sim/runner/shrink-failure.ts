@@ -1,6 +1,7 @@
 import { UserError } from '../../src/base/user-error.ts';
 import { neverHeld } from '../checks/assertions/always.ts';
 import { checkers } from '../checks/checkers/registry.ts';
+import { currentName } from '../scenario/aliases.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { shrink, type Shrunk } from '../search/shrink/shrink.ts';
 import type { TimedReport } from './scenario-run.ts';
@@ -42,7 +43,7 @@ export async function shrinkFailure(
       throw error;
     }
   };
-  const keepsCluster = !(checker in checkers || internalFailures.has(checker));
+  const keepsCluster = !(currentName('checkers', checker) in checkers || internalFailures.has(checker));
   const shrunk = await shrink(original, stillFails, {
     runsMax,
     keepsCluster,

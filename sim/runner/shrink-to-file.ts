@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 
+import { currentName } from '../scenario/aliases.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import { scenarioText } from '../search/swarm/generate-scenario.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
@@ -50,11 +51,11 @@ export async function shrinkToFile(
     await runTimedSimulation(readScenario(scenarioText(raw), path, directory), { seed });
   const original = loadRawScenario(source, seed);
   const { scenario, ...result } = await shrinkFailure(original, run, runsMax, (smallest, checker, runs) => {
-    const comment = `# Seed ${seed} violates ${checker}: drydock sim ${basename(path)} --seed ${seed}`;
+    const comment = `# Seed ${seed} violates ${currentName('checkers', checker)}: drydock sim ${basename(path)} --seed ${seed}`;
     writeFileSync(path, `${comment}\n${scenarioText(rebaseManifests(smallest, directory, dirname(path)))}`);
     onProgress(
       runs === 0
-        ? `seed ${seed} violates ${checker}; shrinking the scenario; ${path} always has the best result so far`
+        ? `seed ${seed} violates ${currentName('checkers', checker)}; shrinking the scenario; ${path} always has the best result so far`
         : `run ${runs}: ${stepCount(smallest)} steps, ${smallest.duration}`,
     );
   });

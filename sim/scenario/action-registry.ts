@@ -1,7 +1,7 @@
 import type { Action } from './actions/action.ts';
 import { atPoint } from './actions/at-point.ts';
 import { apply } from './actions/apply.ts';
-import { atlas } from './actions/atlas.ts';
+import { faultLimits } from './actions/fault-limits.ts';
 import { changeAddress } from './actions/change-address.ts';
 import { clock } from './actions/clock.ts';
 import { clog } from './actions/clog.ts';
@@ -21,14 +21,14 @@ import { heal } from './actions/heal.ts';
 import { join } from './actions/join.ts';
 import { kill } from './actions/kill.ts';
 import { killContainers } from './actions/kill-containers.ts';
-import { mend } from './actions/mend.ts';
+import { clearFaults } from './actions/clear-faults.ts';
 import { network } from './actions/network.ts';
 import { partition } from './actions/partition.ts';
 import { patch } from './actions/patch.ts';
 import { pause } from './actions/pause.ts';
 import { informerPerturbations } from './actions/perturb-informers.ts';
 import { writePerturbations } from './actions/perturb-writes.ts';
-import { rare } from './actions/rare.ts';
+import { rarePaths } from './actions/rare-paths.ts';
 import { recreate } from './actions/recreate.ts';
 import { renew } from './actions/renew.ts';
 import { reset } from './actions/reset.ts';
@@ -36,12 +36,13 @@ import { restart } from './actions/restart.ts';
 import { rollout } from './actions/rollout.ts';
 import { scale } from './actions/scale.ts';
 import { swizzle } from './actions/swizzle.ts';
+import { aliasesOf } from './aliases.ts';
 import { testController } from './controller-run/test-controller.ts';
 import { rollBack, upgrade } from './actions/upgrade.ts';
 
 export const perturbationActions: readonly Action[] = [...writePerturbations, ...informerPerturbations];
 
-/** All actions that a timeline can use. */
+/** All actions that a timeline can use, each followed by its aliases. */
 export const actions: readonly Action[] = [
   crash,
   crashPoint,
@@ -72,10 +73,10 @@ export const actions: readonly Action[] = [
   copyDisk,
   oldDisk,
   clock,
-  rare,
+  rarePaths,
   ...perturbationActions,
-  mend,
-  atlas,
+  clearFaults,
+  faultLimits,
   apply,
   patch,
   deleteAction,
@@ -87,4 +88,4 @@ export const actions: readonly Action[] = [
   uncordon,
   recreate,
   testController,
-];
+].flatMap((action) => [action, ...aliasesOf('steps', action.name).map((name) => ({ ...action, name }))]);

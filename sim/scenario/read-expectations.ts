@@ -13,6 +13,7 @@ import {
 } from '../cluster/input/schema.ts';
 import type { Checker } from '../cluster/observations.ts';
 import { releases } from '../cluster/releases.ts';
+import { aliases, currentName } from './aliases.ts';
 import { withinMillisDefault } from './read-timeline.ts';
 import type { ScenarioScope } from '../cluster/input/scenario-scope.ts';
 import type { Expectations, FinalExpectation } from './scenario.ts';
@@ -59,7 +60,7 @@ const finalChoices =
 
 /** Returns the schema of `expect`. `added` are the names of the extensions' checkers. */
 export function expectationsSchemaWith(added: readonly string[]): Schema {
-  const checkerNames = [...Object.keys(checkers), ...added];
+  const checkerNames = [...Object.keys(checkers), ...aliases.checkers.keys(), ...added];
   const checkerSchema: Schema = { enum: checkerNames, description: `one of ${checkerNames.join(', ')}` };
   return objectSchema({
     always: { type: 'array', items: either({ type: 'object' }, alwaysSchema, checkerSchema) },
@@ -110,7 +111,9 @@ export function readExpectations(
     );
   const names = always.filter((one) => typeof one === 'string');
   return {
-    always: names.filter((name) => !added.has(name)),
+    always: names
+      .filter((name) => !added.has(name))
+      .map((name) => currentName('checkers', name) as CheckerName),
     extensionCheckers: [...new Set(names)].flatMap((name) => added.get(name) ?? []),
     invariants,
     eventually: eventually.map((one, i) => readEventually(one, at('eventually', i))),

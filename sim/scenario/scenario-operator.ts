@@ -1,4 +1,5 @@
 import type { Platform } from '../../src/platform/platform.ts';
+import { aliasesOf, currentName } from './aliases.ts';
 import type { RunExpectations } from './run-expectations.ts';
 import { awaitProgress, healCore, healAllMembers, restartDownHosts } from '../checks/checkers/liveness.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
@@ -65,8 +66,11 @@ export class ScenarioOperator {
         refreshRoles: firstElectionGate(platform.clock, world, store),
       }),
       done: (action, hosts) => {
-        world.trace('step', undefined, `${action} ${hosts.map(({ name }) => name).join(' ')}`);
-        this.steps.set(action, (this.steps.get(action) ?? 0) + 1);
+        // The trace has the released name, so that both names of an action give the same hash.
+        const [traced = action] = aliasesOf('steps', action);
+        world.trace('step', undefined, `${traced} ${hosts.map(({ name }) => name).join(' ')}`);
+        const name = currentName('steps', action);
+        this.steps.set(name, (this.steps.get(name) ?? 0) + 1);
         recorder?.step(action, hosts);
       },
     });

@@ -1,5 +1,6 @@
 import { must } from '../../src/base/assert.ts';
 import { perturbationActions } from './action-registry.ts';
+import { withAliases } from './aliases.ts';
 import { isControllerTest } from './controller-run/test-controller.ts';
 import { RunExpectations } from './run-expectations.ts';
 import { ServiceClients } from '../checks/availability/service-clients.ts';
@@ -203,7 +204,7 @@ class Simulation {
     const services = this.#conclusion?.services ?? this.#serviceClients?.finish();
     const violations = this.#violations(result);
     const controllers = this.#guests.reports;
-    return {
+    return withAliases<SimulationReport>({
       scenario: this.#scenario.name,
       seed: this.#seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
@@ -221,7 +222,7 @@ class Simulation {
       podProblems: podProblems(this.#bus.state),
       ...(services !== undefined && { services }),
       ...(controllers.length > 0 && { controllers }),
-    };
+    });
   }
 
   /** Returns all violations in time order. Final expectations are not checked if the run stopped early. */

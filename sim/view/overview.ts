@@ -1,3 +1,4 @@
+import { currentName } from '../scenario/aliases.ts';
 import type { Recording } from '../scenario/recording/recording.ts';
 import type { Colors } from './colors.ts';
 import type { Span } from './lanes.ts';
@@ -44,7 +45,7 @@ export class Overview {
     context.globalAlpha = 1;
     context.fillStyle = colors.fault;
     for (const { at, action } of steps) {
-      const clearsFault = action === 'heal' || action === 'mend' || action === 'restart';
+      const clearsFault = ['heal', 'clear-faults', 'restart'].includes(currentName('steps', action));
       context.globalAlpha = clearsFault ? 0.35 : 0.9;
       context.fillRect(x(at), clearsFault ? 28 : 4, 2, 12);
     }

@@ -1,3 +1,4 @@
+import { currentName } from '../scenario/aliases.ts';
 import type { Recording } from '../scenario/recording/recording.ts';
 import { secondsText } from '../engine/core/seconds-text.ts';
 import { termColor, type Colors } from './colors.ts';
@@ -84,7 +85,7 @@ export function violationsPanel({ violations }: Recording, moveTo: (at: number) 
       element(
         'div',
         { className: 'violation' },
-        element('b', {}, checker),
+        element('b', {}, currentName('checkers', checker)),
         ' at ',
         time(atMillis),
         `${where === undefined ? '' : ` on ${where}`}: ${message}`,

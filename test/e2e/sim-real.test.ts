@@ -45,7 +45,8 @@ describe('a scenario on real processes', { timeout: 120_000 }, () => {
       steps: { kill: 1, restart: 1, pause: 1, cut: 1, heal: 1, reset: 1 },
       faults: { kill: 1, pause: 1 },
     });
-    expect(report.notJudged).toContain('log-matching');
+    expect(report.skippedCheckers).toContain('log-matching');
+    expect(report.notJudged).toEqual(report.skippedCheckers);
     expect(report.events).toBeGreaterThan(200);
     expect(report.faults['packet-cut']).toBeGreaterThan(0);
     expect(report.faults['connection-reset']).toBeGreaterThan(0);

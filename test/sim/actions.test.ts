@@ -251,11 +251,11 @@ describe('hosts', () => {
     expect([c.isUp, c.epoch]).toEqual([true, 2]);
   });
 
-  it('have all their faults cleared by mend', () => {
+  it('have all their faults cleared by clear-faults', () => {
     const { world, on: context } = createContext(3);
     const [a] = world.hosts as [Host];
     const before = { faults: { ...a.disk.faults }, rate: a.clock.rate };
-    perform('rare', { host: 'a', active: '100%', fires: '100%' }, context);
+    perform('rare-paths', { host: 'a', active: '100%', fires: '100%' }, context);
     perform('clock', { host: 'a', rate: 1.5 }, context);
     perform('crash', { host: 'a', 'after-events': 3 }, context);
     perform(
@@ -264,7 +264,7 @@ describe('hosts', () => {
       context,
     );
     expect(a.platform.faults.rare('peers.twice')).toBe(true);
-    perform('mend', 'all', context);
+    perform('clear-faults', 'all', context);
     expect(a.platform.faults.rare('peers.twice')).toBe(false);
     expect({ faults: a.disk.faults, rate: a.clock.rate, countdown: a.crashCountdown }).toEqual({
       ...before,
@@ -309,12 +309,12 @@ describe('disks', () => {
     await world.run({ forMillis: 100 });
     const rotten = (): number => world.hits.count('rot');
     perform('disk', { host: 'servers', rot: 'any', misdirect: '10%' }, context);
-    expect([rotten(), world.hits.count('spared')]).toEqual([1, 2]);
+    expect([rotten(), world.hits.count('skipped-by-limits')]).toEqual([1, 2]);
     const [a, b] = [servers[0]!, servers[1]!];
     expect([a.disk.faults.misdirectProbability, b.disk.faults.misdirectProbability]).toEqual([0.1, 0]);
     perform('wipe', 'b', context);
     expect([b.isUp, world.hits.count('disk-wiped')]).toEqual([true, 0]);
-    perform('atlas', 'off', context);
+    perform('fault-limits', 'off', context);
     perform('disk', { host: 'servers', rot: 'f' }, context);
     perform('wipe', 'b', context);
     expect([rotten(), b.isUp, world.hits.count('disk-wiped')]).toEqual([4, false, 1]);
@@ -322,7 +322,7 @@ describe('disks', () => {
 
   it('can be copied, restored and swapped', async () => {
     const { world, on: context } = createContext(4);
-    perform('atlas', 'off', context);
+    perform('fault-limits', 'off', context);
     expect(() => perform('old-disk', 'a', context)).toThrow('add `copy-disk: a` in an earlier step');
     perform('copy-disk', 'a', context);
     perform('old-disk', 'a', context);

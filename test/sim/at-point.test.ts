@@ -29,8 +29,8 @@ describe('at-point', () => {
     },
   );
 
-  it('is cancelled by mend, also after the point was reached', async () => {
-    const report = await run(aim('crash', '1s'), '{at: 800ms, mend: all}');
+  it('is cancelled by clear-faults, also after the point was reached', async () => {
+    const report = await run(aim('crash', '1s'), '{at: 800ms, clear-faults: all}');
     expect(report.probes['leader-elected']).toBe(1);
     expect(report.faults['crash']).toBeUndefined();
   });

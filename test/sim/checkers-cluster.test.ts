@@ -2,10 +2,10 @@ import { describe, expect, it } from 'vitest';
 
 import { ApiConsistent } from '../../sim/checks/checkers/api-consistent.ts';
 import { CachesForward } from '../../sim/checks/checkers/caches-forward.ts';
-import { ClaimsKept } from '../../sim/checks/checkers/claims-kept.ts';
+import { ClaimsStayBound } from '../../sim/checks/checkers/claims-stay-bound.ts';
 import { NoLostUpdate } from '../../sim/checks/checkers/no-lost-update.ts';
 import { NoOvercommit } from '../../sim/checks/checkers/no-overcommit.ts';
-import { QuotaKept } from '../../sim/checks/checkers/quota-kept.ts';
+import { QuotaEnforced } from '../../sim/checks/checkers/quota-enforced.ts';
 import { observeApiClient } from '../../sim/cluster/cluster-observations.ts';
 import { ObservationBus, type Checker } from '../../sim/cluster/observations.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
@@ -210,7 +210,7 @@ describe('no-lost-update', () => {
   });
 });
 
-describe('quota-kept', () => {
+describe('quota-enforced', () => {
   it('reports an exceeded quota once the quota has had time to propagate', () => {
     const spec = { hard: { 'count/configmaps': '1' } };
     const quota = changed({
@@ -220,14 +220,14 @@ describe('quota-kept', () => {
       spec,
     } as ApiObject);
     const two = [map('a', 2), map('b', 3)];
-    expect(firstViolation(new QuotaKept(), [quota, ...two])).toBeUndefined();
-    expect(firstViolation(new QuotaKept(), [quota, 6000, ...two])).toBe(
+    expect(firstViolation(new QuotaEnforced(), [quota, ...two])).toBeUndefined();
+    expect(firstViolation(new QuotaEnforced(), [quota, 6000, ...two])).toBe(
       'ConfigMap default/b at revision 3 raises count/configmaps to 2, but quota q allows 1',
     );
   });
 });
 
-describe('claims-kept', () => {
+describe('claims-stay-bound', () => {
   const claim = (name: string, volumeName?: string): ApiObject =>
     ({
       kind: 'PersistentVolumeClaim',
@@ -236,7 +236,7 @@ describe('claims-kept', () => {
     }) as unknown as ApiObject;
   const volume = (name: string): ApiObject =>
     ({ kind: 'PersistentVolume', metadata: metadata(name), spec: {} }) as unknown as ApiObject;
-  const check = (...facts: Fact[]): string | undefined => firstViolation(new ClaimsKept(), facts);
+  const check = (...facts: Fact[]): string | undefined => firstViolation(new ClaimsStayBound(), facts);
 
   it('reports a volume that is deleted, scrubbed or rebound while its claim exists', () => {
     const had = [changed(claim('a')), changed(claim('a', 'v'))];

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { AuthRules } from '../../sim/checks/checkers/auth-rules.ts';
 import { LeaseRules } from '../../sim/checks/checkers/lease-rules.ts';
 import { MutualExclusion } from '../../sim/checks/checkers/mutual-exclusion.ts';
-import { SnapshotsTrue } from '../../sim/checks/checkers/snapshots-true.ts';
+import { SnapshotsMatch } from '../../sim/checks/checkers/snapshots-match.ts';
 import { VersionRules } from '../../sim/checks/checkers/version-rules.ts';
 import { encodeUtf8 } from '../../src/base/bytes.ts';
 import type { LeaseId } from '../../src/etcd/client/client.ts';
@@ -183,7 +183,7 @@ describe('mutual-exclusion', () => {
   });
 });
 
-describe('snapshots-true', () => {
+describe('snapshots-match', () => {
   const history = [applied(2, put('k', '1', 2)), applied(3, put('x', '1', 3)), applied(4, remove('k', 4))];
   const taken = (at: number, pairs: readonly (readonly [string, string, number])[]): Fact => ({
     type: 'snapshot-taken',
@@ -191,7 +191,7 @@ describe('snapshots-true', () => {
     revision: at,
     pairs: new Map(pairs.map(([key, value, modRevision]) => [key, { value, modRevision }])),
   });
-  const check = (fact: Fact): string | undefined => firstViolation(new SnapshotsTrue(), [...history, fact]);
+  const check = (fact: Fact): string | undefined => firstViolation(new SnapshotsMatch(), [...history, fact]);
 
   it('requires a snapshot to equal the store at its revision', () => {
     expect(

@@ -332,7 +332,7 @@ describe('FaultAtlas', () => {
       const allowed = [...hosts, ...hosts].map((host) => atlas.mayDamage(host));
       expect(allowed).toEqual([...hosts, ...hosts].map((_, i) => i % size < most));
       expect(atlas.damaged.size).toBe(most);
-      expect(world.hits.count('spared')).toBe(2 * (size - most));
+      expect(world.hits.count('skipped-by-limits')).toBe(2 * (size - most));
     }
   });
 
@@ -361,7 +361,7 @@ it('an error on a host damaged beyond the atlas limits exits its process without
   world.atlas.mayReplace(host);
   host.boot(bug);
   expect((await world.run({ forMillis: 10 })).failure).toBeUndefined();
-  expect([host.isUp, hits.count('died-of-harm')]).toEqual([false, 1]);
+  expect([host.isUp, hits.count('exit-on-disk-damage')]).toEqual([false, 1]);
   expect(world.logs.lines.map(({ message }) => message)).toEqual(['process exited because of disk damage']);
   other.boot(bug);
   expect((await world.run({ forMillis: 10 })).failure).toMatchObject({ host: 'b' });

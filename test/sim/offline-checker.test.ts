@@ -118,14 +118,14 @@ describe('OfflineChecker', () => {
 
 describe('checkers for real runs', () => {
   it('include those that need only client-visible facts, and list the others', () => {
-    const { checkers: supported, notJudged } = checkersForRealRun([
+    const { checkers: supported, skippedCheckers } = checkersForRealRun([
       'linearizable',
       'log-matching',
       'no-lost-ack',
       'monotonic',
     ]);
     expect(supported.map(({ name }) => name)).toEqual(['linearizable', 'no-lost-ack']);
-    expect(notJudged).toEqual(['log-matching', 'monotonic']);
+    expect(skippedCheckers).toEqual(['log-matching', 'monotonic']);
   });
 
   describe('lease-rules without observed expiry', () => {

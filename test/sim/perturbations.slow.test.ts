@@ -128,7 +128,7 @@ describe('perturbations of writes', () => {
     expect(test.outcomes).toEqual(['ok 0s', 'ok 0s']);
   });
 
-  it.each(['mend', 'heal'])('%s: all delivers held writes and disarms the rest', async (name) => {
+  it.each(['clear-faults', 'heal'])('%s: all delivers held writes and disarms the rest', async (name) => {
     const test = await setUp();
     await test.step('delay-write', { by: '30s', count: 2 });
     await test.run(1000, () => test.create('ab'));

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { actions } from '../../sim/scenario/action-registry.ts';
 import { checkers } from '../../sim/checks/checkers/registry.ts';
+import { aliases } from '../../sim/scenario/aliases.ts';
 import { formatErrors, parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { scenarioSchema } from '../../sim/scenario/scenario-schema.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
@@ -11,7 +12,7 @@ import { engine } from './engine.ts';
 const { cluster } = scenarioSchema['properties'] as { readonly cluster: { readonly properties: object } };
 const clusterKeys = Object.keys(cluster.properties).join(', ');
 const actionNames = actions.map(({ name }) => name).join(', ');
-const checkerNames = Object.keys(checkers).join(', ');
+const checkerNames = [...Object.keys(checkers), ...aliases.checkers.keys()].join(', ');
 
 /** The manifest that the scenarios below reference. */
 const hello = `apiVersion: v1
@@ -541,7 +542,11 @@ const values: Row[] = [
     '{at: 60s, clock: {host: leader, jump: 1s, offset: 1s}}',
     's.yaml:7: timeline[1].clock sets both jump and offset; remove one',
   ],
-  [second, '{at: 60s, atlas: on}', 's.yaml:7: timeline[1].atlas is "on"; expected `atlas: off`'],
+  [
+    second,
+    '{at: 60s, fault-limits: on}',
+    's.yaml:7: timeline[1].fault-limits is "on"; expected `fault-limits: off`',
+  ],
   [
     '{pods-running:',
     '{pod-running:',

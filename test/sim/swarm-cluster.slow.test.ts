@@ -39,7 +39,7 @@ describe('the cluster swarm', () => {
 
   it('restarts the hosts that a named fault stops, and ends by clearing all faults', () => {
     for (const { timeline = [] } of generated) {
-      expect(timeline.slice(-2)).toMatchObject([{ mend: 'all' }, { heal: 'all' }]);
+      expect(timeline.slice(-2)).toMatchObject([{ 'clear-faults': 'all' }, { heal: 'all' }]);
       for (const [i, step] of timeline.entries()) {
         if (step.as === undefined || !('crash' in step || 'kill' in step)) continue;
         expect(timeline.slice(i).map(({ restart }) => restart)).toContain(step.as);

@@ -12,7 +12,7 @@ const names = ['a', 'b', 'c'];
 
 /** The faults to inject, in order. Every value that can be a range is one. */
 const timeline: readonly (readonly [action: string, value: unknown])[] = [
-  ['rare', { host: 'servers', active: '50%' }],
+  ['rare-paths', { host: 'servers', active: '50%' }],
   ['network', { host: 'a', loss: '1%..20%', latency: '1ms..30ms', bandwidth: '64kbit..1Mbit' }],
   ['clog', { between: ['a', 'b'], for: '10ms..200ms' }],
   ['swizzle', { host: 'servers', for: '100ms..500ms' }],
@@ -26,14 +26,14 @@ const timeline: readonly (readonly [action: string, value: unknown])[] = [
   ['half-open', { host: 'b' }],
   ['reset', { host: 'c' }],
   ['partition', { kind: 'random', 'one-way': true }],
-  ['atlas', 'off'],
+  ['fault-limits', 'off'],
   ['copy-disk', 'a'],
   ['pause', { host: 'b', for: '10ms..100ms' }],
   ['old-disk', 'a'],
   ['swap-disks', ['a', 'b']],
   ['restart', 'servers'],
   ['heal', 'all'],
-  ['mend', 'all'],
+  ['clear-faults', 'all'],
 ];
 
 /** Runs three hosts that write, sync and gossip while all the faults are injected. */

@@ -3,7 +3,7 @@ import { ApiConsistent } from './api-consistent.ts';
 import { AtMostOneRunning } from './at-most-one-running.ts';
 import { AuthRules } from './auth-rules.ts';
 import { CachesForward } from './caches-forward.ts';
-import { ClaimsKept } from './claims-kept.ts';
+import { ClaimsStayBound } from './claims-stay-bound.ts';
 import { ClusterConverges } from './cluster/cluster-converges.ts';
 import { EndpointsMatch } from './cluster/endpoints-match.ts';
 import { NoOrphanContainers } from './cluster/no-orphan-containers.ts';
@@ -24,11 +24,11 @@ import { NoLostUpdate } from './no-lost-update.ts';
 import { NoOvercommit } from './no-overcommit.ts';
 import { NoTimeTravel } from './no-time-travel.ts';
 import { NoZombieWrites } from './no-zombie-writes.ts';
-import { QuotaKept } from './quota-kept.ts';
+import { QuotaEnforced } from './quota-enforced.ts';
 import { CommitRules } from './raft/commit-rules.ts';
 import { ReadIndexRules } from './raft/read-index-rules.ts';
 import { VoteRules } from './raft/vote-rules.ts';
-import { SnapshotsTrue } from './snapshots-true.ts';
+import { SnapshotsMatch } from './snapshots-match.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { VersionRules } from './version-rules.ts';
 import { WatchGuarantees } from './watch-guarantees.ts';
@@ -55,7 +55,7 @@ export const checkers = {
   'lease-rules': () => new LeaseRules(),
   'auth-rules': () => new AuthRules(),
   'mutual-exclusion': () => new MutualExclusion(),
-  'snapshots-true': () => new SnapshotsTrue(),
+  'snapshots-match': () => new SnapshotsMatch(),
   'version-rules': () => new VersionRules(),
   'no-double-bind': () => new NoDoubleBind(),
   'valid-placement': () => new ValidPlacement(),
@@ -69,8 +69,8 @@ export const checkers = {
   'caches-forward': () => new CachesForward(),
   'api-consistent': () => new ApiConsistent(),
   'no-lost-update': () => new NoLostUpdate(),
-  'quota-kept': () => new QuotaKept(),
-  'claims-kept': () => new ClaimsKept(),
+  'quota-enforced': () => new QuotaEnforced(),
+  'claims-stay-bound': () => new ClaimsStayBound(),
   ...workloadCheckers,
 } satisfies Readonly<Record<string, () => Checker & { readonly exercised: boolean }>>;
 
@@ -95,7 +95,7 @@ export const storeCheckers: readonly CheckerName[] = [
   'lease-rules',
   'auth-rules',
   'mutual-exclusion',
-  'snapshots-true',
+  'snapshots-match',
   'version-rules',
 ];
 
@@ -110,8 +110,8 @@ export const clusterCheckers: readonly CheckerName[] = [
   'no-hot-loop',
   'caches-forward',
   'no-zombie-writes',
-  'quota-kept',
-  'claims-kept',
+  'quota-enforced',
+  'claims-stay-bound',
   'cluster-converges',
   ...(Object.keys(workloadCheckers) as CheckerName[]),
 ];

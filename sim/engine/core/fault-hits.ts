@@ -57,10 +57,10 @@ export const faultKinds = [
   ...requestFaultKinds,
   // A host switched to a different release.
   'release-changed',
-  // `spared`: the fault atlas skipped a fault to keep a good replica. `died-of-harm`: a process exited
-  // because its disk was damaged.
-  'spared',
-  'died-of-harm',
+  // `skipped-by-limits`: the fault atlas skipped a fault to keep a good replica.
+  // `exit-on-disk-damage`: a process exited because its disk was damaged.
+  'skipped-by-limits',
+  'exit-on-disk-damage',
 ] as const;
 
 export type FaultKind = (typeof faultKinds)[number];

@@ -2,6 +2,7 @@
 
 import { outageText, percentText } from '../../checks/availability/service-text.ts';
 import { secondsText } from '../../engine/core/seconds-text.ts';
+import { currentName } from '../../scenario/aliases.ts';
 import { startDefault } from './application-scenario.ts';
 import type { Finding, Origin, Problem, ServiceResult, TestReport } from './test-report.ts';
 
@@ -42,7 +43,7 @@ export function problemLines(problem: Problem): readonly string[] {
 export function drydockViolationLines(violation: TestReport['drydockViolations'][number]): readonly string[] {
   const { checker, atMillis, message } = violation;
   return [
-    `drydock violated its own check ${checker} at ${secondsText(atMillis, 1)}; this is a bug in drydock, not in the application`,
+    `drydock violated its own check ${currentName('checkers', checker)} at ${secondsText(atMillis, 1)}; this is a bug in drydock, not in the application`,
     ...indented([message, ...originLines(violation)]),
   ];
 }

@@ -3,7 +3,7 @@ about: Members restart right after they have released log segments.
 cluster: {store: 3, tick: 20ms, election-ticks: 5, segment-bytes: 500, snapshot-entries: 1, catch-up-entries: 0}
 workload: {kv: {clients: 1, keys: 1, pause: 100ms, mix: {put: 1}}}
 timeline:
-  - {at: 0ms, rare: {host: servers, branch: wal.segment-early, fires: 80%}}
+  - {at: 0ms, rare-paths: {host: servers, branch: wal.segment-early, fires: 80%}}
   - {at: 1s, at-point: {host: servers, point: wal.release.before-folder-sync, fault: crash, after: 0ms..30ms, for: 10ms, times: 40}}
 expect: {always: [durable-before-ack, election-safety]}
 duration: 5s

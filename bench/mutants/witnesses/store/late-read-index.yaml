@@ -3,7 +3,7 @@ about: Responses to ReadIndex requests arrive twice.
 cluster: {store: 3, tick: 20ms, election-ticks: 5}
 workload: {kv: {clients: 9, keys: 1, pause: 2ms, mix: {get: 3, put: 1}}}
 timeline:
-  - {at: 0ms, rare: {host: servers, branch: peers.twice, fires: 50%}}
+  - {at: 0ms, rare-paths: {host: servers, branch: peers.twice, fires: 50%}}
   - {at: 0ms, network: {from: server-1, to: server-2, latency: 1ms..40ms}}
   - {at: 0ms, network: {from: server-2, to: server-3, latency: 1ms..40ms}}
   - {at: 0ms, network: {from: server-3, to: server-1, latency: 1ms..40ms}}

@@ -4,7 +4,7 @@ cluster: {store: 3, tick: 20ms, election-ticks: 5, append-bytes: 1, request-time
 workload: {kv: {clients: 6, keys: 2, pause: 20ms}}
 timeline:
   - {at: 0ms, disk: {host: servers, slow-sync: 1ms..10ms}}
-  - {at: 0ms, rare: {host: servers, branch: peers.twice}}
+  - {at: 0ms, rare-paths: {host: servers, branch: peers.twice}}
   - {at: 0ms, at-point: {host: servers, point: raft.elected, fault: stall, after: 0ms..60ms, for: 10ms..100ms, times: 100}}
   - {at: 0ms, at-point: {host: servers, point: raft.elected, fault: cut, after: 0ms..100ms, for: 150ms..500ms, times: 100}}
   - {at: 0ms, at-point: {host: servers, point: raft.vote-granted, fault: crash, after: 0ms..600ms, for: 1ms..50ms, times: 100}}

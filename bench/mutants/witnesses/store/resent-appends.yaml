@@ -3,7 +3,7 @@ about: Lost messages make the leader send entries again, one per append.
 cluster: {store: 3, tick: 20ms, election-ticks: 5, append-bytes: 1}
 workload: {kv: {clients: 9, keys: 3, pause: 5ms, mix: {put: 1}}}
 timeline:
-  - {at: 0ms, rare: {host: servers, branch: peers.drop, fires: 10%}}
+  - {at: 0ms, rare-paths: {host: servers, branch: peers.drop, fires: 10%}}
   - {at: 0ms, disk: {host: servers, slow-sync: 5ms}}
 expect: {always: [durable-before-ack, leader-completeness]}
 duration: 2s

@@ -6,6 +6,6 @@ timeline:
   - {at: 2s, cut: [leader, followers]}
   - {at: +2s, reset: {between: [servers, followers]}}
   - {at: +1ms, heal: all}
-  - {at: +3s, mend: all}
+  - {at: +3s, clear-faults: all}
 expect: {always: [state-machine-safety]}
 duration: 2200ms

@@ -13,14 +13,14 @@ const clientVisible: ReadonlySet<CheckerName> = new Set<CheckerName>([
   'watch-guarantees',
   'watch-gap-free',
   'mutual-exclusion',
-  'snapshots-true',
+  'snapshots-match',
   'no-double-bind',
   'no-hot-loop',
   'no-overcommit',
   'no-lost-update',
   'api-consistent',
-  'quota-kept',
-  'claims-kept',
+  'quota-enforced',
+  'claims-stay-bound',
 ]);
 
 function createChecker(name: CheckerName): Checker | undefined {
@@ -29,19 +29,19 @@ function createChecker(name: CheckerName): Checker | undefined {
 }
 
 /**
- * Creates those of the named checkers that work on real processes. `notJudged` lists the rest, which need
+ * Creates those of the named checkers that work on real processes. `skippedCheckers` lists the rest, which need
  * access to members' internals.
  */
 export function checkersForRealRun(names: readonly CheckerName[]): {
   readonly checkers: readonly Checker[];
-  readonly notJudged: readonly CheckerName[];
+  readonly skippedCheckers: readonly CheckerName[];
 } {
   const supported: Checker[] = [];
-  const notJudged: CheckerName[] = [];
+  const skippedCheckers: CheckerName[] = [];
   for (const name of names) {
     const checker = createChecker(name);
-    if (checker === undefined) notJudged.push(name);
+    if (checker === undefined) skippedCheckers.push(name);
     else supported.push(checker);
   }
-  return { checkers: supported, notJudged };
+  return { checkers: supported, skippedCheckers };
 }

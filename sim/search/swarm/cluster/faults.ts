@@ -66,7 +66,7 @@ function hostFaults(pick: (context: FaultContext) => unknown): Record<string, Cl
     'slow disk': lasting(
       0.3,
       (host, random) => ({ disk: { host, 'slow-sync': duration(random, 20, 300) } }),
-      'mend',
+      'clear-faults',
     ),
     pause: passing(0.6, (host, random) => ({ pause: { host, for: formatMillis(outageMillis(random)) } })),
     clog: passing(0.4, (host, random) => ({ clog: { host, for: formatMillis(outageMillis(random)) } })),

@@ -61,7 +61,7 @@ export function generateTimeline(
   const steps = [
     ...timed.map(([atMillis, action]) => step(atMillis, action)),
     ...generateStoreFaults(streams.stream('swarm/store faults'), features, shape),
-    step(faultsEndMillis, { mend: 'all' }),
+    step(faultsEndMillis, { 'clear-faults': 'all' }),
     step(faultsEndMillis, { heal: 'all' }),
   ];
   return steps.toSorted((a, b) => millisOf(a) - millisOf(b));

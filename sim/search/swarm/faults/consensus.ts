@@ -100,22 +100,22 @@ export const consensusFaults: readonly SwarmFault[] = [
     name: 'leader transfers',
     generate: ({ random, atMillis }) => [
       step(atMillis, {
-        rare: { host: 'servers', branch: 'leader.transfer', fires: `${5 + random.integer(40)}%` },
+        'rare-paths': { host: 'servers', branch: 'leader.transfer', fires: `${5 + random.integer(40)}%` },
       }),
-      step(atMillis + random.between(500, 4000), { mend: 'servers' }),
+      step(atMillis + random.between(500, 4000), { 'clear-faults': 'servers' }),
     ],
   },
   {
     name: 'lost or repeated messages',
     generate: ({ random, atMillis }) => [
       step(atMillis, {
-        rare: {
+        'rare-paths': {
           host: 'servers',
           branch: random.pick(['peers.drop', 'peers.twice']),
           fires: `${1 + random.integer(20)}%`,
         },
       }),
-      step(atMillis + random.between(500, 4000), { mend: 'servers' }),
+      step(atMillis + random.between(500, 4000), { 'clear-faults': 'servers' }),
     ],
   },
   {

@@ -76,7 +76,7 @@ export const diskFaults: readonly SwarmFault[] = [
       const at = context.atMillis + context.random.between(100, 3000);
       return [
         step(context.atMillis, { disk: { host, [kind]: `${1 + context.random.integer(50)}%` } }),
-        step(at, { mend: host }),
+        step(at, { 'clear-faults': host }),
         step(at + 1, { restart: host }),
       ];
     },

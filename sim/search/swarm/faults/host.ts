@@ -79,8 +79,8 @@ export const hostFaults: readonly SwarmFault[] = [
   {
     name: 'rare branches',
     generate: (context) => [
-      step(context.atMillis, { rare: { host: 'servers' } }),
-      step(context.atMillis + context.random.between(500, 5000), { mend: 'servers' }),
+      step(context.atMillis, { 'rare-paths': { host: 'servers' } }),
+      step(context.atMillis + context.random.between(500, 5000), { 'clear-faults': 'servers' }),
     ],
   },
 ];

@@ -35,7 +35,7 @@ function branch(
   mostPercent: number,
 ): ReturnType<typeof step> {
   const fires = `${Math.round(random.between(leastPercent, mostPercent))}%`;
-  return step(atMillis, { rare: { host: 'servers', branch: name, fires } });
+  return step(atMillis, { 'rare-paths': { host: 'servers', branch: name, fires } });
 }
 
 export const crashesAfterRareSteps = crashesAfter('crashes after rare steps', rarePoints);

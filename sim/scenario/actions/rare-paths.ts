@@ -13,13 +13,13 @@ interface Rare {
 const activeDefault = '25%';
 
 /**
- * `rare: {host: servers}` makes rarely taken code paths more likely. Each rare branch in
+ * `rare-paths: {host: servers}` makes rarely taken code paths more likely. Each rare branch in
  * src/platform/fault-points.ts is activated on a host with probability `active` (default 25%). An active
  * branch is taken with probability `fires`, which defaults to the branch's registered probability. With
  * `branch`, only that one is activated, by default on every host.
  */
-export const rare: Action = {
-  name: 'rare',
+export const rarePaths: Action = {
+  name: 'rare-paths',
   schema: {
     type: 'object',
     description: '{host: servers} or {host: servers, active: 25%, fires: 25%}',
@@ -35,6 +35,7 @@ export const rare: Action = {
   roles: (value) => rolesOf((value as Rare).host),
   perform(value, context) {
     const { host, branch, active = branch === undefined ? activeDefault : '100%', fires } = value as Rare;
+    // Renaming the stream would change what saved seeds do.
     const random = stepRandom('rare', value, context);
     const hosts = hostsOf(host, context);
     for (const { points } of hosts) {

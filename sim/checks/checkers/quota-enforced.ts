@@ -21,8 +21,8 @@ interface Tracked {
 /**
  * Checks that no admitted object exceeds a ResourceQuota of its namespace, even with concurrent API servers.
  */
-export class QuotaKept implements Checker {
-  readonly name = 'quota-kept';
+export class QuotaEnforced implements Checker {
+  readonly name = 'quota-enforced';
   readonly factTypes: readonly FactType[] = ['object-changed', 'health-sampled'];
   exercised = false;
   /** By UID. */

@@ -1,11 +1,11 @@
 import { hostsOf, rolesOf, rolesSchema, type Action } from './action.ts';
 
 /**
- * `mend: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points, ends
+ * `clear-faults: all` (or a list of roles) clears disk faults, restores clock rates, disarms crash points, ends
  * perturbations and disables rare branches. Lost or corrupted data is not restored. Use `heal` for network faults.
  */
-export const mend: Action = {
-  name: 'mend',
+export const clearFaults: Action = {
+  name: 'clear-faults',
   schema: rolesSchema,
   keywords: ['all'],
   roles: (value) => (value === 'all' ? [] : rolesOf(value)),

@@ -9,8 +9,8 @@ type Versions = { readonly revision: number; readonly kv: KeyValue | undefined }
  * Checks that a snapshot taken by a client contains exactly the store's keys and values at the snapshot's
  * revision.
  */
-export class SnapshotsTrue implements Checker {
-  readonly name = 'snapshots-true';
+export class SnapshotsMatch implements Checker {
+  readonly name = 'snapshots-match';
   readonly factTypes: readonly FactType[] = ['revision-applied', 'snapshot-taken'];
   exercised = false;
   readonly #keys = new Map<string, Versions>();

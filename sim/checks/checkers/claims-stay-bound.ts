@@ -9,8 +9,8 @@ import type { Checker, FactType, Observation, Violation } from '../../cluster/ob
  * Checks that a PersistentVolumeClaim retains its data. While the claim exists, its volume is not bound to
  * another claim, replaced, deleted or scrubbed.
  */
-export class ClaimsKept implements Checker {
-  readonly name = 'claims-kept';
+export class ClaimsStayBound implements Checker {
+  readonly name = 'claims-stay-bound';
   readonly factTypes: readonly FactType[] = ['object-changed'];
   /** Whether a claim was bound. */
   exercised = false;
