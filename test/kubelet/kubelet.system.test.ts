@@ -41,7 +41,7 @@ function kubeletSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
           conditions: expect.arrayContaining([
             expect.objectContaining({ type: 'Ready', status: 'True', reason: 'KubeletReady' }),
           ]),
-          nodeInfo: { containerRuntimeVersion: 'drydock://0.1.0', architecture: 'amd64' },
+          nodeInfo: { containerRuntimeVersion: 'drydock://0.0.0', architecture: 'amd64' },
         });
         const lease = await until('lease', () => api.get<Lease>('leases', 'node-1', 'kube-node-lease'));
         expect(lease.metadata.ownerReferences).toMatchObject([{ kind: 'Node', uid: node.metadata.uid }]);

@@ -12,6 +12,7 @@ import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { packageVersion } from '../program.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
 import { architecture } from '../machine.ts';
@@ -88,6 +89,7 @@ export async function openNodeRuntime(
     const images = await openImages(platform, directory, programPath, options.registries);
     return {
       runtime: await EmbeddedRuntime.open(platform, {
+        version: packageVersion(),
         directory,
         network,
         isolation,

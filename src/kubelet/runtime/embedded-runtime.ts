@@ -103,8 +103,8 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   version(): Promise<RuntimeVersion> {
-    const { unenforced } = this.#options.isolation;
-    return Promise.resolve({ runtimeName: 'drydock', runtimeVersion: '0.1.0', unenforced });
+    const { isolation, version: runtimeVersion = '0.0.0' } = this.#options;
+    return Promise.resolve({ runtimeName: 'drydock', runtimeVersion, unenforced: isolation.unenforced });
   }
 
   async runPodSandbox(config: PodSandboxConfig): Promise<string> {
@@ -671,6 +671,8 @@ export interface EmbeddedRuntimeOptions {
   readonly directory: string;
   readonly network: PodNetwork;
   readonly isolation: Isolation;
+  /** The version in the node's status. Defaults to 0.0.0, so that a simulation does not depend on it. */
+  readonly version?: string;
   /** If unset, only the image `host` is available. */
   readonly images?: RuntimeImages;
   /** The PATH of containers that do not set one. */
