@@ -2,7 +2,7 @@
 // paths dist/program/cli/drydock.js and dist/cni/plugin.js, so these two must not change.
 
 import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { posix } from 'node:path';
 
 import { isolatedDeclarationSync } from 'rolldown/experimental';
 import { Visitor } from 'rolldown/utils';
@@ -81,7 +81,7 @@ const declarations = {
       const { code, errors } = isolatedDeclarationSync(path, readFileSync(path, 'utf8'));
       if (errors.length > 0) this.error(`${path}: ${errors[0]?.message}`);
       const source = code.replace(/ from ["']([^"']+)["'];$/gm, (_, specifier) => {
-        const target = join(dirname(path), specifier);
+        const target = posix.join(posix.dirname(path), specifier);
         const shared = Object.entries(sharedTypes).find(([, one]) => one === target);
         if (shared === undefined) this.error(`${path}: a public type refers to ${specifier}`);
         return ` from './${shared[0]}.js';`;

@@ -42,7 +42,8 @@ async function buildPackage() {
 
 /** Emits one JavaScript file per module, which benchmarks, generators and some tests run. */
 async function buildDeveloperTools() {
-  execFileSync('node_modules/.bin/tsc', ['-p', 'tsconfig.build.json'], { stdio: 'inherit' });
+  const tsc = 'node_modules/typescript/bin/tsc';
+  execFileSync(process.execPath, [tsc, '-p', 'tsconfig.build.json'], { stdio: 'inherit' });
   const { build } = await import('rolldown');
   const { simulatorBenchmark } = await import('../../../rolldown.config.js');
   await build(simulatorBenchmark);

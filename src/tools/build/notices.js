@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { isAbsolute, join, sep } from 'node:path';
 
 /**
  * Returns the licence notices of the npm packages that the given bundled modules belong to.
@@ -7,8 +7,8 @@ import { join } from 'node:path';
  * @param {readonly string[]} modulePaths
  */
 export function thirdPartyNotices(modulePaths) {
-  const directories = modulePaths.flatMap(
-    (path) => /^\/.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? [],
+  const directories = modulePaths.filter(isAbsolute).flatMap(
+    (path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path.replaceAll(sep, '/')) ?? [],
   );
   const notices = new Set([...new Set(directories)].map(packageNotice));
   const heading = 'The scripts in this directory include the following third-party software.\n';

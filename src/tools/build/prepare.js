@@ -12,6 +12,7 @@ import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync, rmSync, w
 import { join } from 'node:path';
 
 const root = join(import.meta.dirname, '../../..');
+const isWindows = process.platform === 'win32';
 /** npm sets this variable only for the nested install of a git dependency. */
 const isGitInstall = process.env['_PACOTE_NO_PREPARE_'] !== undefined;
 
@@ -30,12 +31,16 @@ function npm(directory, ...args) {
     '--no-audit',
     '--no-fund',
   ];
-  execFileSync('npm', [...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
+  // On Windows, npm is a batch file, which only a shell can start. npm sets this variable to its script.
+  const script = isWindows ? process.env['npm_execpath'] : undefined;
+  const [program, ...first] = script === undefined ? ['npm'] : [process.execPath, script];
+  execFileSync(program, [...first, ...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
 }
 
 /** Returns the global installation's path if the nested npm has made it a link to this clone. */
 function linkedInstallation() {
-  const path = join(process.env['npm_config_global_prefix'] ?? '', 'lib/node_modules/drydock');
+  const prefix = process.env['npm_config_global_prefix'] ?? '';
+  const path = join(prefix, isWindows ? '' : 'lib', 'node_modules/drydock');
   const isLink = existsSync(path) && lstatSync(path).isSymbolicLink();
   return isLink && realpathSync(path) === realpathSync(root) ? path : undefined;
 }
