@@ -94,7 +94,8 @@ function copyNode(tree) {
   const remedy = 'run `npm run release` with an official Linux build of Node.js from nodejs.org';
   const node = process.execPath;
   if (process.platform !== 'linux') throw new ReleaseError(`cannot include ${node}: ${remedy}`);
-  const foreign = foreignLibraries(node);
+  // Official builds need libatomic from version 25. The install script names it if a host lacks it.
+  const foreign = foreignLibraries(node).filter((name) => name !== 'libatomic.so.1');
   if (foreign.length > 0)
     throw new ReleaseError(`cannot include ${node}, because it needs ${foreign.join(', ')}: ${remedy}`);
   const licence = [

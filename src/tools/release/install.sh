@@ -83,8 +83,10 @@ stage() {
   [ -f "$staged/SHA256SUMS" ] && [ -f "$staged/ARCHITECTURE" ] || fail "$source is not a drydock release: build one with \"npm run release\""
   [ "$(cat "$staged/ARCHITECTURE")" = "$(host_architecture)" ] || wrong_architecture "$source"
   output=$(cd "$staged" && sha256sum -c SHA256SUMS 2>&1) || damaged "$(echo "$output" | grep -v ': OK$' | head -n 1)"
-  version=$("$staged/bin/drydock" --version 2>&1) ||
-    fail "the Node.js in $source does not run on this host, which needs glibc 2.28 or later and libstdc++: $version"
+  version=$("$staged/bin/drydock" --version 2>&1) || case $version in
+  *libatomic.so*) fail "the Node.js in $source needs libatomic: install the package libatomic1 or libatomic" ;;
+  *) fail "the Node.js in $source does not run on this host, which needs glibc 2.28 or later and libstdc++: $version" ;;
+  esac
 }
 
 # Exchanges two directories atomically, with RENAME_EXCHANGE of renameat2(2). mv has that since coreutils 9.5.

@@ -4,6 +4,7 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 import { buildRelease, ReleaseError } from './archive.js';
+import { endOfLifeWarning } from './node-support.js';
 
 const [directory] = process.argv.slice(2);
 // npm runs a script in the package's directory, and sets INIT_CWD to the caller's.
@@ -18,6 +19,8 @@ try {
       .map((name) => join(output, name))
       .join('\n'),
   );
+  const warning = endOfLifeWarning(process.versions.node, new Date());
+  if (warning !== undefined) console.error(warning);
 } catch (error) {
   if (!(error instanceof ReleaseError)) throw error;
   console.error(error.message);
