@@ -1,3 +1,4 @@
+import { cube } from '../../../src/base/cube.ts';
 import { meanOf, standardDeviation } from './summary.ts';
 
 /** A mean over seeds. */
@@ -38,7 +39,7 @@ export function confidenceInterval(values: readonly number[]): { mean: number; f
   const mean = meanOf(values);
   const deviation = standardDeviation(values);
   const t = studentQuantile(n - 1);
-  const cubes = values.reduce((sum, value) => sum + ((value - mean) / deviation) ** 3, 0);
+  const cubes = values.reduce((sum, value) => sum + cube((value - mean) / deviation), 0);
   const skewness = n < 3 || deviation === 0 ? 0 : (n * cubes) / ((n - 1) * (n - 2));
   const a = skewness / (6 * Math.sqrt(n));
   const corrected = (r: number): number =>

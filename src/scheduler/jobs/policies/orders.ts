@@ -1,3 +1,4 @@
+import { cube } from '../../../base/cube.ts';
 import type { JobInfo } from '../queue-policy.ts';
 import { oneOf } from './parameters.ts';
 import { processorsOf } from './sizes.ts';
@@ -17,7 +18,7 @@ const orders = {
   sjf: { ages: false, key: (_, run) => run },
   priority: { ages: false, key: (job) => -job.priority },
   // WFP3 and UNICEP are from Tang, Lan, Desai and Buettner (Cluster 2009).
-  wfp3: { ages: true, key: (job, run, wait) => -((wait / run) ** 3) * processorsOf(job) },
+  wfp3: { ages: true, key: (job, run, wait) => -cube(wait / run) * processorsOf(job) },
   unicep: {
     ages: true,
     key: (job, run, wait) => -(wait + tiny) / (Math.log2(Math.max(1, processorsOf(job)) + tiny) * run),
