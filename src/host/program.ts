@@ -3,6 +3,8 @@
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, delimiter, dirname, join, relative } from 'node:path';
 
+import { quoteArgument } from './command-line.ts';
+
 /** The directory that contains package.json. This module runs bundled, compiled and as source. */
 export const packageDirectory = findPackageRoot(import.meta.dirname);
 
@@ -50,5 +52,5 @@ export function invocation(): string {
   if (basename(script) === 'drydock' && directories.includes(dirname(script))) return 'drydock';
   const relativePath = relative(process.cwd(), scriptPath('drydock'));
   const path = relativePath.startsWith('..') ? scriptPath('drydock') : relativePath;
-  return `node ${/^[\w@./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`}`;
+  return `node ${quoteArgument(path)}`;
 }

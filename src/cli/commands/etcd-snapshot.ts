@@ -3,8 +3,8 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import type { ClusterConfig } from '../../etcd/membership/cluster.ts';
+import { commandLine } from '../../host/command-line.ts';
 import { integerOption, usageError } from '../../host/options.ts';
-import { quoteAll } from '../../kubelet/runtime/shell.ts';
 import { readInitialCluster } from '../flags/etcd/flags.ts';
 import { statusFormats } from '../output/snapshot-status-text.ts';
 
@@ -101,7 +101,7 @@ Examples:
         etcdWalDirectory: etcdWalDir,
         skipHash: options.skipHashCheck === true,
       });
-      const start = quoteAll([
+      const start = commandLine([
         ...(name === 'default' ? [] : ['--name', name]),
         '--data-dir',
         options.dataDir ?? directory,

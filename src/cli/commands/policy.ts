@@ -2,6 +2,7 @@ import { Option, type Command } from 'commander';
 
 import { checkPolicy } from '../../../bench/scheduling/policy-check/check-policy.ts';
 import { UserError } from '../../base/user-error.ts';
+import { pythonCommand } from '../../host/policies/python.ts';
 import { templateKinds, writeTemplate, type TemplateKind } from '../../host/policies/templates.ts';
 import { queuePolicies } from '../../scheduler/jobs/policies/registry.ts';
 import { formatParameter } from '../../scheduler/loading/parameters.ts';
@@ -43,7 +44,7 @@ function create(name: string, { kind }: { readonly kind: TemplateKind }): void {
   const files = writeTemplate(name, kind);
   const path = `./${files[0]}`;
   const steps = [
-    ...(kind === 'learned' ? ['pip install gymnasium', `python3 ${path} train`] : []),
+    ...(kind === 'learned' ? ['pip install gymnasium', `${pythonCommand()} ${path} train`] : []),
     `drydock policy check ${path}`,
     `drydock bench compare --policies ${kind === 'placement' ? 'kube-default' : 'fcfs'},${path} --seeds 1..10`,
   ];

@@ -52,7 +52,10 @@ export function removeDurably(path: string): void {
 
 /** Makes a file or the entries of a directory durable. */
 export function syncPath(path: string): void {
-  const descriptor = openSync(path, 'r');
+  // Windows syncs only what is open for writing, and has no equivalent for directories.
+  const isWindows = process.platform === 'win32';
+  if (isWindows && statSync(path).isDirectory()) return;
+  const descriptor = openSync(path, isWindows ? 'r+' : 'r');
   try {
     fsyncSync(descriptor);
   } finally {
@@ -68,7 +71,7 @@ export function makeDirectory(path: string): void {
     throw new UserError(`${path} is not a directory: choose another --data-dir`);
   }
   // Create the parents one by one: Node's recursive mkdir never returns on some file systems, such as /proc.
-  makeDirectory(dirname(path));
+  if (dirname(path) !== path) makeDirectory(dirname(path));
   try {
     mkdirSync(path, { mode: 0o700 });
     syncPath(dirname(path));

@@ -27,17 +27,19 @@ export function relayLines(load: (module: string) => unknown): void {
   const { workerData } = load('node:worker_threads') as typeof workerThreads;
   const { words, lineLengthMax, port, responded } = workerData as RelayData;
 
+  // Windows has no process groups. It kills a child that is not detached when this process exits.
+  const hasGroups = process.platform !== 'win32';
   // The child leads a process group, which includes the processes that it starts.
-  const child = spawn(words[0]!, words.slice(1), { stdio: ['pipe', 'pipe', 'inherit'], detached: true });
+  const child = spawn(words[0]!, words.slice(1), { stdio: ['pipe', 'pipe', 'inherit'], detached: hasGroups });
   // The watcher kills that group when its input closes. That happens even if this process is killed.
   const watcher =
-    child.pid === undefined
+    child.pid === undefined || !hasGroups
       ? undefined
       : spawn('/bin/sh', ['-c', `read _; kill -s KILL -- -${child.pid}`], {
           stdio: ['pipe', 'ignore', 'ignore'],
           detached: true,
         });
-  const killGroup = (): void => void watcher?.stdin.destroy();
+  const killGroup = (): void => void (hasGroups ? watcher?.stdin.destroy() : child.kill());
   const watcherExited = new Promise(
     (resolve) => watcher?.on('exit', resolve).on('error', resolve) ?? resolve(0),
   );

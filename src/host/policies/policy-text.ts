@@ -8,8 +8,10 @@ import { basename, extname, resolve } from 'node:path';
 
 import { fnv1a64 } from '../../base/hash.ts';
 import { usageError } from '../options.ts';
+import { pythonCommand } from './python.ts';
 
 const commandPrefix = 'exec:';
+const pathSeparator = process.platform === 'win32' ? /[\\/]/ : /\//;
 const extensionPattern = /\.(m?[jt]s|ya?ml|json|py)$/;
 const labelPattern = /^(.*\S)\s+as\s+([^\s,'"]+)$/s;
 /** File systems allow 255 bytes, and callers add a prefix and a suffix. */
@@ -48,7 +50,7 @@ export function distinguishPolicies(texts: readonly string[]): string[] {
   let names = parsed.map((each) => nameOf(each, 0));
   const isShared = (i: number): boolean =>
     names.some((name, j) => texts[j] !== texts[i] && keyOf(name) === keyOf(names[i]!));
-  const depthMax = Math.max(...texts.map((text) => text.split('/').length));
+  const depthMax = Math.max(...texts.map((text) => text.split(pathSeparator).length));
   for (let depth = 1; depth < depthMax; depth++) {
     names = names.map((name, i) => (isShared(i) ? nameOf(parsed[i]!, depth) : name));
   }
@@ -92,7 +94,7 @@ export function mapPolicyPaths(text: string, directory: string, map: (path: stri
 
 /** Reports whether a word of a command is the path of an existing file. */
 export function isFileArgument(word: string, directory: string): boolean {
-  return /[./]/.test(word) && existsSync(resolve(directory, word));
+  return (word.includes('.') || pathSeparator.test(word)) && existsSync(resolve(directory, word));
 }
 
 /** Returns a part's name, with up to `depth` directories of its file. */
@@ -102,7 +104,7 @@ export function partNameOf(part: TextPart, depth = 0): string {
     part.type === 'file'
       ? part.path
       : (part.words.find((word) => extensionPattern.test(word)) ?? part.words[0]!);
-  const directories = path.split('/').slice(0, -1);
+  const directories = path.split(pathSeparator).slice(0, -1);
   const shown = depth === 0 ? [] : directories.filter((name) => !/^\.*$/.test(name)).slice(-depth);
   return [...shown, basename(path).replace(extensionPattern, '')].join('/');
 }
@@ -125,7 +127,7 @@ function valuesText({ values }: TextPart): string {
 /** A `+` after such a piece belongs to the path, as in `./c++/mine.ts`. */
 function isUnfinishedPath(piece: string): boolean {
   if (piece.startsWith(commandPrefix)) return false;
-  return piece.includes('/') && !piece.endsWith(')') && !extensionPattern.test(piece);
+  return pathSeparator.test(piece) && !piece.endsWith(')') && !extensionPattern.test(piece);
 }
 
 /** Splits at each `separator` that is outside parentheses and a command's quotes, if `ends` accepts the piece. */
@@ -172,8 +174,8 @@ function parsePart(piece: string, text: string): TextPart {
     const words = splitWords(head.slice(commandPrefix.length)) ?? fail('a quote is not closed');
     return words.length > 0 ? { type: 'command', words, values } : fail('expected a command after exec:');
   }
-  if (extname(head) === '.py') return { type: 'command', words: ['python3', head], values };
-  if (extensionPattern.test(head) || (head.includes('/') && !head.includes('(')))
+  if (extname(head) === '.py') return { type: 'command', words: [pythonCommand(), head], values };
+  if (extensionPattern.test(head) || (pathSeparator.test(head) && !head.includes('(')))
     return { type: 'file', path: head, values };
   return /[()]/.test(head)
     ? fail('expected NAME(PARAMETER=VALUE,...)')

@@ -15,8 +15,8 @@ import {
 } from '../../../../sim/scenario/controller-run/plan.ts';
 import { schemaErrors } from '../../../../sim/scenario/schema-errors.ts';
 import { suggestion } from '../../../base/nearest.ts';
+import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
-import { quote } from '../../../kubelet/runtime/shell.ts';
 
 export interface ControllerFlags {
   readonly controller?: string;
@@ -155,6 +155,6 @@ export function replayText(flags: ControllerFlags, plan: Plan): string {
   );
   const faults = plan.faults.flatMap((fault) => ['--plan', faultText(fault)]);
   return [...given, '--seed', String(plan.seed), '--only-changes', plan.changes.join(','), ...faults]
-    .map(quote)
+    .map(quoteArgument)
     .join(' ');
 }

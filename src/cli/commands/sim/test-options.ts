@@ -13,8 +13,8 @@ import { bounds } from '../../../../sim/checks/checkers/bounds.ts';
 import { durationMillis, durationSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseQuantity } from '../../../api/formats/quantity.ts';
 import { suggestion } from '../../../base/nearest.ts';
+import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
-import { quote } from '../../../kubelet/runtime/shell.ts';
 import { flagOf, type ControllerFlags } from './controller-options.ts';
 
 /** The flags on which the scenario of a seed depends. */
@@ -114,7 +114,7 @@ export function argumentsText(paths: readonly string[], flags: ScenarioFlags): s
   const given = scenarioFlags.flatMap((name) =>
     [flags[name] ?? []].flat().flatMap((value) => [flagOf(name), value]),
   );
-  return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given].map(quote).join(' ');
+  return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given].map(quoteArgument).join(' ');
 }
 
 function parseFaults(text: string): readonly FaultKind[] {

@@ -78,7 +78,8 @@ export class OsDisk implements Disk {
     return attempt('sync directory', directory, async () => {
       const handle = await open(directory, 'r');
       try {
-        await handle.sync();
+        // Windows rejects this with EPERM.
+        if (process.platform !== 'win32') await handle.sync();
       } finally {
         await handle.close();
       }
