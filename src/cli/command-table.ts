@@ -7,122 +7,136 @@ interface CommandEntry {
   load(): Promise<(program: Command) => void>;
 }
 
-/** The top-level commands, in the order of the help. To add one, write its file and add an entry here. */
-export const commandTable: Readonly<Record<string, CommandEntry>> = {
-  up: {
-    summary: 'run a local cluster of three servers and two agents',
-    load: async () => (await import('./commands/up.ts')).addUpCommand,
+type Commands = Readonly<Record<string, CommandEntry>>;
+
+/** The top-level commands, by their heading in the help. To add one, write its file and add an entry here. */
+export const commandGroups: Readonly<Record<string, Commands>> = {
+  'Run a cluster': {
+    up: {
+      summary: 'run a local cluster of three servers and two agents',
+      load: async () => (await import('./commands/up.ts')).addUpCommand,
+    },
+    init: {
+      summary: 'write the configuration of a local cluster',
+      load: async () => (await import('./commands/init.ts')).addInitCommand,
+    },
+    check: {
+      summary: 'check whether this host can run a server and an agent',
+      load: async () => (await import('./commands/check.ts')).addCheckCommand,
+    },
+    server: {
+      summary: 'run a control-plane host',
+      load: async () => (await import('./commands/server.ts')).addServerCommand,
+    },
+    agent: {
+      summary: 'run a worker node (kubelet and service proxy)',
+      load: async () => (await import('./commands/agent.ts')).addAgentCommand,
+    },
+    status: {
+      summary: 'show servers, nodes, rollouts and pending pods',
+      load: async () => (await import('./commands/status.ts')).addStatusCommand,
+    },
+    console: {
+      summary: 'print the web console URL and a read-only token',
+      load: async () => (await import('./commands/console.ts')).addConsoleCommand,
+    },
+    token: {
+      summary: 'create, list and delete join tokens',
+      load: async () => (await import('./commands/token.ts')).addTokenCommand,
+    },
+    kubeconfig: {
+      summary: 'print a kubeconfig for use on another machine',
+      load: async () => (await import('./commands/kubeconfig.ts')).addKubeconfigCommand,
+    },
+    addon: {
+      summary: 'print the manifest of an add-on, such as Traefik',
+      load: async () => (await import('./commands/addon.ts')).addAddonCommand,
+    },
+    image: {
+      summary: 'manage local container images',
+      load: async () => (await import('./commands/image.ts')).addImageCommand,
+    },
+    cni: {
+      summary: 'install the CNI plugin for containerd',
+      load: async () => (await import('./commands/cni.ts')).addCniCommand,
+    },
+    snapshot: {
+      summary: 'save and restore cluster snapshots',
+      load: async () => (await import('./commands/snapshot.ts')).addSnapshotCommand,
+    },
+    'secrets-encrypt': {
+      summary: 'manage the encryption of Secrets at rest',
+      load: async () => (await import('./commands/secrets-encrypt.ts')).addSecretsEncryptCommand,
+    },
+    certs: {
+      summary: 'show and renew the certificates of this host',
+      load: async () => (await import('./commands/certs.ts')).addCertsCommand,
+    },
+    monitoring: {
+      summary: 'write a Prometheus configuration and its credentials',
+      load: async () => (await import('./commands/monitoring.ts')).addMonitoringCommand,
+    },
+    uninstall: {
+      summary: 'remove the server and agent state from this host',
+      load: async () => (await import('./commands/uninstall.ts')).addUninstallCommand,
+    },
   },
-  status: {
-    summary: 'show servers, nodes, rollouts and pending pods',
-    load: async () => (await import('./commands/status.ts')).addStatusCommand,
+  'Run one component of a cluster': {
+    etcd: {
+      summary: 'run an etcd-compatible store member',
+      load: async () => (await import('./commands/etcd.ts')).addEtcdCommand,
+    },
+    apiserver: {
+      summary: 'run a kube-apiserver-compatible API server',
+      load: async () => (await import('./commands/apiserver.ts')).addApiServerCommand,
+    },
+    scheduler: {
+      summary: 'run a kube-scheduler-compatible scheduler',
+      load: async () => (await import('./commands/scheduler.ts')).addSchedulerCommand,
+    },
+    'controller-manager': {
+      summary: 'run a kube-controller-manager-compatible process',
+      load: async () => (await import('./commands/controller-manager.ts')).addControllerManagerCommand,
+    },
+    proxy: {
+      summary: 'run a kube-proxy-compatible service proxy',
+      load: async () => (await import('./commands/proxy.ts')).addProxyCommand,
+    },
+    maelstrom: {
+      summary: 'run the store as a node of a Maelstrom test',
+      load: async () => (await import('./commands/maelstrom.ts')).addMaelstromCommand,
+    },
   },
-  console: {
-    summary: 'print the web console URL and a read-only token',
-    load: async () => (await import('./commands/console.ts')).addConsoleCommand,
+  'Test applications and controllers': {
+    sim: {
+      summary: 'run a failure scenario in a deterministic simulation',
+      load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
+    },
+    envtest: {
+      summary: "provide the executables for controller-runtime's envtest",
+      load: async () => (await import('./commands/envtest.ts')).addEnvtestCommand,
+    },
   },
-  init: {
-    summary: 'write the configuration of a local cluster',
-    load: async () => (await import('./commands/init.ts')).addInitCommand,
+  'Study scheduling': {
+    bench: {
+      summary: 'compare and benchmark scheduling policies',
+      load: async () => (await import('./commands/bench/bench.ts')).loadBenchCommand(process.argv.slice(2)),
+    },
+    policy: {
+      summary: 'create, check and list scheduling policies',
+      load: async () => (await import('./commands/policy.ts')).addPolicyCommand,
+    },
+    explain: {
+      summary: 'explain a scheduling decision',
+      load: async () => (await import('./commands/explain.ts')).addExplainCommand,
+    },
   },
-  server: {
-    summary: 'run a control-plane host',
-    load: async () => (await import('./commands/server.ts')).addServerCommand,
-  },
-  token: {
-    summary: 'create, list and delete join tokens',
-    load: async () => (await import('./commands/token.ts')).addTokenCommand,
-  },
-  kubeconfig: {
-    summary: 'print a kubeconfig for use on another machine',
-    load: async () => (await import('./commands/kubeconfig.ts')).addKubeconfigCommand,
-  },
-  agent: {
-    summary: 'run a worker node (kubelet and service proxy)',
-    load: async () => (await import('./commands/agent.ts')).addAgentCommand,
-  },
-  addon: {
-    summary: 'print the manifest of an add-on, such as Traefik',
-    load: async () => (await import('./commands/addon.ts')).addAddonCommand,
-  },
-  cni: {
-    summary: 'install the CNI plugin for containerd',
-    load: async () => (await import('./commands/cni.ts')).addCniCommand,
-  },
-  check: {
-    summary: 'check whether this host can run a server and an agent',
-    load: async () => (await import('./commands/check.ts')).addCheckCommand,
-  },
-  snapshot: {
-    summary: 'save and restore cluster snapshots',
-    load: async () => (await import('./commands/snapshot.ts')).addSnapshotCommand,
-  },
-  'secrets-encrypt': {
-    summary: 'manage the encryption of Secrets at rest',
-    load: async () => (await import('./commands/secrets-encrypt.ts')).addSecretsEncryptCommand,
-  },
-  certs: {
-    summary: 'show and renew the certificates of this host',
-    load: async () => (await import('./commands/certs.ts')).addCertsCommand,
-  },
-  monitoring: {
-    summary: 'write a Prometheus configuration and its credentials',
-    load: async () => (await import('./commands/monitoring.ts')).addMonitoringCommand,
-  },
-  uninstall: {
-    summary: 'remove the server and agent state from this host',
-    load: async () => (await import('./commands/uninstall.ts')).addUninstallCommand,
-  },
-  image: {
-    summary: 'manage local container images',
-    load: async () => (await import('./commands/image.ts')).addImageCommand,
-  },
-  etcd: {
-    summary: 'run an etcd-compatible store member',
-    load: async () => (await import('./commands/etcd.ts')).addEtcdCommand,
-  },
-  apiserver: {
-    summary: 'run a kube-apiserver-compatible API server',
-    load: async () => (await import('./commands/apiserver.ts')).addApiServerCommand,
-  },
-  scheduler: {
-    summary: 'run a kube-scheduler-compatible scheduler',
-    load: async () => (await import('./commands/scheduler.ts')).addSchedulerCommand,
-  },
-  'controller-manager': {
-    summary: 'run a kube-controller-manager-compatible process',
-    load: async () => (await import('./commands/controller-manager.ts')).addControllerManagerCommand,
-  },
-  proxy: {
-    summary: 'run a kube-proxy-compatible service proxy',
-    load: async () => (await import('./commands/proxy.ts')).addProxyCommand,
-  },
-  explain: {
-    summary: 'explain a scheduling decision',
-    load: async () => (await import('./commands/explain.ts')).addExplainCommand,
-  },
-  maelstrom: {
-    summary: 'run the store as a node of a Maelstrom test',
-    load: async () => (await import('./commands/maelstrom.ts')).addMaelstromCommand,
-  },
-  sim: {
-    summary: 'run a failure scenario in a deterministic simulation',
-    load: async () => (await import('./commands/sim/sim.ts')).addSimCommand,
-  },
-  envtest: {
-    summary: "provide the executables for controller-runtime's envtest",
-    load: async () => (await import('./commands/envtest.ts')).addEnvtestCommand,
-  },
-  policy: {
-    summary: 'create, check and list scheduling policies',
-    load: async () => (await import('./commands/policy.ts')).addPolicyCommand,
-  },
-  bench: {
-    summary: 'compare and benchmark scheduling policies',
-    load: async () => (await import('./commands/bench/bench.ts')).loadBenchCommand(process.argv.slice(2)),
-  },
-  completion: {
-    summary: 'print a shell completion script',
-    load: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+  'Other commands': {
+    completion: {
+      summary: 'print a shell completion script',
+      load: async () => (await import('./commands/completion.ts')).addCompletionCommand,
+    },
   },
 };
+
+export const commandTable: Commands = Object.assign({}, ...Object.values(commandGroups));

@@ -1,5 +1,5 @@
 import { packageCommit, packageVersion } from '../host/program.ts';
-import { commandTable } from './command-table.ts';
+import { commandGroups } from './command-table.ts';
 
 export const rootDescription =
   'A Kubernetes-compatible cluster that runs as real processes or in a deterministic simulation.';
@@ -10,9 +10,10 @@ export function versionText(): string {
 
 /** Returns the text of `drydock --help` without loading any command. */
 export function rootHelp(): string {
-  const commands = Object.entries(commandTable).map(
-    ([name, { summary }]) => `  ${name.padEnd(20)}${summary}`,
-  );
+  const groups = Object.entries(commandGroups).map(([heading, commands]) => {
+    const lines = Object.entries(commands).map(([name, { summary }]) => `  ${name.padEnd(20)}${summary}`);
+    return `${heading}:\n${lines.join('\n')}`;
+  });
   return `Usage: drydock [options] [command]
 
 ${rootDescription}
@@ -21,8 +22,7 @@ Options:
   -V, --version       print the version and commit
   -h, --help          print this help
 
-Commands:
-${commands.join('\n')}
+${groups.join('\n\n')}
   help [command]      print the help for a command
 
 Examples:

@@ -6,6 +6,7 @@ import { UserError } from '../base/user-error.ts';
 import { stderrColors } from '../host/terminal/colors.ts';
 import { commandTable } from './command-table.ts';
 import { rootDescription, rootHelp, versionText } from './root-help.ts';
+import { requireSupportedSystem } from './system-support.ts';
 
 const program = new Command('drydock')
   .description(rootDescription)
@@ -27,6 +28,10 @@ program.helpInformation = rootHelp;
 const [first, second] = process.argv.slice(2).filter((argument) => !argument.startsWith('-'));
 const requested = first === 'help' ? second : first;
 if (process.argv[2] === 'server') (await import('../host/store/spare-thread.ts')).prepareStoreThread();
+
+const pathOf = (command: Command): string[] =>
+  command.parent === null ? [] : [...pathOf(command.parent), command.name()];
+program.hook('preAction', (_, action) => requireSupportedSystem(pathOf(action).join(' ')));
 
 /** Servers whose main thread holds no store member. `etcd` is absent because it must stop when in doubt. */
 const containingCommands = new Set([

@@ -8,6 +8,7 @@ import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts'
 import { UserError } from '../../../base/user-error.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
+import { requireLinux } from '../../system-support.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
@@ -147,6 +148,7 @@ async function runOne(source: ScenarioSource, options: SimOptions): Promise<void
     );
   }
   if (mode === 'real') {
+    requireLinux('drydock sim --real');
     await runReal(scenario, seed, options);
     return;
   }

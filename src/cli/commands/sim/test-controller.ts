@@ -37,6 +37,7 @@ import { readInput } from '../../../host/files/input-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { invocation } from '../../../host/program.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
+import { requirePosix } from '../../system-support.ts';
 import {
   minutesDefault,
   parseEnvironment,
@@ -74,6 +75,7 @@ export async function testController(
     throw usageError(`invalid --controller ${JSON.stringify(program)}: it does not exist`);
   const isNative = options.native === true || isNativeProgram(program);
   const isExport = options.print === true || options.save !== undefined;
+  if (isNative) requirePosix('testing a native controller');
   if (isNative && isExport)
     throw usageError(
       '--print and --save write a scenario for the simulator, which cannot run a native program',
