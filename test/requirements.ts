@@ -190,6 +190,11 @@ export const requirements = {
     description: 'prometheus and promtool',
     remedy: 'run .ci/fetch-prometheus',
   },
+  'node-versions': {
+    probe: () => areCached('node-20', 'node-24', 'node-26'),
+    description: 'Node.js 20, 24 and 26',
+    remedy: 'run .ci/fetch-node',
+  },
   minio: { probe: () => areCached('minio'), description: 'MinIO', remedy: 'run .ci/fetch-minio' },
   gymnasium: {
     probe: () => areCached('gymnasium/bin/python'),

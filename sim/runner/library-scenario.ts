@@ -8,8 +8,7 @@ import { clearTimeout, setTimeout } from 'node:timers';
 import { stripVTControlCharacters } from 'node:util';
 
 import { formatYaml } from '../../src/api/yaml/format.ts';
-import { quoteWord } from '../../src/host/policies/policy-text.ts';
-import { invocation } from '../../src/host/program.ts';
+import { invocation, quoteArgument } from '../../src/host/command-line.ts';
 import type { Extension } from '../scenario/extensions/extension.ts';
 import type { RawScenario } from '../scenario/raw-scenario.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -142,7 +141,8 @@ export class LibraryScenario {
       `  replay     runScenario(scenario, { seed: ${seed}, log: true })`,
     ];
     const file = this.#file();
-    if (file !== undefined) lines.push(`  or run     ${invocation()} sim ${quoteWord(file)} --seed ${seed}`);
+    if (file !== undefined)
+      lines.push(`  or run     ${invocation()} sim ${quoteArgument(file)} --seed ${seed}`);
     return lines.join('\n');
   }
 

@@ -1,5 +1,6 @@
 import Table from 'cli-table3';
 
+import { invocation } from '../../src/host/command-line.ts';
 import { tallyLines } from '../checks/availability/service-tally.ts';
 import { serviceLines } from '../checks/availability/service-text.ts';
 import type { Probe } from '../checks/probes/probe.ts';
@@ -13,7 +14,6 @@ import { secondsText } from '../engine/core/seconds-text.ts';
 import type { TimedReport } from './scenario-run.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 import type { SweepReport, OccurrenceCounts } from './sweep.ts';
-import { invocation } from '../../src/host/program.ts';
 
 /**
  * A swarm sweep with fewer seeds of a scope may miss its probes at random, so it is not required to hit them.

@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
+import { quoteArgument } from '../../src/host/command-line.ts';
 import { applicationScenario } from '../search/application/application-scenario.ts';
 import type { Application } from '../search/application/application.ts';
 import type { LoadExtension } from '../scenario/extensions/extensions.ts';
@@ -11,7 +12,6 @@ import { scenarioText } from '../search/swarm/generate-scenario.ts';
 import { generateScenario, swarmScopes, type SwarmScope } from '../search/swarm/scopes.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { readInput } from '../../src/host/files/input-file.ts';
-import { quoteWord } from '../../src/host/policies/policy-text.ts';
 import { prepareGuest } from './guest-programs.ts';
 import { fileReader } from './manifest-files.ts';
 import { readExtension } from './read-extension.ts';
@@ -75,8 +75,8 @@ export function selectSource(
 
 /** Returns the command-line argument that selects the source. */
 export function sourceText(source: ScenarioSource): string {
-  const policy = source.policy === undefined ? '' : ` --policy ${quoteWord(source.policy)}`;
-  if (source.type === 'file') return source.file + policy;
+  const policy = source.policy === undefined ? '' : ` --policy ${quoteArgument(source.policy)}`;
+  if (source.type === 'file') return quoteArgument(source.file) + policy;
   if (source.type === 'application') return `test ${source.words}${policy}`;
   return source.scope === undefined ? '--swarm' : `--swarm --scope ${source.scope}${policy}`;
 }

@@ -1,9 +1,7 @@
 /** Locates the files of the drydock package, whether it is installed or a checkout. */
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
-import { basename, delimiter, dirname, join, relative } from 'node:path';
-
-import { quoteArgument } from './command-line.ts';
+import { dirname, join } from 'node:path';
 
 /** The directory that contains package.json. This module runs bundled, compiled and as source. */
 export const packageDirectory = findPackageRoot(import.meta.dirname);
@@ -38,19 +36,4 @@ export function scriptPath(
   name: 'drydock' | 'testing-process' | 'sim-worker' | 'controller-worker' | 'bench-worker' | 'store-thread',
 ): string {
   return join(packageDirectory, 'dist/program/cli', `${name}.js`);
-}
-
-/**
- * Returns the shell command that starts this program from the current directory, for use in hints. It is
- * `drydock` if the program was started from the PATH. Never suggest npx: the name `drydock` on the npm
- * registry belongs to another project.
- */
-export function invocation(): string {
-  const script = process.argv[1] ?? '';
-  // npm adds node_modules/.bin to the PATH of its scripts only, so the user's shell would not find it.
-  const directories = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.endsWith('/.bin'));
-  if (basename(script) === 'drydock' && directories.includes(dirname(script))) return 'drydock';
-  const relativePath = relative(process.cwd(), scriptPath('drydock'));
-  const path = relativePath.startsWith('..') ? scriptPath('drydock') : relativePath;
-  return `node ${quoteArgument(path)}`;
 }

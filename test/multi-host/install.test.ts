@@ -95,6 +95,13 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
       `cp SHA256SUMS alone; echo >alone/$(ls drydock-*.gz); sh alone/install.sh`,
       'checksum differs',
     ],
+    [
+      'a host without libatomic',
+      fake(
+        `mkdir -p bin; echo 'echo libatomic.so.1: not found >&2; exit 127' >bin/drydock; chmod +x bin/drydock`,
+      ),
+      'install the package libatomic1',
+    ],
     ['a foreign archive', fake('rm SHA256SUMS'), 'is not a drydock release'],
     ['an invalid flag', 'sh install.sh server --tls-san https://api', 'invalid --tls-san'],
   ])('rejects %s, and changes nothing', async (_, script, message) => {

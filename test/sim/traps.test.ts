@@ -14,6 +14,7 @@ const uses: Readonly<Record<string, () => unknown>> = {
   'setImmediate()': () => setImmediate(() => {}),
   'performance.now()': () => performance.now(),
   'process.hrtime()': () => process.hrtime(),
+  'process.uptime()': () => process.uptime(),
   'crypto.randomUUID()': () => crypto.randomUUID(),
   'crypto.getRandomValues()': () => crypto.getRandomValues(new Uint8Array(1)),
   'fetch()': () => fetch('http://localhost'),

@@ -19,6 +19,10 @@ const trapped: readonly (readonly [object: string, member: string, remedy: strin
   ['globalThis', '.fetch', 'use platform.network'],
   ['performance', '.now', 'use platform.clock'],
   ['process', '.hrtime', 'use platform.clock'],
+  ['process', '.uptime', 'use platform.clock'],
+  ...['instant', 'timeZoneId', 'zonedDateTimeISO', 'plainDateTimeISO', 'plainDateISO', 'plainTimeISO'].map(
+    (method) => ['Temporal.Now', `.${method}`, 'use platform.clock'] as const,
+  ),
   ['crypto', '.randomUUID', 'use platform.random'],
   ['crypto', '.getRandomValues', 'use platform.random'],
 ];
@@ -39,7 +43,9 @@ export function setTraps(currentHost: () => string): () => void {
   if (depth++ === 0) {
     restoreAll = [trapDate()];
     for (const [object, member, remedy] of trapped) {
-      const holder = (globalThis as unknown as Holder)[object];
+      const holder = object
+        .split('.')
+        .reduce<unknown>((parent, name) => (parent as Holder | undefined)?.[name], globalThis);
       const method = member.slice(1);
       if (typeof holder !== 'object' || holder === null) continue;
       if (typeof (holder as Holder)[method] !== 'function') continue;

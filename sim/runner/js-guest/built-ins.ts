@@ -3,12 +3,14 @@
 import { createRequire } from 'node:module';
 import { posix } from 'node:path';
 import { Transform } from 'node:stream';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { deserialize } from 'node:v8';
 
 import { callAs } from '../../engine/core/user-code.ts';
 import { createCrypto } from './crypto.ts';
 import { createUndici } from './fetch.ts';
 import { createFileSystem } from './file-system.ts';
+import { toHostPath } from './guest-paths.ts';
 import { createHttpClient } from './http-client.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
@@ -31,7 +33,22 @@ export interface BuiltInParts {
 }
 
 const requireReal = createRequire(import.meta.url);
-const real = (name: string): Module => callAs(undefined, () => requireReal(`node:${name}`) as Module);
+const real = (name: string): Module => callAs(undefined, () => requireQuietly(`node:${name}`));
+
+/**
+ * Node reports deprecated modules such as `punycode` unless a dependency loads them. Here it cannot see that the
+ * caller is one of the guest's dependencies.
+ */
+function requireQuietly(specifier: string): Module {
+  // With --no-deprecation, the property is read-only.
+  if (process.noDeprecation === true) return requireReal(specifier) as Module;
+  process.noDeprecation = true;
+  try {
+    return requireReal(specifier) as Module;
+  } finally {
+    process.noDeprecation = false;
+  }
+}
 
 /** The modules that use no clock, randomness or I/O. */
 const pureModules =
@@ -135,6 +152,8 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
       const others = { endianness: 'LE', networkInterfaces: {}, userInfo: { username: 'guest', homedir } };
       return trapped({
         ...constant({ ...system, ...resources, ...others }),
+        EOL: '\n',
+        devNull: '/dev/null',
         uptime: () => clock.monotonicMillis() / 1000,
       });
     }
@@ -178,6 +197,13 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
         relative: (from: string, to: string) => posix.relative(resolve(from), resolve(to)),
       };
     }
+    case 'url':
+      return {
+        ...real(name),
+        fileURLToPath: (url: string | URL, options?: object) =>
+          fileURLToPath(url, { windows: false, ...options }),
+        pathToFileURL: (path: string, options?: object) => pathToFileURL(toHostPath(path), options),
+      };
     case 'util': {
       const parseArgs = real(name)['parseArgs'] as (config: object) => unknown;
       return { ...real(name), parseArgs: (config?: object) => parseArgs({ args: [...args], ...config }) };

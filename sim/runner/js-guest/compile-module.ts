@@ -7,6 +7,7 @@ import { Script } from 'node:vm';
 
 import { parse, type ExportSpecifier, type ImportSpecifier } from 'es-module-lexer';
 
+import { isDependency } from './guest-paths.ts';
 import { withMemoryChecks } from './memory-checks.ts';
 import { isTypeScript, type TypeScriptProject } from './typescript.ts';
 
@@ -52,7 +53,7 @@ export function compileModule(
 ): CompiledModule {
   const source = text.replace(/^\uFEFF?(#!.*)?/, '');
   const compile = (code: string): CompiledModule =>
-    compileJavaScript(path, path.includes('/node_modules/') ? code : withMemoryChecks(code), isModule);
+    compileJavaScript(path, isDependency(path) ? code : withMemoryChecks(code), isModule);
   try {
     if (!path.endsWith('.json'))
       return isTypeScript(path) ? project.compile(path, source, compile) : compile(source);

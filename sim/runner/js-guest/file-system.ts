@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 
 import { isOptionalPath, listDirectory, outputFiles } from '../../cluster/guests/guest-files.ts';
+import { toHostPath } from './guest-paths.ts';
 import type { Lifecycle, Operation } from './lifecycle.ts';
 import type { ProgramFiles } from './program-files.ts';
 
@@ -21,11 +22,12 @@ export function createFileSystem(life: Lifecycle, program: ProgramFiles): Record
   const pathOf = (path: unknown): string =>
     typeof path === 'number'
       ? (descriptorPaths[path] ?? String(path))
-      : posix.resolve('/', path instanceof URL ? fileURLToPath(path) : String(path));
-  const fileAt = (path: string): Uint8Array | undefined => files.get(path) ?? program.manifest(path);
+      : posix.resolve('/', path instanceof URL ? fileURLToPath(path, { windows: false }) : String(path));
+  const fileAt = (path: string): Uint8Array | undefined =>
+    files.get(path) ?? program.manifest(toHostPath(path));
   const namesIn = (path: string): readonly string[] => listDirectory(files, path);
   const exists = (path: string): boolean =>
-    fileAt(path) !== undefined || program.has(path) || namesIn(path).length > 0;
+    fileAt(path) !== undefined || program.has(toHostPath(path)) || namesIn(path).length > 0;
   const notFound = (syscall: string, path: string): never => {
     const message = `ENOENT: no such file or directory, ${syscall} '${path}'`;
     throw Object.assign(new Error(message), { code: 'ENOENT', errno: -2, syscall, path });

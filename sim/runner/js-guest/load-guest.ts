@@ -15,6 +15,7 @@ import type { GuestEnvironment, GuestProcess, GuestProgram } from '../../cluster
 import { installNodeTraps } from '../node-traps.ts';
 import { createBuiltIn } from './built-ins.ts';
 import { createFetch } from './fetch.ts';
+import { toGuestPath } from './guest-paths.ts';
 import { Lifecycle } from './lifecycle.ts';
 import { MemoryMeter, startSampling } from './memory-meter.ts';
 import { ModuleSystem } from './module-system.ts';
@@ -72,7 +73,7 @@ function start(files: ProgramFiles, shared: object, environment: GuestEnvironmen
     builtIn,
     createRequire: (parent: string) => modules.createRequire(parent),
   };
-  const process = fillProcess(life, files.entry, builtIn);
+  const process = fillProcess(life, toGuestPath(files.entry), builtIn);
   const console = createConsole(life, process);
   builtIns.set('process', process).set('console', console);
   const { performance, PerformanceObserver } = builtIn('perf_hooks') as Record<string, unknown>;

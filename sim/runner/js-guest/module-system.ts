@@ -3,6 +3,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { runInContext, type Context } from 'node:vm';
 
 import type { ModuleRequest } from './compile-module.ts';
+import { toGuestPath, toHostPath } from './guest-paths.ts';
 import type { ProgramFiles } from './program-files.ts';
 
 type Getter = () => unknown;
@@ -49,8 +50,11 @@ export class ModuleSystem {
   }
 
   createRequire(parent: string | URL): (specifier: string) => unknown {
-    const path = String(parent).startsWith('file:') ? fileURLToPath(String(parent)) : String(parent);
-    const resolve = (specifier: string): string => this.#files.resolve(specifier, path, 'require');
+    const path = String(parent).startsWith('file:')
+      ? fileURLToPath(String(parent))
+      : toHostPath(String(parent));
+    const resolve = (specifier: string): string =>
+      this.#files.resolve(toHostPath(specifier), path, 'require');
     const require = (specifier: string): unknown => {
       const target = resolve(specifier);
       if (!this.#isEsModule(target)) return this.#plain(target).exports;
@@ -58,7 +62,12 @@ export class ModuleSystem {
       throw new Error(`require() cannot be used on ${target}, which has a top-level await; use import()`);
     };
     const main = this.#plainModules[this.#files.entry];
-    return Object.assign(require, { resolve, main, cache: this.#plainModules, extensions: {} });
+    return Object.assign(require, {
+      resolve: (specifier: string) => toGuestPath(resolve(specifier)),
+      main,
+      cache: this.#plainModules,
+      extensions: {},
+    });
   }
 
   #isEsModule(path: string): boolean {
@@ -75,7 +84,14 @@ export class ModuleSystem {
       else if (compiled.format === 'json') module.exports = this.#parseJson(compiled.text);
       else {
         const body = compiled.script.runInContext(this.#context)(this.#hostOf(path));
-        body.call(module.exports, module.exports, module.require, module, path, dirname(path));
+        body.call(
+          module.exports,
+          module.exports,
+          module.require,
+          module,
+          toGuestPath(path),
+          toGuestPath(dirname(path)),
+        );
       }
     } catch (error) {
       delete this.#plainModules[path];
@@ -88,8 +104,8 @@ export class ModuleSystem {
   #newModule(path: string): PlainModule & { readonly require: unknown } {
     const parent = path === this.#files.entry ? null : {};
     const module = {
-      id: path,
-      filename: path,
+      id: toGuestPath(path),
+      filename: toGuestPath(path),
       exports: this.#parseJson('{}'),
       loaded: false,
       parent,
@@ -101,7 +117,8 @@ export class ModuleSystem {
 
   /** Returns what compiled code uses in place of `import()` and `import.meta`. */
   #hostOf(path: string): object {
-    const resolve = (specifier: unknown): string => this.#files.resolve(String(specifier), path, 'import');
+    const resolve = (specifier: unknown): string =>
+      this.#files.resolve(toHostPath(String(specifier)), path, 'import');
     let meta: object | undefined;
     const main = path === this.#files.entry;
     return {
@@ -114,11 +131,11 @@ export class ModuleSystem {
       get meta() {
         return (meta ??= {
           url: pathToFileURL(path).href,
-          filename: path,
-          dirname: dirname(path),
+          filename: toGuestPath(path),
+          dirname: toGuestPath(dirname(path)),
           main,
           resolve: (specifier: string) =>
-            resolve(specifier).replace(/^\/.*/, (file) => pathToFileURL(file).href),
+            resolve(specifier).replace(/^(?!node:).*/, (file) => pathToFileURL(file).href),
         });
       },
     };
@@ -150,8 +167,8 @@ export class ModuleSystem {
         module: own,
         exports: own.exports,
         require: own.require,
-        __filename: path,
-        __dirname: dirname(path),
+        __filename: toGuestPath(path),
+        __dirname: toGuestPath(dirname(path)),
       });
     }
     for (const { bindings, isExported, target } of requests) {

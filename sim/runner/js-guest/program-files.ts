@@ -8,6 +8,7 @@ import { moduleResolve } from 'import-meta-resolve';
 import { isFile } from '../../../src/host/files/is-file.ts';
 import { callAs } from '../../engine/core/user-code.ts';
 import { compileModule, type CompiledModule } from './compile-module.ts';
+import { isDependency } from './guest-paths.ts';
 import { isTypeScript, TypeScriptProject } from './typescript.ts';
 
 type ImportKind = 'import' | 'require';
@@ -68,7 +69,7 @@ export class ProgramFiles {
       if (path.endsWith('.node')) throw new Error(`cannot load ${path}: native addons cannot be simulated`);
       const text = callAs(undefined, () => readFileSync(path, 'utf8'));
       module = callAs(undefined, () => compileModule(path, text, this.#isModule(path), this.#project));
-      if (!path.includes('/node_modules/')) this.#ownTexts.set(path, text);
+      if (!isDependency(path)) this.#ownTexts.set(path, text);
       this.#modules.set(path, module);
     }
     return module;

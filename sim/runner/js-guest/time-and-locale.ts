@@ -34,7 +34,6 @@ export const timeAndLocale = new Script(
   formats.formatToParts = function (date = now()) { return formatToParts.call(this, date); };
   const createFormat = (type, args) => new type(...inUtc(args));
   Intl.DateTimeFormat = new Proxy(Intl.DateTimeFormat, { construct: createFormat, apply: (type, _, args) => createFormat(type, args) });
-  delete globalThis.Temporal;
 
   const withLocale = (holder, name, at) => {
     const complete = (args) => Object.assign(args, { [at]: args[at] ?? 'en-US' });
@@ -46,6 +45,22 @@ export const timeAndLocale = new Script(
   for (const { prototype } of [Number, BigInt]) withLocale(prototype, 'toLocaleString', 0);
   withLocale(String.prototype, 'localeCompare', 1);
   for (const name of 'Collator ListFormat NumberFormat PluralRules RelativeTimeFormat'.split(' ')) withLocale(Intl, name, 0);
+
+  if (globalThis.Temporal === undefined) return;
+  const instant = () => Temporal.Instant.fromEpochMilliseconds(Math.floor(now()));
+  const zoned = (zone = 'UTC') => instant().toZonedDateTimeISO(zone);
+  Object.assign(Temporal.Now, {
+    instant,
+    timeZoneId: () => 'UTC',
+    zonedDateTimeISO: zoned,
+    plainDateTimeISO: (zone) => zoned(zone).toPlainDateTime(),
+    plainDateISO: (zone) => zoned(zone).toPlainDate(),
+    plainTimeISO: (zone) => zoned(zone).toPlainTime(),
+  });
+  for (const name of Object.getOwnPropertyNames(Temporal))
+    if (name !== 'Now') withLocale(Temporal[name].prototype, 'toLocaleString', 0);
+  const { toLocaleString } = Temporal.Instant.prototype;
+  Temporal.Instant.prototype.toLocaleString = function (...args) { return toLocaleString.apply(this, inUtc(args)); };
 }`,
   { filename: 'drydock:time-and-locale' },
 );

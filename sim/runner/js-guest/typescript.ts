@@ -6,6 +6,8 @@ import { dirname } from 'node:path';
 import { createPathsMatcher, getTsconfig, type TsConfigResult } from 'get-tsconfig';
 import type * as sucrase from 'sucrase';
 
+import { isDependency } from './guest-paths.ts';
+
 /** The part of the API of the package `typescript` that is used. Version 7 does not have it. */
 interface Compiler {
   readonly ModuleKind: { readonly Preserve?: number };
@@ -68,7 +70,7 @@ export class TypeScriptProject {
   }
 
   #configOf(path: string): TsConfigResult | null {
-    return path.includes('/node_modules/') ? null : getTsconfig(dirname(path), 'tsconfig.json', this.#cache);
+    return isDependency(path) ? null : getTsconfig(dirname(path), 'tsconfig.json', this.#cache);
   }
 }
 

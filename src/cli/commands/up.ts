@@ -3,11 +3,12 @@ import { join, relative, resolve } from 'node:path';
 import type { Command } from 'commander';
 
 import * as resources from '../../client/resources.ts';
+import { invocation } from '../../host/command-line.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { consolePath } from '../../host/console-files.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { integerOption } from '../../host/options.ts';
-import { invocation, packageDirectory } from '../../host/program.ts';
+import { packageDirectory } from '../../host/program.ts';
 import type { Child } from '../../host/supervisor/children.ts';
 import type { PlanOptions } from '../../host/supervisor/cluster-files.ts';
 import { withLocalCluster, type LocalCluster } from '../../host/supervisor/local-cluster.ts';

@@ -190,7 +190,7 @@ export function splitWords(command: string): string[] | undefined {
   return words.map((word) => word.replace(quoted, '$1$2'));
 }
 
-/** Quotes a word for `splitWords`, and for a shell. */
-export function quoteWord(word: string): string {
+/** Quotes a word for `splitWords`. */
+function quoteWord(word: string): string {
   return /^[\w./=:@%-]+$/.test(word) && word !== 'as' ? word : `'${word.replaceAll("'", `'"'"'`)}'`;
 }

@@ -7,9 +7,9 @@ import { isAbsolute, join, sep } from 'node:path';
  * @param {readonly string[]} modulePaths
  */
 export function thirdPartyNotices(modulePaths) {
-  const directories = modulePaths.filter(isAbsolute).flatMap(
-    (path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path.replaceAll(sep, '/')) ?? [],
-  );
+  const directories = modulePaths
+    .filter(isAbsolute)
+    .flatMap((path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path.replaceAll(sep, '/')) ?? []);
   const notices = new Set([...new Set(directories)].map(packageNotice));
   const heading = 'The scripts in this directory include the following third-party software.\n';
   return [heading, ...[...notices].toSorted()].join(`\n${'-'.repeat(80)}\n\n`);

@@ -34,7 +34,10 @@ function npm(directory, ...args) {
   // On Windows, npm is a batch file, which only a shell can start. npm sets this variable to its script.
   const script = isWindows ? process.env['npm_execpath'] : undefined;
   const [program, ...first] = script === undefined ? ['npm'] : [process.execPath, script];
-  execFileSync(program, [...first, ...args, ...flags, '--prefix', directory], { cwd: directory, stdio: 'inherit' });
+  execFileSync(program, [...first, ...args, ...flags, '--prefix', directory], {
+    cwd: directory,
+    stdio: 'inherit',
+  });
 }
 
 /** Returns the global installation's path if the nested npm has made it a link to this clone. */

@@ -33,9 +33,9 @@ import { parseMinutes, parseSeeds, seedsIn } from '../../../../sim/runner/seeds.
 import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts';
 import { rebaseManifests } from '../../../../sim/runner/source.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
+import { invocation } from '../../../host/command-line.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
-import { invocation } from '../../../host/program.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { requirePosix } from '../../system-support.ts';
 import {

@@ -114,7 +114,9 @@ export function argumentsText(paths: readonly string[], flags: ScenarioFlags): s
   const given = scenarioFlags.flatMap((name) =>
     [flags[name] ?? []].flat().flatMap((value) => [flagOf(name), value]),
   );
-  return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given].map(quoteArgument).join(' ');
+  return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given]
+    .map(quoteArgument)
+    .join(' ');
 }
 
 function parseFaults(text: string): readonly FaultKind[] {

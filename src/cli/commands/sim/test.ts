@@ -20,8 +20,8 @@ import {
 } from '../../../../sim/runner/source.ts';
 import { sweep } from '../../../../sim/runner/sweep.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
+import { invocation } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
-import { invocation } from '../../../host/program.ts';
 import { policySyntaxHelp } from '../../flags/policy-option.ts';
 import { addControllerOptions, controllerFlags, flagOf } from './controller-options.ts';
 import { parseSeed } from './scenario-arguments.ts';

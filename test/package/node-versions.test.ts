@@ -1,0 +1,62 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, describe, expect, it } from 'vitest';
+
+import { scriptPath } from '../../src/host/program.ts';
+import { requires } from '../requirements.ts';
+import { scenarioWith } from '../sim/guests/scripted-guest.ts';
+import { toolCache } from '../tools.ts';
+
+describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000 }, () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'drydock-node-versions-'));
+  afterAll(() => rmSync(cwd, { recursive: true }));
+  const write = (name: string, text: string) => writeFileSync(join(cwd, name), text);
+  const machines = {
+    20: { TZ: 'UTC', LC_ALL: 'C' },
+    24: { TZ: 'Asia/Kolkata', LC_ALL: 'tr_TR.UTF-8' },
+    26: { TZ: 'America/Denver', LC_ALL: 'de_DE.UTF-8' },
+  };
+  const sim = (major: keyof typeof machines, ...args: string[]) =>
+    promisify(execFile)(join(toolCache, `node-${major}`), [scriptPath('drydock'), 'sim', ...args], {
+      cwd,
+      env: machines[major],
+    });
+
+  it('give a seed the same trace hash', async () => {
+    const hashOn = async (major) =>
+      JSON.parse((await sim(major, 'leader-crash', '--seed=7', '--json')).stdout).traceHash;
+    const hash = await hashOn(20);
+    expect(hash).toMatch(/^[0-9a-f]{16}$/);
+    expect({ 24: await hashOn(24), 26: await hashOn(26) }).toEqual({ 24: hash, 26: hash });
+  });
+
+  it('give a guest Temporal on the simulated clock, and print no deprecation warning', async () => {
+    write(
+      'guest.cjs',
+      `require('punycode');
+      const { Now, Instant } = Temporal;
+      const lag = Now.instant().epochMilliseconds - Date.now();
+      const isUtc = Now.plainDateTimeISO().equals(new Date().toISOString().slice(0, -1));
+      console.log('<<', lag, isUtc, Now.timeZoneId(), new Instant(0n).toLocaleString());
+      setInterval(() => {}, 1000);`,
+    );
+    write('guest.yaml', scenarioWith({ program: 'guest.cjs' }, { duration: '3s' }));
+    const { stderr } = await sim(26, 'guest.yaml', '--seed=1', '--log');
+    expect(stderr).toContain('<< 0 true UTC 1/1/1970, 12:00:00');
+    expect(stderr).not.toContain('DeprecationWarning');
+  });
+
+  it('report an extension that reads the real time through Temporal', async () => {
+    write('clock.ts', 'export const checkers = { clock: () => ({ finish() { Temporal.Now.instant(); } }) };');
+    write(
+      'clock.yaml',
+      'name: clock\nextensions: [./clock.ts]\ncluster: {store: 1}\nexpect: {always: [clock]}\nduration: 1s\n',
+    );
+    const { code, stdout, stderr } = await sim(26, 'clock.yaml', '--seed=1').catch((error) => error);
+    expect(stdout + stderr).toContain('Temporal.Now.instant');
+    expect(code).toBe(1);
+  });
+});
