@@ -12,6 +12,8 @@ import type { HostProcess } from './host-process.ts';
 import type { Output, TestHost } from './test-host.ts';
 
 const serverData = '/var/lib/drydock/server';
+/** The path of the administrator's kubeconfig on a host that runs a server. */
+export const adminKubeconfig = `${serverData}/kubeconfig`;
 export const apiPort = 6443;
 const startMillisMax = 60_000;
 
@@ -94,7 +96,7 @@ export class HostedCluster {
 
   /** Returns an administrator's client for the API servers at these addresses. */
   clientAt(servers: readonly Address[], requestTimeoutMillis = 1000): ApiClient {
-    const file = this.#options.first.pathOf(`${serverData}/kubeconfig`);
+    const file = this.#options.first.pathOf(adminKubeconfig);
     const { ca, client } = readKubeconfig('kubeconfig', file);
     const logger = new ConsoleLogger({ level: 'warn' });
     return createApiClient(createOsPlatform({ hostname: 'clients', tls: { ca, ...client }, logger }), {

@@ -1,0 +1,67 @@
+/** `npm run conformance` runs Kubernetes' `e2e.test` against a cluster on test hosts, and prints the count. */
+import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { UserError } from '../../../src/base/user-error.ts';
+import { adminKubeconfig } from '../test-hosts/hosted-cluster.ts';
+import { missingForHosts, TestHosts } from '../test-hosts/test-hosts.ts';
+import { startCluster } from './cluster.ts';
+import { parseOptions, suiteCommand, type ConformanceOptions } from './options.ts';
+import { checkRegistry } from './registry-relay.ts';
+import { summarizeReport, type Summary } from './report.ts';
+
+async function runSuite(options: ConformanceOptions): Promise<Summary> {
+  const { suite, kubectl, registry, output } = options;
+  const missing = missingForHosts();
+  if (missing !== undefined) throw new UserError(missing);
+  if (registry === undefined)
+    process.stderr.write('conformance: without --registry, specs that pull images fail\n');
+  else await checkRegistry(registry);
+
+  const report = join(output, 'ginkgo/report.json');
+  try {
+    mkdirSync(output, { recursive: true });
+    // The report of a previous run must not count for a suite that writes none.
+    rmSync(report, { force: true });
+  } catch (error) {
+    throw new UserError(`invalid --output "${output}": ${(error as Error).message}`);
+  }
+  const openLog = (name: string): ((text: string) => void) => {
+    const file = join(output, `${name}.log`);
+    writeFileSync(file, '');
+    return (text) => appendFileSync(file, text);
+  };
+
+  // The router gives each host a default route, as real hosts have.
+  const hosts = await TestHosts.create(3, { behindRouter: [] });
+  try {
+    const first = hosts.all[0]!;
+    for (const path of [suite, kubectl, output]) {
+      if ((await first.run('test', ['-e', path])).code === 0) continue;
+      throw new UserError(
+        `test hosts cannot access ${path}: move it out of /var/lib, /var/log, /run and /dev/shm`,
+      );
+    }
+    process.stdout.write(`Starting three nodes. Logs and reports are in ${output}\n`);
+    await startCluster(hosts.all, registry, openLog);
+    const log = openLog('suite');
+    const [program, ...args] = suiteCommand(options, adminKubeconfig);
+    const { exited } = first.start(program, args, (text) => {
+      log(text);
+      process.stdout.write(text);
+    });
+    return summarizeReport(report, await exited);
+  } finally {
+    await hosts.close();
+  }
+}
+
+try {
+  const { text, succeeded } = await runSuite(parseOptions(process.argv.slice(2)));
+  process.stdout.write(`\n${text}\n`);
+  process.exitCode = succeeded ? 0 : 1;
+} catch (error) {
+  if (!(error instanceof UserError)) throw error;
+  process.stderr.write(`conformance: ${error.message}\n`);
+  process.exitCode = error.exitCode;
+}
