@@ -1,10 +1,11 @@
-import { columnDescription } from './column-descriptions.ts';
 import { must } from '../../base/assert.ts';
 import { splitGroupVersion } from '../meta/resource.ts';
-import type { Column, Resource, Subresource, Verb } from '../meta/resource.ts';
+import type { Resource, Subresource, Verb } from '../meta/resource.ts';
+import { columnsOf } from './columns.ts';
 import { text } from './generated/resources.ts';
+import { selectableFields } from './selectable-fields.ts';
 
-/** The generated description of a Kubernetes resource, independent of how drydock serves it. */
+/** The description of a Kubernetes resource, independent of how drydock serves it. */
 export interface ResourceInfo extends Pick<
   Resource,
   | 'group'
@@ -59,21 +60,12 @@ function blocks(): ReadonlyMap<string, readonly string[]> {
   return known;
 }
 
-/** The columns with the format `name`, which clients use to print only names. */
-const nameColumns: ReadonlySet<string> = new Set(['Name', 'Attacher']);
-
-/** The columns of a resource that defines none. */
-const fallbackColumns: readonly Column[] = [column('Name', 'string', 0), column('Created At', 'date', 0)];
-
 function readBlock([header = '', ...lines]: readonly string[]): ResourceInfo {
   const [groupVersion = '', resource = '', singular = '', kind = '', scope, prefix = '-'] = header.split(' ');
   const rows = lines.map((line) => line.trim().split(' '));
   const of = (word: string): readonly (readonly string[])[] =>
     rows.filter(([first]) => first === word).map(([, ...rest]) => rest);
   const list = (word: string): readonly string[] => of(word)[0]?.[0]?.split(',') ?? [];
-  const columns = of('column').map(([priority, type, ...name]) =>
-    column(name.join(' '), type === '-' ? 'string' : (type as Column['type']), Number(priority)),
-  );
   return {
     ...splitGroupVersion(groupVersion),
     resource,
@@ -90,12 +82,7 @@ function readBlock([header = '', ...lines]: readonly string[]): ResourceInfo {
       ...splitGroupVersion(subGroupVersion),
       verbs: verbs.split(',') as readonly Verb[],
     })),
-    columns: columns.length === 0 ? fallbackColumns : columns,
-    selectableFields: of('field').map(([field = '']) => field),
+    columns: columnsOf(`${groupVersion}/${kind}`),
+    selectableFields: selectableFields[`${groupVersion}/${kind}`] ?? [],
   };
-}
-
-function column(name: string, type: Column['type'], priority: number): Column {
-  const format = nameColumns.has(name) ? 'name' : '';
-  return { name, type, format, description: columnDescription(name), priority };
 }

@@ -1,29 +1,17 @@
-import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** `npm run generate:api -- KUBERNETES_SOURCE` rewrites src/api/schema/generated. */
+import { UserError } from '../../base/user-error.ts';
+import { regenerate } from './regenerate.ts';
 
-import { generate } from './generate.ts';
-import type { Source } from './source.ts';
-
-/**
- * Generates src/api/schema/generated from a directory with types.json, resources.json, columns.json and
- * fieldselectors.json: `npm run generate:api -- DIRECTORY`.
- */
-const [directory, output = 'src/api/schema/generated'] = process.argv.slice(2);
-if (directory === undefined) {
-  process.stderr.write('usage: npm run generate:api -- DIRECTORY [OUTPUT]\n');
-  process.exitCode = 2;
-} else {
-  mkdirSync(output, { recursive: true });
-  for (const name of readdirSync(output)) rmSync(join(output, name));
-  for (const [name, text] of generate(readSource(directory))) writeFileSync(join(output, name), text);
+const args = process.argv.slice(2);
+const [source, output = 'src/api/schema/generated'] = args;
+if (source === undefined || args.length > 2 || args.some((arg) => arg.startsWith('-'))) {
+  process.stderr.write('usage: npm run generate:api -- KUBERNETES_SOURCE [OUTPUT_DIRECTORY]\n');
+  process.exit(2);
 }
-
-function readSource(from: string): Source {
-  const read = (name: string): unknown => JSON.parse(readFileSync(join(from, name), 'utf8'));
-  return {
-    types: read('types.json') as Source['types'],
-    resources: read('resources.json') as Source['resources'],
-    columns: read('columns.json') as Source['columns'],
-    fieldSelectors: read('fieldselectors.json') as Source['fieldSelectors'],
-  };
+try {
+  regenerate(source, output);
+} catch (error) {
+  if (!(error instanceof UserError)) throw error;
+  process.stderr.write(`generate:api: ${error.message}\n`);
+  process.exitCode = error.exitCode;
 }

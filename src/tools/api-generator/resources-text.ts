@@ -1,8 +1,27 @@
-import { columnsOf } from './columns.ts';
-import type { Source, SourceColumn } from './source.ts';
+import { documentName, type SourceTree } from './source-tree.ts';
+import { storagePrefixes } from './supplements.ts';
 
-/** Kinds for which the input lists field selector labels that kube-apiserver does not actually support. */
-const unknownFields: ReadonlySet<string> = new Set(['apps/v1/ReplicaSet']);
+/** An entry of a discovery document. A subresource has a name such as `pods/log`. */
+interface ApiResource {
+  readonly name: string;
+  readonly singularName: string;
+  readonly kind: string;
+  readonly namespaced: boolean;
+  readonly verbs: readonly string[];
+  readonly shortNames?: readonly string[];
+  readonly categories?: readonly string[];
+  readonly group?: string;
+  readonly version?: string;
+}
+
+/** Returns all group versions, in discovery order. */
+export function readGroupVersions(tree: SourceTree): readonly string[] {
+  const all = tree.read('api/discovery/apis.json', (text) => {
+    const { groups } = JSON.parse(text) as { groups: { versions: { groupVersion: string }[] }[] };
+    return groups.flatMap(({ versions }) => versions.map(({ groupVersion }) => groupVersion));
+  });
+  return ['v1', ...all];
+}
 
 /**
  * Renders the resources of a default kube-apiserver as one block each, in discovery order:
@@ -12,37 +31,35 @@ const unknownFields: ReadonlySet<string> = new Set(['apps/v1/ReplicaSet']);
  *     short po
  *     categories all
  *     sub eviction policy/v1 Eviction create
- *     column 1 string Restarts
- *     field spec.nodeName
  *
  * The first line has the group version, plural, singular, kind, scope and key prefix (- if it is not stored).
  */
-export function resourcesText(source: Source): string {
-  return source.resources.items
-    .flatMap((one) => {
-      const kind = `${one.gv}/${one.kind}`;
-      const scope = one.namespaced ? 'namespaced' : 'cluster';
-      const prefix = one.etcd === undefined ? '-' : one.etcd.replace(/\/$/, '');
-      const columns = columnsOf(source, kind);
-      const fields = unknownFields.has(kind)
-        ? []
-        : (source.fieldSelectors.items.find((item) => item.kind === kind)?.fields ?? []);
-      return [
-        `${one.gv} ${one.resource} ${one.singular} ${one.kind} ${scope} ${prefix}`,
-        `  verbs ${one.verbs.join(',')}`,
-        ...(one.shortNames === undefined ? [] : [`  short ${one.shortNames.join(',')}`]),
-        ...(one.categories === undefined ? [] : [`  categories ${one.categories.join(',')}`]),
-        ...Object.entries(one.sub ?? {}).map(
-          ([name, sub]) => `  sub ${name} ${sub.gv ?? one.gv} ${sub.kind} ${sub.verbs.join(',')}`,
-        ),
-        ...columns.map((column) => `  ${columnRow(column)}`),
-        ...fields.map((field) => `  field ${field}`),
-      ];
-    })
+export function resourcesText(tree: SourceTree, groupVersions: readonly string[]): string {
+  return groupVersions
+    .flatMap((groupVersion) =>
+      tree.read(`api/discovery/${documentName(groupVersion)}.json`, (text) => {
+        const { resources } = JSON.parse(text) as { resources: ApiResource[] };
+        return resources
+          .filter(({ name }) => !name.includes('/'))
+          .flatMap((one) => blockOf(groupVersion, one, resources));
+      }),
+    )
     .join('\n');
 }
 
-/** The name comes last because it can contain spaces. An unknown type is written as `-`. */
-function columnRow([name, type, priority]: SourceColumn): string {
-  return `column ${priority} ${type ?? '-'} ${name}`;
+function blockOf(groupVersion: string, one: ApiResource, all: readonly ApiResource[]): readonly string[] {
+  const scope = one.namespaced ? 'namespaced' : 'cluster';
+  const prefix = one.verbs.includes('watch') ? `/registry/${storagePrefixes[one.name] ?? one.name}` : '-';
+  return [
+    `${groupVersion} ${one.name} ${one.singularName} ${one.kind} ${scope} ${prefix}`,
+    `  verbs ${one.verbs.join(',')}`,
+    ...(one.shortNames === undefined ? [] : [`  short ${one.shortNames.join(',')}`]),
+    ...(one.categories === undefined ? [] : [`  categories ${one.categories.join(',')}`]),
+    ...all
+      .filter(({ name }) => name.startsWith(`${one.name}/`))
+      .map(({ name, group, version, kind, verbs }) => {
+        const own = [group, version].filter(Boolean).join('/') || groupVersion;
+        return `  sub ${name.slice(one.name.length + 1)} ${own} ${kind} ${verbs.join(',')}`;
+      }),
+  ];
 }

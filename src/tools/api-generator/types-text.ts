@@ -1,4 +1,18 @@
-import type { Source, SourceField, SourceType } from './source.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { ApiPackage, ApiType } from './api-package.ts';
+import { fieldFlags, flag, jsonNameOf } from './field-flags.ts';
+import { markerValues, type GoConstant, type GoField } from './go-declarations.ts';
+import { builtinTypes, jsonForms } from './supplements.ts';
+
+/** The type that is being rendered, and what its references resolve against. */
+interface Scope {
+  readonly type: ApiType;
+  /** The package that declares the type's fields. */
+  readonly home: ApiPackage;
+  /** The package whose text is rendered. */
+  readonly output: ApiPackage;
+  readonly packages: readonly ApiPackage[];
+}
 
 /**
  * Renders the types of one group version as schema text, one block per type, sorted by name:
@@ -14,147 +28,110 @@ import type { Source, SourceField, SourceType } from './source.ts';
  * In types, [] is a list and {} is a map ({K} if the key type has a name). Names are qualified only if they
  * are in another group version.
  */
-export function typesText(source: Source, groupVersion: string): string {
-  const types = source.types[groupVersion]?.types ?? {};
-  return Object.keys(types)
+export function typesText(home: ApiPackage, packages: readonly ApiPackage[]): string {
+  return [...home.types.keys()]
     .toSorted()
-    .filter((name) => !builtins.has(name))
-    .flatMap((name) => blockOf(source, groupVersion, name, types[name]!))
+    .flatMap((name) => blockOf({ type: home.types.get(name)!, home, output: home, packages }))
     .join('\n');
 }
 
-/** Types that are built into the schema language. They are written without their group. */
-const builtins: ReadonlySet<string> = new Set([
-  'Quantity',
-  'IntOrString',
-  'Time',
-  'MicroTime',
-  'Duration',
-  'FieldsV1',
-  'RawExtension',
-]);
-
-function blockOf(source: Source, groupVersion: string, name: string, type: SourceType): readonly string[] {
-  if (type.js === 'raw') return [`${name} = raw`];
-  if (type.base !== undefined) {
-    const values = type.enum === undefined ? '' : ` values=${type.enum.join(',')}`;
-    return [
-      `${name} = ${typeExpression(type.base)}${type.pm === 1 ? ' wrapped' : ''}${
-        type.closed === true ? ' closed' : ''
-      }${values}`,
+function blockOf(scope: Scope): readonly string[] {
+  const { name, definition, markers, numbers } = scope.type;
+  const form = jsonForms[`${scope.home.groupVersion}.${name}`];
+  if (form === 'raw') return [`${name} = raw`];
+  if (typeof definition === 'string') {
+    const [home, targetName] = locate(scope, scope.type.imports, definition);
+    const target = home?.types.get(targetName);
+    // The schema language has no second name for a struct, so the fields are repeated.
+    if (home !== undefined && typeof target?.definition === 'object')
+      return blockOf({ ...scope, home, type: { ...target, name } });
+    const constants = scope.home.constants.filter(({ type }) => type === name);
+    const values = [...new Set(constants.map((constant) => valueOf(scope, constant)))];
+    const flags = [
+      ...flag('wrapped', numbers !== undefined),
+      ...flag('closed', values.length > 0 && markers.includes('enum')),
+      ...flag('values', values.length > 0 && values.join(',')),
     ];
+    return [[name, '=', typeExpression(scope, definition), ...flags].join(' ')];
   }
-  const form = type.js === undefined ? '' : ` form=${type.js}`;
-  const structType = type.st === undefined ? '' : ` struct=${type.st}`;
-  const rows = fieldsOf(groupVersion, name, type).map((field) => `  ${rowOf(source, groupVersion, field)}`);
-  return [`${name}${form}${structType}`, ...rows];
+  const fields = definition.filter(
+    (field) => field.tags.get('json') !== '-' || numberOf(scope.type, field) !== undefined,
+  );
+  checkSourcesAgree(scope, fields);
+  const rows = fields.map((field) => [
+    jsonNameOf(field) ?? '@inline',
+    numberOf(scope.type, field) ?? '-',
+    typeExpression(scope, field.type),
+    ...fieldFlags(scope.type, field),
+  ]);
+  const header = [name, ...flag('form', form), ...flag('struct', markerValues(markers, 'structType')[0])];
+  return [header.join(' '), ...rows.map((row) => `  ${row.join(' ')}`)];
 }
 
-function rowOf(source: Source, groupVersion: string, field: SourceField): string {
-  const isInline = field.inl === 1;
-  const required = field.req === 1 || (field.o !== 1 && field.oz !== 1 && field.opt !== 1);
-  return [
-    isInline ? '@inline' : field.n,
-    String(field.p?.[0] ?? '-'),
-    typeExpression(field.t),
-    ...(field.t.startsWith('*') ? ['pointer'] : []),
-    ...(field.o === 1 ? ['omitempty'] : []),
-    ...(field.oz === 1 ? ['omitzero'] : []),
-    ...(required && !isInline ? ['required'] : []),
-    ...(field.nul === 1 ? ['nullable'] : []),
-    ...flag('default', field.def === undefined ? undefined : defaultOf(source, groupVersion, field)),
-    ...flag('strategy', field.ps),
-    ...flag('key', field.pk),
-    ...flag('list', field.lt),
-    ...flag('keys', field.lk?.join(',')),
-    ...flag('map', field.mt),
-    ...flag('struct', field.st),
-    ...flag('gate', field.fg),
-    ...(field.ud === 1 ? ['discriminator'] : []),
-    ...flag('oneof', field.un === undefined ? undefined : String(field.un)),
-    ...rulesOf(field).map((rule) => `@${rule}`),
-  ].join(' ');
+/** Returns a field's number in the .proto file, which names it after its JSON name, its tag or its Go name. */
+function numberOf({ numbers }: ApiType, field: GoField): number | undefined {
+  const tagged = /name=(\w+)/.exec(field.tags.get('protobuf') ?? '')?.[1];
+  return [jsonNameOf(field), tagged, field.name ?? field.type.split('.').at(-1)]
+    .map((name) => numbers?.get(name?.toLowerCase() ?? ''))
+    .find((number) => number !== undefined);
 }
 
-function flag(name: string, value: string | undefined): readonly string[] {
-  return value === undefined ? [] : [`${name}=${value}`];
+/** Rejects a struct whose sources have different fields, because encoding it would lose data. */
+function checkSourcesAgree(scope: Scope, fields: readonly GoField[]): void {
+  const { numbers, schema } = scope.type;
+  const reject = (name: string, source: string): never =>
+    fail(scope, `the field ${name} is missing from ${source}; use an unmodified release`);
+  const used = fields.map((field) => numberOf(scope.type, field));
+  for (const [name, number] of numbers ?? []) if (!used.includes(number)) reject(name, 'the Go declaration');
+  for (const [index, field] of fields.entries()) {
+    const name = jsonNameOf(field);
+    if (name === undefined) continue;
+    if ((numbers ?? schema) !== undefined && used[index] === undefined) reject(name, 'generated.proto');
+    if (schema?.properties !== undefined && !(name in schema.properties))
+      reject(name, 'the OpenAPI document');
+  }
 }
 
 /** Converts a Go type expression. Pointers become a field flag, so `[]*Name` is written as `[]Name`. */
-function typeExpression(expression: string): string {
-  if (expression.startsWith('*')) return typeExpression(expression.slice(1));
-  if (expression.startsWith('[]')) return `[]${typeExpression(expression.slice(2))}`;
-  const map = /^map\[([^\]]+)\](.*)$/.exec(expression);
-  if (map !== null) return `{${map[1] === 'string' ? '' : map[1]}}${typeExpression(map[2]!)}`;
-  if (expression === 'int') return 'int64';
-  const short = expression.slice(expression.lastIndexOf('.') + 1);
-  return builtins.has(short) ? short : expression;
+function typeExpression(scope: Scope, expression: string): string {
+  const primitive = builtinTypes[expression];
+  if (primitive !== undefined) return primitive;
+  if (expression.startsWith('*')) return typeExpression(scope, expression.slice(1));
+  if (expression.startsWith('[]')) return `[]${typeExpression(scope, expression.slice(2))}`;
+  const [, key, element = ''] = /^map\[([^\]]+)\](.*)$/.exec(expression) ?? [];
+  if (key === undefined) return resolveName(scope, expression);
+  const keyName = typeExpression(scope, key);
+  return `{${keyName === 'string' ? '' : keyName}}${typeExpression(scope, element)}`;
 }
 
-/**
- * Returns a default as JSON without spaces. The input refers to a constant by its name, which ends in its
- * value.
- */
-function defaultOf(source: Source, groupVersion: string, field: SourceField): string {
-  const constant = /^ref\((\w+)\)$/.exec(String(field.def))?.[1];
-  if (constant === undefined) return JSON.stringify(field.def);
-  const name = field.t.replace(/^\*/, '');
-  const dot = name.lastIndexOf('.');
-  const home = dot < 0 ? groupVersion : name.slice(0, dot);
-  const values = source.types[home]?.types[name.slice(dot + 1)]?.enum ?? [];
-  const [value] = values.filter((one) => constant.includes(one)).toSorted((a, b) => b.length - a.length);
-  if (value === undefined) throw new Error(`the default ${constant} of ${field.n} is not a known value`);
-  return JSON.stringify(value);
+function resolveName(scope: Scope, reference: string): string {
+  const [owner, name, importPath] = locate(scope, scope.type.imports, reference);
+  const builtin = builtinTypes[`${importPath}.${name}`];
+  if (builtin !== undefined) return builtin;
+  if (owner === undefined || !owner.types.has(name))
+    fail(scope, `unknown type ${reference}; add it to src/tools/api-generator/supplements.ts`);
+  return owner === scope.output ? name : `${owner.groupVersion}.${name}`;
 }
 
-/**
- * Returns the declarative validation rules, such as `immutable`, `maxItems=32` or `subfield(name)=optional`.
- * Rules that other flags cover are omitted.
- */
-function rulesOf(field: SourceField): readonly string[] {
-  return (field.v ?? [])
-    .filter((rule) => rule.includes('+k8s:'))
-    .map((rule) =>
-      rule
-        .replace(/^\w+\(since: "[^"]*"\)=/, '')
-        .replaceAll('+k8s:', '')
-        .replaceAll(/[ "]/g, ''),
-    )
-    .filter((rule) => !['required', 'optional', 'discriminator'].includes(rule))
-    .filter((rule) => !/^listType=|^listMapKey=/.test(rule))
-    .toSorted();
+function valueOf(scope: Scope, { expression, imports }: GoConstant): string {
+  if (expression.startsWith('"')) return expression.slice(1, -1);
+  const [home, name] = locate(scope, imports, expression);
+  const target = home?.constants.find((one) => one.name === name);
+  if (home === undefined || target === undefined) fail(scope, `unknown constant ${expression}`);
+  return valueOf({ ...scope, home }, target);
 }
 
-/**
- * The input has the aggregator's types only from its OpenAPI documents, which lack protobuf numbers and field
- * order. This table supplies both, from its generated.proto.
- */
-const aggregator: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  APIService: { metadata: 1, spec: 2, status: 3 },
-  APIServiceCondition: { type: 1, status: 2, lastTransitionTime: 3, reason: 4, message: 5 },
-  APIServiceList: { metadata: 1, items: 2 },
-  APIServiceSpec: {
-    service: 1,
-    group: 2,
-    version: 3,
-    insecureSkipTLSVerify: 4,
-    caBundle: 5,
-    groupPriorityMinimum: 7,
-    versionPriority: 8,
-  },
-  APIServiceStatus: { conditions: 1 },
-  ServiceReference: { namespace: 1, name: 2, port: 3 },
-};
+/** Splits a reference such as `metav1.List`. The package is undefined if it is not an API package. */
+function locate(
+  { home, packages }: Scope,
+  imports: ApiType['imports'],
+  reference: string,
+): [owner: ApiPackage | undefined, name: string, importPath: string | undefined] {
+  const [name = '', qualifier] = reference.split('.').toReversed();
+  const importPath = qualifier === undefined ? home.importPath : imports.get(qualifier);
+  return [packages.find((one) => one.importPath === importPath), name, importPath];
+}
 
-function fieldsOf(groupVersion: string, name: string, type: SourceType): readonly SourceField[] {
-  const fields = type.fields ?? [];
-  const numbers = groupVersion === 'apiregistration.k8s.io/v1' ? aggregator[name] : undefined;
-  if (numbers === undefined) return fields;
-  const numberOf = (field: SourceField): number => numbers[field.n] ?? 0;
-  return fields
-    .map((field): SourceField => {
-      const number = numberOf(field);
-      return number === 0 ? field : { ...field, p: [number, 'bytes', 'opt'] };
-    })
-    .toSorted((a, b) => numberOf(a) - numberOf(b));
+function fail({ home, type }: Scope, cause: string): never {
+  throw new UserError(`failed to generate ${home.groupVersion}.${type.name}: ${cause}`);
 }

@@ -8,11 +8,12 @@ APIService
   spec 2 APIServiceSpec omitempty
   status 3 APIServiceStatus omitempty
 APIServiceCondition
-  type 1 string required
-  status 2 string required
+  type 1 APIServiceConditionType required
+  status 2 ConditionStatus required
   lastTransitionTime 3 Time omitempty
   reason 4 string omitempty
   message 5 string omitempty
+APIServiceConditionType = string values=Available
 APIServiceList
   @inline - meta/v1.TypeMeta
   metadata 1 meta/v1.ListMeta omitempty
@@ -27,6 +28,7 @@ APIServiceSpec
   versionPriority 8 int32 required
 APIServiceStatus
   conditions 1 []APIServiceCondition omitempty strategy=merge key=type list=map keys=type
+ConditionStatus = string values=True,False,Unknown
 ServiceReference
   namespace 1 string omitempty
   name 2 string omitempty

@@ -1,28 +1,8 @@
-import { readFileSync, readdirSync } from 'node:fs';
-import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 
 import { allStructs, isKnownType, structNamed } from '../../../src/api/schema/library.ts';
 import { allResourceInfos, resourceInfo } from '../../../src/api/schema/resource-info.ts';
 import { typeName } from '../../../src/api/schema/schema.ts';
-import { generate } from '../../../src/tools/api-generator/generate.ts';
-import type { Source } from '../../../src/tools/api-generator/source.ts';
-import { describeRecorded, recordedJson } from '../recorded.ts';
-
-const directory = resolve(import.meta.dirname, '../../../src/api/schema/generated');
-
-describeRecorded('the generated schema', () => {
-  it('matches the output of the generator, file by file', () => {
-    const files = generate({
-      types: recordedJson('types.json') as Source['types'],
-      resources: recordedJson('resources.json') as Source['resources'],
-      columns: recordedJson('columns.json') as Source['columns'],
-      fieldSelectors: recordedJson('fieldselectors.json') as Source['fieldSelectors'],
-    });
-    expect([...files.keys()].toSorted()).toEqual(readdirSync(directory).toSorted());
-    for (const [name, text] of files) expect(readFileSync(resolve(directory, name), 'utf8')).toBe(text);
-  });
-});
 
 it('loads every type and resolves every reference', () => {
   for (const struct of allStructs()) {
