@@ -37,13 +37,25 @@ const succeeds = (program: string, ...args: string[]) =>
   spawnSync(program, args, { stdio: 'ignore' }).status === 0;
 const areOnPath = (...names: string[]) => names.every((name) => findOnPath(name) !== undefined);
 const areCached = (...names: string[]) => names.every((name) => findCachedTool(name) !== undefined);
+const seeReferenceData = '(see "Reference data" in CONTRIBUTING.md)';
 const installHostTools = 'run .ci/fetch-host-tools as root';
 
 export const requirements = {
   'reference-data': {
-    probe: () => existsSync(referenceData),
-    description: 'recorded Kubernetes responses and published traces',
-    remedy: 'put them in ../shared/data, next to the repository',
+    probe: () => existsSync(`${referenceData}/kubernetes/recorded/golden`),
+    description: 'recorded Kubernetes responses',
+    remedy: `record them with .ci/record-kubernetes ${seeReferenceData}`,
+  },
+  'request-recordings': {
+    after: ['reference-data'],
+    probe: () => existsSync(`${referenceData}/kubernetes/wire`),
+    description: 'recorded Kubernetes requests and resource tables',
+    remedy: `copy them from a maintainer ${seeReferenceData}`,
+  },
+  'published-traces': {
+    probe: () => ['openb', 'fgd/expected'].every((name) => existsSync(`${referenceData}/${name}`)),
+    description: 'the trace and the results of the FGD paper',
+    remedy: `download them ${seeReferenceData}`,
   },
 
   // Privileges and kernel features.

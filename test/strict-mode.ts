@@ -8,8 +8,11 @@ export function strictModeExemptions(isRoot: boolean): Partial<Record<Requiremen
   const privileges = 'CI does not choose its user';
   const kernel = 'CI does not choose its kernel or distribution';
   const packages = 'only root can install system packages';
+  const data = 'the data is neither in the repository nor in a package registry';
   return {
-    'reference-data': 'the data is not in the repository and cannot be downloaded',
+    'reference-data': data,
+    'request-recordings': data,
+    'published-traces': data,
     'release-history': 'the checkout may be a shallow clone or an exported tree',
     root: privileges,
     'non-root': privileges,

@@ -6,7 +6,9 @@ import { delimiter, join, resolve } from 'node:path';
 export const toolCache = resolve(import.meta.dirname, '../node_modules/.cache/drydock');
 
 /** Recorded Kubernetes responses and published traces, which are not part of the repository. */
-export const referenceData = resolve(import.meta.dirname, '../../shared/data');
+export const referenceData = resolve(
+  process.env['DRYDOCK_REFERENCE_DATA'] || join(import.meta.dirname, '../../shared/data'),
+);
 
 /** The released commits that the current build must stay compatible with, oldest first. */
 export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')

@@ -13,6 +13,7 @@ import { openApiV2, openApiV3Document, openApiV3Paths } from '../../src/api/open
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { allStructs } from '../../src/api/schema/library.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
+import { requires } from '../requirements.ts';
 import { describeRecorded, recordedJson } from './recorded.ts';
 
 interface Served {
@@ -60,7 +61,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('uses the storage key prefixes of kube-apiserver', () => {
+  it('uses the storage key prefixes of kube-apiserver', requires('request-recordings'), () => {
     const { items } = recordedJson('resources.json') as {
       items: { gv: string; resource: string; etcd?: string }[];
     };
@@ -71,7 +72,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('has the table columns of kube-apiserver', () => {
+  it('has the table columns of kube-apiserver', requires('request-recordings'), () => {
     const { items } = recordedJson('columns.json') as {
       items: { kind: string; columns: [string, string | null, number][] }[];
     };
@@ -88,7 +89,7 @@ describeRecorded('discovery', () => {
     }
   });
 
-  it('accepts the field selectors of kube-apiserver', () => {
+  it('accepts the field selectors of kube-apiserver', requires('request-recordings'), () => {
     const { items } = recordedJson('fieldselectors.json') as { items: { kind: string; fields: string[] }[] };
     for (const one of builtinResources) {
       const real = items.find(

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 
 import { decodeProtobuf } from '../../src/api/formats/protobuf.ts';
+import { requires } from '../requirements.ts';
 import { describeRecorded, recordedBytes, recordedJson, recordedText } from './recorded.ts';
 
 describeRecorded('protobuf bodies', () => {
@@ -25,7 +26,7 @@ describeRecorded('protobuf bodies', () => {
     expect(text).toBe(JSON.stringify(recordedJson('recorded/golden/list-api-v1-pods.json')));
   });
 
-  it('decodes request bodies sent by kubectl', () => {
+  it('decodes request bodies sent by kubectl', requires('request-recordings'), () => {
     const decoded = decodeProtobuf(bytesOf('pb-cm'), 'v1.ConfigMap');
     expect(decoded.ok && decoded.value.object).toEqual({
       kind: 'ConfigMap',
@@ -50,7 +51,7 @@ describeRecorded('protobuf bodies', () => {
     expect(decoded.ok && decoded.value.object).toMatchObject({ spec: { priority: -1 } });
   });
 
-  it('rejects a different kind and a truncated body', () => {
+  it('rejects a different kind and a truncated body', requires('request-recordings'), () => {
     const wrong = decodeProtobuf(bytesOf('pb-wrong-kind'), 'v1.Secret');
     expect(!wrong.ok && wrong.error.message).toBe(
       'ConfigMap in version "v1" cannot be handled as a Secret: converting (v1.ConfigMap) to (core.Secret): unknown conversion',

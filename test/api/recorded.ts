@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { describe, it } from 'vitest';
 
-import { areMet, requires } from '../requirements.ts';
+import { areMet, requires, type Requirement } from '../requirements.ts';
 import { referenceData } from '../tools.ts';
 
 /** Recorded responses of a real Kubernetes 1.36. */
@@ -20,8 +20,11 @@ export function recordedJson(path: string): unknown {
   return JSON.parse(recordedText(path)) as unknown;
 }
 
-/** Defines a suite that needs the recordings. Without them `body` is not called, so it may read them directly. */
-export function describeRecorded(name: string, body: () => void): void {
-  if (areMet('reference-data')) describe(name, body);
-  else it(name, requires('reference-data'));
-}
+/** Without the requirement, the suite's `body` is not called, so it may read the recordings directly. */
+const describeWith = (requirement: Requirement) => (name: string, body: () => void) => {
+  if (areMet(requirement)) describe(name, body);
+  else it(name, requires(requirement));
+};
+
+export const describeRecorded = describeWith('reference-data');
+export const describeRecordedRequests = describeWith('request-recordings');

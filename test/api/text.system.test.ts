@@ -16,16 +16,17 @@ import {
   suffixAlphabet,
 } from '../../src/api/validation/names.ts';
 import { formatMicroTime, formatTime, parseTime } from '../../src/api/formats/time.ts';
-import { describeRecorded, recordedJson } from './recorded.ts';
+import { describeRecorded, recordedJson, recordedText } from './recorded.ts';
 
 const pods = { group: '', resource: 'pods' };
 
 describeRecorded('error responses', () => {
+  const current = Number(/current: (\d+)/.exec(recordedText('recorded/golden/err-rv-too-large.json'))[1]);
   it.each([
     ['err-404', errors.unknownResource()],
     ['err-notfound', errors.notFound(pods, 'nope')],
     ['err-fieldselector', errors.badRequest('field label not supported: spec.bogus')],
-    ['err-rv-too-large', errors.timeoutTooLargeResourceVersion(99_999_999, 1223)],
+    ['err-rv-too-large', errors.timeoutTooLargeResourceVersion(99_999_999, current)],
   ])('%s', (file, error) => {
     expect(error.status).toEqual(recordedJson(`recorded/golden/${file}.json`));
   });

@@ -8,7 +8,7 @@ import { typeName } from '../../src/api/schema/schema.ts';
 import { decodeJson, decodeYaml } from '../../src/api/schema/decode.ts';
 import type { FieldValidation } from '../../src/api/schema/decode.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
-import { describeRecorded, recordedText } from './recorded.ts';
+import { describeRecordedRequests, recordedText } from './recorded.ts';
 
 interface Case {
   readonly id: string;
@@ -36,7 +36,7 @@ const skippedCases = new Set([
   'lim-json-group',
 ]);
 
-describeRecorded('replaying create requests recorded from kube-apiserver', () => {
+describeRecordedRequests('replaying create requests recorded from kube-apiserver', () => {
   const responses = new Map(
     lines<RecordedResponse>('wire/golden.jsonl').map((response) => [response.id, response]),
   );

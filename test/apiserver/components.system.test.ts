@@ -12,7 +12,7 @@ import { Harness } from './harness.ts';
  * per request shape.
  */
 const summary = resolve(referenceData, 'kubernetes/recorded/components/SUMMARY-protobuf.md');
-const present = areMet('reference-data');
+const present = areMet('request-recordings');
 
 interface Recorded {
   readonly path: string;
@@ -46,7 +46,7 @@ function recordedReads(): readonly Recorded[] {
   return [...reads.values()];
 }
 
-describe('the informers of Kubernetes components', requires('reference-data'), () => {
+describe('the informers of Kubernetes components', requires('request-recordings'), () => {
   let harness: Harness;
   beforeAll(async () => {
     harness = await Harness.start();

@@ -21,7 +21,6 @@ import { requires } from '../requirements.ts';
 import { shareOf } from '../thorough.ts';
 import { referenceData } from '../tools.ts';
 
-/** The trace and the authors' results are stored next to the repository. */
 const data = referenceData;
 
 /**
@@ -30,7 +29,7 @@ const data = referenceData;
  */
 const tolerances = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
 
-describe('the experiment of "Beware of Fragmentation"', requires('reference-data'), () => {
+describe('the experiment of "Beware of Fragmentation"', requires('published-traces'), () => {
   let nodes: readonly Node[];
   let published: readonly PublishedRun[];
   beforeAll(() => {

@@ -96,7 +96,7 @@ const commandMillisMax = 8_000;
 /** How long a command that watches keeps running after its last recorded request, to reveal further requests. */
 const lingerMillis = isThorough ? commandMillisMax : 1_500;
 
-describe('kubectl', requires('kubectl', 'reference-data'), () => {
+describe('kubectl', requires('kubectl', 'request-recordings'), () => {
   let server: ApiServerProcess;
 
   /** Runs kubectl until it exits or times out, or until `lingerMillis` after its log satisfies `isWatching`. */
@@ -150,7 +150,7 @@ describe('kubectl', requires('kubectl', 'reference-data'), () => {
 
   // The commands run in recorded order, because each depends on the state that the previous ones left.
   // A command that cannot be compared is not a test. It runs for its effects before the next one that is.
-  const commands = areMet('reference-data') ? readRecordedCommands(summary) : [];
+  const commands = areMet('request-recordings') ? readRecordedCommands(summary) : [];
   const uncompared: (readonly string[])[] = [];
   for (const { name, args, requests } of commands) {
     if (needsCluster.has(name.slice(3))) {

@@ -21,7 +21,7 @@ const knownDifferences = {
   'rev-ssrr-crew': 'the response shows a role that had been created manually on the recorded server',
 };
 
-describe('the recorded responses of a real kube-apiserver', requires('reference-data'), () => {
+describe('the recorded responses of a real kube-apiserver', requires('request-recordings'), () => {
   let server: ApiServerProcess;
 
   beforeAll(async () => {

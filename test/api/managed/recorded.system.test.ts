@@ -12,8 +12,8 @@ import { canonicalize } from '../../../src/api/schema/canonical.ts';
 import { withDefaults } from '../../../src/api/schema/defaults.ts';
 import { structNamed } from '../../../src/api/schema/library.ts';
 import type { Struct } from '../../../src/api/schema/schema.ts';
-import { describeRecorded, recordedText } from '../recorded.ts';
 import { finish } from '../../../src/base/sliced.ts';
+import { describeRecordedRequests, recordedText } from '../recorded.ts';
 
 interface Case {
   readonly id: string;
@@ -40,7 +40,7 @@ const kinds: Readonly<Record<string, string>> = {
   roles: 'rbac.authorization.k8s.io/v1.Role',
 };
 
-describeRecorded('managedFields compared with recorded kube-apiserver responses', () => {
+describeRecordedRequests('managedFields compared with recorded kube-apiserver responses', () => {
   const responses = new Map(
     lines<RecordedResponse>('wire/golden.jsonl').map((response) => [response.id, response]),
   );
