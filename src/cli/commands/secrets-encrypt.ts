@@ -31,13 +31,13 @@ export function addSecretsEncryptCommand(program: Command): void {
   addAdministratorOption(
     command
       .command('enable')
-      .description('encrypt the Secrets of a cluster from an earlier release; new clusters already do'),
+      .description('encrypt the Secrets of a cluster that stores them in plaintext; new clusters already do'),
   )
     .addHelpText(
       'after',
       `
 All servers must be upgraded and running. No restart is needed. Encryption cannot be disabled again, and
-earlier releases cannot serve the cluster afterwards.`,
+commit f2badd4e cannot serve the cluster afterwards.`,
     )
     .action((options: AdministratorOptions) =>
       addKey(options, enablePath, 'Snapshots from before encryption was enabled hold unencrypted Secrets'),
