@@ -7,7 +7,7 @@ import { readPage, root } from './pages.ts';
 const manual = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.md'))
   .map((name) => `docs/${name}`);
-const pages = ['README.md', 'CONTRIBUTING.md', ...manual];
+const pages = ['README.md', 'CONTRIBUTING.md', 'SECURITY.md', 'examples/README.md', ...manual];
 
 const proseOf = (page) => readPage(page).replaceAll(/^```[\s\S]*?^```$/gm, '');
 
@@ -47,7 +47,8 @@ describe.each(pages)('%s', (page) => {
   });
 });
 
-it('lists every page of the manual in the README', () => {
-  const listed = new Set(linksOf('README.md').map(({ target }) => target));
+it('lists every page of the manual in an index', () => {
+  const indexes = ['README.md', 'docs/README.md', 'docs/reference/cli/README.md'];
+  const listed = new Set(indexes.flatMap(linksOf).map(({ target }) => target));
   expect(manual.filter((page) => !listed.has(page))).toEqual([]);
 });

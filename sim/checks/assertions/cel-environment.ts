@@ -1,4 +1,4 @@
-/** The variables and functions of CEL assertions. docs/reference/assertions.md describes them. */
+/** The variables and functions of CEL assertions. docs/reference/checkers.md#assertions describes them. */
 
 import { environmentOf } from '../../../src/api/cel/cel.ts';
 import type { Environment } from '../../../src/api/cel/environment.ts';

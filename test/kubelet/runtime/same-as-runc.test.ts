@@ -39,8 +39,13 @@ const users: Record<string, ContainerSecurity> = {
 };
 
 /**
- * Returns every remaining difference, as its value under the embedded runtime. docs/reference/runtimes.md has the
- * reasons.
+ * Returns every remaining difference, as its value under the embedded runtime. The reasons are:
+ *
+ * - `nodev` and the lack of MKNOD replace the devices controller, which takes a BPF program on cgroup v2.
+ * - /.drydock has the programs that drop privileges, because an image may have none.
+ * - Processes are not session leaders, because the agent and the shim stop them by their process group.
+ * - Pods on the loopback network need POD_IP to bind their own address.
+ * - containerd 1.6 can leave swap unlimited, and /sys read-only in a privileged container.
  */
 function differencesFor(user: string, reference: Record<string, string>) {
   const mknod = 1n << 27n;
