@@ -4,7 +4,8 @@
  * - `exit=N`: the block must fail with that exit code.
  * - `hosts=h1,h2`: the block runs on those test hosts.
  *
- * The HTML comments `<!-- power-off HOST -->` and `<!-- power-on HOST -->` mark steps that the reader performs by hand.
+ * The HTML comments `<!-- power-off HOST -->`, `<!-- power-on HOST -->` and `<!-- empty HOST -->` mark steps
+ * that the reader performs by hand.
  */
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -14,12 +15,14 @@ export const root = resolve(import.meta.dirname, '../..');
 export const readPage = (page) => readFileSync(join(root, page), 'utf8');
 
 export function readSteps(page) {
-  const matches = readPage(page).matchAll(/^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- power-(off|on) (\w+) -->$/gm);
-  return [...matches].map(([, words = '', script, power, host]) => {
+  const matches = readPage(page).matchAll(
+    /^```sh\b(.*)\n([\s\S]*?)^```$|^<!-- (power-off|power-on|empty) (\w+) -->$/gm,
+  );
+  return [...matches].map(([, words = '', script, action, host]) => {
     const options = Object.fromEntries(words.split(' ').map((word) => word.split('=')));
     return {
       script,
-      power: power && { isOn: power === 'on', host },
+      manual: action && { action, host },
       exitCode: Number(options.exit ?? 0),
       hosts: options.hosts?.split(','),
     };

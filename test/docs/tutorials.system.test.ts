@@ -1,6 +1,6 @@
 /** Runs the commands of the manual as they are written, with the installed package. */
-import { execFile, execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
@@ -13,8 +13,7 @@ import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 import { joinSteps, readPage, readSteps } from './pages.ts';
 
-const timeout = 300_000;
-const serverDirectory = '/var/lib/drydock/server';
+const timeout = 600_000;
 
 let directory;
 let setPath;
@@ -35,36 +34,11 @@ function expectSuccess({ code, stdout, stderr }) {
   return stdout;
 }
 
-async function runLocally(name) {
-  const cwd = join(directory, name);
-  mkdirSync(cwd);
-  const script = setPath + joinSteps(readSteps(`docs/guides/${name}.md`));
-  const result = await new Promise((resolve) =>
-    execFile('bash', ['-c', script], { cwd }, (error, stdout, stderr) =>
-      resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
-    ),
-  );
-  return { stdout: expectSuccess(result), read: (path) => readFileSync(join(cwd, path), 'utf8') };
-}
-
 const shellArguments = (script) => ['-c', `${setPath}mkdir -p ~ && cd\n${script}`];
 
 const runOn = async (host, script) => expectSuccess(await host.run('bash', shellArguments(script)));
 
 describe('the manual', { timeout }, () => {
-  it('finds, shrinks and fixes a failing scenario', async () => {
-    const { stdout, read } = await runLocally('failure-scenarios');
-    expect(stdout).toContain('write-gap');
-    expect(stdout).toContain('the only replica of web was on agent-');
-    expect(read('outage-1-min.yaml')).toContain('cut: leader');
-    expect(read('outage-1-min.yaml')).not.toContain('clock:');
-  });
-
-  it('compares policies and replays a job log', async () => {
-    const { read } = await runLocally('scheduling-policies');
-    expect(read('results/report.html')).toContain('<svg');
-  });
-
   it('runs the examples of the library reference', () => {
     const examples = [...readPage('docs/reference/library.md').matchAll(/^```js\n([^]*?)^```$/gm)];
     // The package is in lib/node_modules, so scripts in lib can import it.
@@ -81,49 +55,70 @@ describe('the manual', { timeout }, () => {
     ]);
   });
 
-  it('builds and operates a cluster on three hosts', requires('systemd-hosts', 'kubectl'), async () => {
-    const release = join(directory, 'release');
-    buildRelease(release, { gzipLevel: 1 });
-    await using hosts = await TestHosts.create(3, { init: 'systemd' });
-    const [h1, , h3] = hosts.all;
-    const hostNamed = (name) => hosts.all.find((host) => host.name === name);
-    for (const host of hosts.all) {
-      copyRelease(host, release);
-      expectSuccess(await host.run('ln', ['-sf', findTool('kubectl'), '/usr/local/bin/kubectl']));
-    }
-    const tokenFile = h1.pathOf(`${serverDirectory}/server-token`);
-    // The hosts use the program that install.sh installs, not the npm package.
-    let exports = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
-    const run = (host, script) => runOn(host, exports + script);
-
-    async function follow(page) {
-      for (const step of readSteps(page)) {
-        if (step.power !== undefined) {
-          const host = hostNamed(step.power.host);
-          await (step.power.isOn ? host.boot() : host.crash({ silently: true }));
-          continue;
-        }
-        const token = existsSync(tokenFile) ? readFileSync(tokenFile, 'utf8').trim() : '';
-        const script = `SERVER_TOKEN=${token}\n${joinSteps([step]).replaceAll('10.0.0.100', '10.77.0.100').replaceAll('10.0.0.1', h1.address)}`;
-        await Promise.all((step.hosts ?? ['h1']).map((name) => run(hostNamed(name), script)));
-        exports += step.script.match(/^export .*\n/m) ?? '';
+  it(
+    'builds, operates and restores a cluster on three hosts',
+    requires('systemd-hosts', 'kubectl'),
+    async () => {
+      const release = join(directory, 'release');
+      buildRelease(release, { gzipLevel: 1 });
+      await using hosts = await TestHosts.create(3, { init: 'systemd' });
+      const [h1, , h3] = hosts.all;
+      const hostNamed = (name) => hosts.all.find((host) => host.name === name);
+      for (const host of hosts.all) {
+        copyRelease(host, release);
+        expectSuccess(await host.run('ln', ['-sf', findTool('kubectl'), '/usr/local/bin/kubectl']));
       }
-    }
+      // The first server's token, until a step creates another.
+      let token = '';
+      // The hosts use the program that install.sh installs, not the npm package.
+      let exports = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+      const run = (host, script) => runOn(host, exports + script);
 
-    await follow('docs/guides/three-hosts.md');
-    const ready = `kubectl get pods -o jsonpath='{.items[?(@.status.containerStatuses[0].ready==true)].spec.nodeName}'`;
-    expect((await run(h1, ready)).match(/h[23]/g)).toHaveLength(3);
-    expect(await run(h1, 'kubectl config view --minify')).toContain('server: https://10.77.0.100:6443');
-    expect(await run(h1, 'systemd-analyze verify /etc/systemd/system/drydock-server.service 2>&1')).toBe('');
-    const podProcesses = `pgrep -f '^sh -c while dat[e]'`;
-    const before = await run(h3, podProcesses);
-    expect(await run(h3, `sh install.sh >&2 && ${podProcesses}`)).toBe(before);
+      const manualActions = {
+        'power-off': (host) => host.crash({ silently: true }),
+        'power-on': (host) => host.boot(),
+        empty: (host) => run(host, 'drydock uninstall --yes'),
+      };
 
-    // The guide to operations replaces this server.
-    await h3.crash({ silently: true });
-    await vi.waitFor(() => run(h1, 'kubectl label --overwrite --request-timeout 2s node h1 a=b'), 60_000);
-    await follow('docs/guides/operations.md');
-  });
+      async function follow(page) {
+        for (const step of readSteps(page)) {
+          if (step.manual !== undefined) {
+            await manualActions[step.manual.action](hostNamed(step.manual.host));
+            continue;
+          }
+          const script = `SERVER_TOKEN=${token}\n${joinSteps([step]).replaceAll('10.0.0.100', '10.77.0.100').replaceAll('10.0.0.1', h1.address)}`;
+          const [stdout] = await Promise.all<string>(
+            (step.hosts ?? ['h1']).map((name) => run(hostNamed(name), script)),
+          );
+          token ||= readFileSync(h1.pathOf('/var/lib/drydock/server/server-token'), 'utf8').trim();
+          if (step.script === 'drydock token create --server\n') [token] = stdout.match(/\w{6}\.\w{16}\.\w+/);
+          exports += step.script.match(/^export .*\n/m) ?? '';
+        }
+      }
+
+      await follow('docs/guides/three-hosts.md');
+      const ready = `kubectl get pods -o jsonpath='{.items[?(@.status.containerStatuses[0].ready==true)].spec.nodeName}'`;
+      expect((await run(h1, ready)).match(/h[23]/g)).toHaveLength(3);
+      expect(await run(h1, 'kubectl config view --minify')).toContain('server: https://10.77.0.100:6443');
+      expect(await run(h1, 'systemd-analyze verify /etc/systemd/system/drydock-server.service 2>&1')).toBe(
+        '',
+      );
+      const podProcesses = `pgrep -f '^sh -c while dat[e]'`;
+      const before = await run(h3, podProcesses);
+      expect(await run(h3, `sh install.sh >&2 && ${podProcesses}`)).toBe(before);
+
+      // The guide to operations replaces this server.
+      await h3.crash({ silently: true });
+      await vi.waitFor(() => run(h1, 'kubectl label --overwrite --request-timeout 2s node h1 a=b'), 60_000);
+      await follow('docs/guides/operations.md');
+
+      const readUid = () =>
+        run(h1, `kubectl get deployment clock --request-timeout 2s -o jsonpath='{.metadata.uid}'`);
+      const uid = await vi.waitFor(readUid, 60_000);
+      await follow('docs/guides/backups.md');
+      expect(await vi.waitFor(readUid, 60_000)).toBe(uid);
+    },
+  );
 
   // These pages use the default ports, so they need a network of their own.
   it('runs single components', requires('test-hosts', 'kubectl', 'etcdctl'), async () => {

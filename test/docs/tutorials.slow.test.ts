@@ -1,0 +1,56 @@
+/** Runs the tutorials that only compute, as they are written, with the built program. */
+import { execFile, execFileSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+
+import { scriptPath } from '../../src/host/program.ts';
+import { requires } from '../requirements.ts';
+import { joinSteps, readSteps, root } from './pages.ts';
+
+/** Runs a guide in a new directory, which has a copy of the named example. */
+async function runLocally(name: string, example?: string, variables = {}) {
+  const cwd = mkdtempSync(join(tmpdir(), 'drydock-tutorial-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  if (example !== undefined) cpSync(join(root, example), join(cwd, example), { recursive: true });
+  const command = `drydock() { '${process.execPath}' '${scriptPath('drydock')}' "$@"; }\n`;
+  const script = command + joinSteps(readSteps(`docs/guides/${name}.md`));
+  const env = { ...process.env, XDG_CACHE_HOME: join(cwd, '.cache'), ...variables };
+  const stdout = await new Promise<string>((resolve, reject) =>
+    execFile('bash', ['-c', script], { cwd, env }, (error, output) =>
+      error === null ? resolve(output) : reject(new Error(`${output}\n${error.message}`)),
+    ),
+  );
+  return { stdout, read: (path: string) => readFileSync(join(cwd, path), 'utf8') };
+}
+
+describe('the manual', { ...requires('bash'), timeout: 900_000 }, () => {
+  it('finds, shrinks and fixes a failing scenario', async () => {
+    const { stdout, read } = await runLocally('failure-scenarios');
+    expect(stdout).toContain('write-gap');
+    expect(stdout).toContain('the only replica of web was on agent-');
+    expect(read('outage-1-min.yaml')).toContain('cut: leader');
+    expect(read('outage-1-min.yaml')).not.toContain('clock:');
+  });
+
+  it('compares policies and replays a job log', async () => {
+    const { read } = await runLocally('scheduling-policies');
+    expect(read('results/report.html')).toContain('<svg');
+  });
+
+  it('explains the outages of an application', async () => {
+    const { stdout, read } = await runLocally('testing-applications', 'examples/application');
+    expect(stdout).toContain('a drain evicted the only replica of db');
+    expect(stdout).toContain('web depends on db, which was down');
+    expect(read('report.xml')).toContain('default/web');
+  });
+
+  it('finds a bug that is planted in a controller', requires('go'), async () => {
+    // Go's build cache stays where it is, so that only the edited package is compiled.
+    const GOCACHE = execFileSync('go', ['env', 'GOCACHE'], { encoding: 'utf8' }).trim();
+    const { stdout } = await runLocally('testing-controllers', 'examples/go-operator', { GOCACHE });
+    expect(stdout).toContain('is "1Gi", but "2Gi" without faults');
+    expect(stdout).toContain('{fault: crash, change: 4, after: delete StatefulSet 1}');
+  });
+});
