@@ -86,7 +86,9 @@ export async function openImageRuntime(kind: RuntimeKind) {
   };
   let runtime = await open();
   const pod = { namespace: 'default', name: 'images', uid: directory.slice(-6), host: { network: true } };
-  const sandbox = await runtime.runPodSandbox(pod);
+  // The systemd driver rejects a sandbox without a parent.
+  const parent = runtime.cgroupDriver === 'systemd' && { cgroupParent: `/pod${pod.uid}` };
+  const sandbox = await runtime.runPodSandbox({ ...pod, ...parent });
   let containers = 0;
   const start = async (image: string, script: string, more: Partial<ContainerConfig> = {}) => {
     const config = {
