@@ -89,3 +89,8 @@ export function isSmallerCidr(inner: Cidr, outer: Cidr): boolean {
     start.length === outer.ip.length && maskedIp(outer).every((byte, at) => byte === start[at]);
   return sameStart && outer.bits < inner.bits;
 }
+
+/** Returns whether `host`, which has no port or brackets, is localhost, ::1 or an address in 127.0.0.0/8. */
+export function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
+}

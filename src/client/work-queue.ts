@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
 import type { QueueMeter } from './client-metrics.ts';
 
@@ -93,7 +94,7 @@ export class WorkQueue {
     const failures = this.#failures.get(key) ?? 0;
     this.#failures.set(key, failures + 1);
     this.#meter?.retried();
-    this.addAfter(key, Math.min(this.#maxDelayMillis, this.#baseDelayMillis * 2 ** Math.min(failures, 40)));
+    this.addAfter(key, exponentialDelayMillis(this.#baseDelayMillis, this.#maxDelayMillis, failures));
   }
 
   /** Returns how often the key has failed since the last `forget`. */

@@ -19,6 +19,7 @@
  * - K8: Admission is decided once per pod, before anything is created for it.
  */
 
+import { TaskScope } from '../base/task-scope.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { nodes, pods, services } from '../client/resources.ts';
 import { createInformer } from '../client/shared-informer.ts';
@@ -45,7 +46,6 @@ import type { Runtime } from './runtime/runtime.ts';
 import { configurationOf } from './server/configuration.ts';
 import { KubeletServer } from './server/kubelet-server.ts';
 import { joinedLister, StaticPods } from './pod/static-pods.ts';
-import { TaskScope } from './task-scope.ts';
 import { removePodDirectory } from './volumes/removal.ts';
 import { listVolumeImages } from './volumes/volume-images.ts';
 

@@ -1,3 +1,4 @@
+import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import { Heap } from '../base/heap.ts';
 import type { ClusterEvent, QueuedPod, Verdict } from './framework.ts';
 import type { PodShape, PodView } from './state/pod-view.ts';
@@ -309,7 +310,7 @@ export class SchedulingQueue implements PodQueue {
       ...entry,
       sequence: this.#sequence++,
       failedAtMillis: nowMillis,
-      readyAtMillis: nowMillis + Math.min(maxMillis, initialMillis * 2 ** (entry.attempts - 1)),
+      readyAtMillis: nowMillis + exponentialDelayMillis(initialMillis, maxMillis, entry.attempts - 1),
     };
   }
 }

@@ -2,6 +2,7 @@ import { resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { isLoopback } from '../../base/ip.ts';
 import { TokenOptionsError } from '../../etcd/auth/token-options.ts';
 import { EtcdService, type EtcdServiceOptions } from '../../etcd/server/etcd-service.ts';
 import { etcdVersion } from '../../etcd/membership/cluster-version.ts';
@@ -167,8 +168,4 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   const failure = await Promise.race([aborted(signal).then(() => undefined), service.failed]);
   await service.stop();
   if (failure !== undefined) throw new UserError(`${name} stopped: ${failure.message}`);
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || host.startsWith('127.');
 }

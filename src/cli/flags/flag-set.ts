@@ -2,8 +2,9 @@ import { Option, type Command } from 'commander';
 
 import type { Flag } from './flag.ts';
 import { usageError } from '../../host/options.ts';
-import { parseDurationMillis } from '../../base/duration.ts';
 import { readTextFile } from '../../host/files/input-file.ts';
+import { camelCase } from '../settings/setting.ts';
+import { duration } from '../settings/value-types.ts';
 
 export interface FlagGroup<Name extends string> {
   /** Heading of the group in the help. */
@@ -112,10 +113,6 @@ function helpOf({ help, ignored, unsupported }: Flag): string {
     : `${help} (${unsupported === undefined ? 'no effect' : 'unsupported'}: ${reason})`;
 }
 
-function camelCase(name: string): string {
-  return name.replace(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-}
-
 export function switchValue(name: string, value: unknown): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
   // The spellings of Go's strconv.ParseBool.
@@ -135,9 +132,9 @@ export function listValue(value: string | boolean | undefined): readonly string[
 /** Parses a Go duration such as 10m, 1h30m or 500ms into milliseconds. */
 export function durationMillis(flag: string, text: string): number {
   // Go rejects '' and '00', but these flags have always accepted them as zero.
-  const millis = /^0*$/.test(text) ? 0 : parseDurationMillis(text);
-  if (millis !== undefined && millis >= 0) return millis;
-  throw usageError(`invalid --${flag} "${text}": expected a duration such as 500ms, 20s, 10m or 1h30m`);
+  const millis = /^0*$/.test(text) ? 0 : duration.parse(text);
+  if (millis !== undefined) return millis;
+  throw usageError(`invalid --${flag} "${text}": expected ${duration.expected}`);
 }
 
 /** Reads the file that a flag specifies. Returns undefined if the flag is not set. @throws UserError */

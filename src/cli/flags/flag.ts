@@ -30,72 +30,19 @@ export interface Flag<Name extends string = string> {
 
 type FlagExtras = Pick<Flag, 'choices' | 'alias' | 'ignored' | 'unsupported' | 'acceptedValue'>;
 
-export function text<Name extends string>(
-  name: Name,
-  defaultValue: string | undefined,
-  help: string,
-  extras: FlagExtras = {},
-): Flag<Name> {
-  return {
-    name,
-    kind: 'text',
-    help,
-    ...(defaultValue !== undefined && { default: defaultValue }),
-    ...extras,
-  };
+/** Returns the function that defines flags of one kind. */
+function flagsOfKind<Default extends Flag['default'] = string | undefined>(kind: FlagKind) {
+  return <Name extends string>(
+    name: Name,
+    value: Default,
+    help: string,
+    extras?: FlagExtras,
+  ): Flag<Name> => ({ name, kind, help, ...(value !== undefined && { default: value }), ...extras });
 }
 
-export function toggle<Name extends string>(
-  name: Name,
-  defaultValue: boolean,
-  help: string,
-  extras: FlagExtras = {},
-): Flag<Name> {
-  return { name, kind: 'switch', default: defaultValue, help, ...extras };
-}
-
-export function duration<Name extends string>(
-  name: Name,
-  defaultValue: string | undefined,
-  help: string,
-  extras: FlagExtras = {},
-): Flag<Name> {
-  return {
-    name,
-    kind: 'duration',
-    help,
-    ...(defaultValue !== undefined && { default: defaultValue }),
-    ...extras,
-  };
-}
-
-export function count<Name extends string>(
-  name: Name,
-  defaultValue: string | undefined,
-  help: string,
-  extras: FlagExtras = {},
-): Flag<Name> {
-  return {
-    name,
-    kind: 'count',
-    help,
-    ...(defaultValue !== undefined && { default: defaultValue }),
-    ...extras,
-  };
-}
-
+export const text = flagsOfKind('text');
+export const toggle = flagsOfKind<boolean>('switch');
+export const duration = flagsOfKind('duration');
+export const count = flagsOfKind('count');
 /** Defines a flag with comma-separated values. Repeating the flag appends to the list. */
-export function list<Name extends string>(
-  name: Name,
-  defaultValue: string | undefined,
-  help: string,
-  extras: FlagExtras = {},
-): Flag<Name> {
-  return {
-    name,
-    kind: 'list',
-    help,
-    ...(defaultValue !== undefined && { default: defaultValue }),
-    ...extras,
-  };
-}
+export const list = flagsOfKind('list');

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 
 import { parseDurationMillis } from '../../base/duration.ts';
 import { parseIp } from '../../base/ip.ts';
+import { parseInteger } from '../../host/options.ts';
 
 export interface ValueType<T> {
   /** The name of the value in the help, such as `port` in `--port <port>`. */
@@ -52,11 +53,7 @@ export function integer(min: number, max: number, placeholder = 'n'): ValueType<
   return {
     placeholder,
     expected: `an integer from ${min} to ${max}`,
-    parse(value) {
-      // Require digits, because Number() also accepts '', 0x3 and 1e0.
-      const number = /^-?\d+$/.test(value) ? Number(value) : Number.NaN;
-      return number >= min && number <= max ? number : undefined;
-    },
+    parse: (value) => parseInteger(value, min, max),
   };
 }
 

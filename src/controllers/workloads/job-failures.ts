@@ -2,6 +2,7 @@ import { isPodTerminating } from '../../api/pods/state.ts';
 import { parseTime } from '../../api/formats/time.ts';
 import type { ContainerStatus, Pod } from '../../api/types/pod.ts';
 import type { FailureRule, Job } from '../../api/types/batch.ts';
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 
 /** Evaluates pod failures for a Job (pod_failure_policy.go, backoff_utils.go). */
 
@@ -79,7 +80,7 @@ export function failureAnnotations({ counted, ignored }: IndexFailures): Readonl
 
 /** Returns the wall-clock time of the next retry after `count` failures, of which `last` is the latest. */
 export function retryAtMillis(last: Pod, count: number): number {
-  return finishTimeOf(last) + Math.min(backoffMillis.most, backoffMillis.first * 2 ** (count - 1));
+  return finishTimeOf(last) + exponentialDelayMillis(backoffMillis.first, backoffMillis.most, count - 1);
 }
 
 /** Returns when the pod's last container finished, or its creation time if that is unknown. */

@@ -1,4 +1,5 @@
 import { assert, must } from '../../base/assert.ts';
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { GrpcChannel, type GrpcChannelOptions } from '../../grpc/channel.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -93,10 +94,7 @@ export class Endpoints {
   markFailed(endpoint: Endpoint, reason: string): void {
     const nowMillis = this.#platform.clock.monotonicMillis();
     if (nowMillis < endpoint.retryAtMillis) return;
-    const backoffMillis = Math.min(
-      backoffMaxMillis,
-      backoffBaseMillis * 2 ** Math.min(endpoint.failures, 32),
-    );
+    const backoffMillis = exponentialDelayMillis(backoffBaseMillis, backoffMaxMillis, endpoint.failures);
     endpoint.failures++;
     endpoint.retryAtMillis = nowMillis + backoffMillis * (1 - this.#platform.random.float() / 2);
     if (endpoint.failures === 1) {

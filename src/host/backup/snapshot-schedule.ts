@@ -3,6 +3,7 @@
 import { nextRun } from '../../api/jobs/next-run.ts';
 import { parseSchedule } from '../../api/jobs/schedule.ts';
 import { assert } from '../../base/assert.ts';
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** The wall clock may be set at any time, so it is read at least this often. */
@@ -14,7 +15,7 @@ const retryMillisMax = 15 * 60_000;
 
 /** Returns the delay after a number of consecutive failures. Without any, no retry is due. */
 export function retryMillisAfter(failures: number): number {
-  return failures === 0 ? Infinity : Math.min(retryMillisFirst * 2 ** (failures - 1), retryMillisMax);
+  return failures === 0 ? Infinity : exponentialDelayMillis(retryMillisFirst, retryMillisMax, failures - 1);
 }
 
 /** Returns the first time of `schedule` after `afterMillis`, in this host's time zone unless it names one. */

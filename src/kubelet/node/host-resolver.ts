@@ -1,4 +1,5 @@
 import { decodeUtf8 } from '../../base/bytes.ts';
+import { isLoopback } from '../../base/ip.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { parseResolverFile } from '../pod/sandbox-config.ts';
 import type { HostResolver } from '../pod/sandbox-config.ts';
@@ -21,8 +22,4 @@ export async function readHostResolver(disk: Disk): Promise<HostResolver> {
   if (hostDns.servers.length === 0 || !hostDns.servers.every(isLoopback)) return { hostDns };
   const upstreamDns = await read(upstreamFile);
   return upstreamDns.servers.every(isLoopback) ? { hostDns } : { hostDns, upstreamDns };
-}
-
-function isLoopback(server: string): boolean {
-  return server.startsWith('127.') || server === '::1';
 }

@@ -4,6 +4,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim } from '../../api/types/storage.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
+import type { TaskScope } from '../../base/task-scope.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import * as resources from '../../client/resources.ts';
@@ -11,7 +12,6 @@ import { createInformer } from '../../client/shared-informer.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { PodTokens } from './tokens.ts';
-import type { TaskScope } from '../task-scope.ts';
 import type { VolumeObjects } from '../volumes/volume.ts';
 
 /** How long a pod sync waits for an object's informer to sync before it fails and is retried. */

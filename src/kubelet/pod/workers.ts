@@ -1,6 +1,7 @@
 import { isMirror } from '../../api/pods/annotations.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Service } from '../../api/types/service.ts';
+import type { TaskScope } from '../../base/task-scope.ts';
 import type { Informer } from '../../client/informer.ts';
 import { containFailure } from '../failures.ts';
 import { removePodCgroups } from './cgroups.ts';
@@ -8,7 +9,6 @@ import { PodWorker } from './worker.ts';
 import type { PodWorkerContext } from './worker-context.ts';
 import { listIfExists } from '../runtime/files.ts';
 import type { StaticPods } from './static-pods.ts';
-import type { TaskScope } from '../task-scope.ts';
 import { removePodDirectory } from '../volumes/removal.ts';
 
 /** The sources of this node's pods. */

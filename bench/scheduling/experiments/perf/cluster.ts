@@ -1,5 +1,6 @@
 import type { ApiObject, NewObject } from '../../../../src/api/types/meta.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
+import { inParallel } from '../../../../src/base/parallel.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
 import { namespaces, nodes, pods } from '../../../../src/client/resources.ts';
 import { createInformer } from '../../../../src/client/shared-informer.ts';
@@ -42,7 +43,7 @@ export async function measureCluster(
     await nodeClient.delete(node.metadata.name);
   };
   const createPods = (total: number, pod: (index: number) => Pod): Promise<void> =>
-    inParallel(total, async (i) => {
+    inParallel([...Array(total).keys()], inFlightMax, async (i) => {
       await client.resource(pods).create(withoutServerFields(pod(i)));
       if (workload.churnEvery !== undefined && i % workload.churnEvery === 0) await churn(i);
     });
@@ -61,7 +62,8 @@ export async function measureCluster(
   for (const name of new Set(somePods.map(({ metadata }) => metadata.namespace ?? '')))
     await ensureNamespace(client, name);
   await inParallel(
-    nodeCount,
+    [...Array(nodeCount).keys()],
+    inFlightMax,
     async (i) => void (await nodeClient.create(withoutServerFields(workload.node(i)))),
   );
   await createPods(firstCount, workload.first);
@@ -83,14 +85,6 @@ export async function measureCluster(
   stop.abort();
   await watching;
   return throughputOf(rates, ((bound.size - before) * 1000) / Math.max(1, endedMillis - startedMillis));
-}
-
-async function inParallel(total: number, act: (index: number) => Promise<void>): Promise<void> {
-  let next = 0;
-  const work = async (): Promise<void> => {
-    while (next < total) await act(next++);
-  };
-  await Promise.all(Array.from({ length: inFlightMax }, work));
 }
 
 async function ensureNamespace(client: ApiClient, name: string): Promise<void> {

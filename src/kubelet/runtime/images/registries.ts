@@ -1,4 +1,5 @@
 /** A node's registry settings, and the endpoints and credentials that they select for an image. */
+import { isLoopback } from '../../../base/ip.ts';
 import type { ExternalTls } from '../../../platform/http.ts';
 import type { Keyring, RegistryCredentials } from '../runtime.ts';
 import { dockerHub, type ImageReference } from './reference.ts';
@@ -49,8 +50,8 @@ export function registryKey(host: string): string {
   return key === dockerHubApi || key === 'index.docker.io' ? dockerHub : key;
 }
 
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[::1\])(:|$)/.test(host);
+export function isLoopbackRegistry(hostAndPort: string): boolean {
+  return isLoopback(/^\[(::1)\](:|$)/.exec(hostAndPort)?.[1] ?? hostAndPort.split(':')[0]!);
 }
 
 /** Returns the root of the API at an endpoint, whose scheme defaults to https. Throws a TypeError if it is invalid. */
@@ -85,7 +86,7 @@ export function endpointsOf(
 
 function endpointAt(text: string, repository: string): Endpoint {
   const root = apiRootOf(text);
-  return { root, repository, ...(isLoopback(text) && { plainRoot: apiRootOf(`http://${text}`) }) };
+  return { root, repository, ...(isLoopbackRegistry(text) && { plainRoot: apiRootOf(`http://${text}`) }) };
 }
 
 /**

@@ -3,7 +3,7 @@ import { mapOf, textOf } from '../../../api/formats/json.ts';
 import { encodeBase64 } from '../../../base/base64.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../base/bytes.ts';
 import type { RegistryCredentials } from '../runtime.ts';
-import { isLoopback } from './registries.ts';
+import { isLoopbackRegistry } from './registries.ts';
 import { describeFailure, httpUrl, readDocument, RegistryError } from './registry-http.ts';
 import type { RegistryHttp, RegistryResponse } from './registry-http.ts';
 
@@ -49,7 +49,7 @@ export async function logIn(
 
 /** Reports whether following `from` to `to` would expose credentials that TLS was meant to protect. */
 export function isDowngrade(from: URL, to: URL): boolean {
-  return from.protocol === 'https:' && to.protocol === 'http:' && !isLoopback(to.host);
+  return from.protocol === 'https:' && to.protocol === 'http:' && !isLoopbackRegistry(to.host);
 }
 
 /** Returns the parameters of the Bearer challenge in a header that may have several (RFC 9110 §11.6.1). */

@@ -1,4 +1,4 @@
-import { deferred } from '../base/deferred.ts';
+export type Task = (signal: AbortSignal) => Promise<void>;
 
 /**
  * A group of tasks that stop together, like Go's errgroup. The first failure aborts the other tasks, and
@@ -6,14 +6,15 @@ import { deferred } from '../base/deferred.ts';
  * leak when one signal has more than ten listeners.
  */
 export class TaskScope {
-  readonly #running = new Set<AbortController>();
-  readonly #finished = deferred<void>();
+  readonly #controllers = new Set<AbortController>();
   readonly #outer: AbortSignal;
   readonly #stop = (): void => {
     this.#stopped = true;
-    for (const controller of this.#running) controller.abort();
+    for (const controller of this.#controllers) controller.abort();
   };
   #stopped: boolean;
+  #running = 0;
+  #onIdle: (() => void) | undefined;
   #failure: { readonly error: unknown } | undefined;
 
   constructor(outer: AbortSignal) {
@@ -22,28 +23,30 @@ export class TaskScope {
     outer.addEventListener('abort', this.#stop, { once: true });
   }
 
-  add(task: (signal: AbortSignal) => Promise<void>): void {
-    const controller = new AbortController();
-    if (this.#stopped) controller.abort();
-    this.#running.add(controller);
-    void this.#runTask(task, controller);
+  /** With `keepsSignal`, the task's signal aborts with the scope even if the task has returned. */
+  add(task: Task, keepsSignal = false): void {
+    void this.#run(task, keepsSignal);
   }
 
-  /** Resolves when all tasks have returned. Call it once, after the first `add`. */
+  /** Resolves when all tasks have returned. Call it once. */
   async join(): Promise<void> {
-    await this.#finished.promise;
+    if (this.#running > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
     this.#outer.removeEventListener('abort', this.#stop);
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  async #runTask(task: (signal: AbortSignal) => Promise<void>, controller: AbortController): Promise<void> {
+  async #run(task: Task, keepsSignal: boolean): Promise<void> {
+    const controller = new AbortController();
+    if (this.#stopped) controller.abort();
+    this.#controllers.add(controller);
+    this.#running++;
     try {
       await task(controller.signal);
     } catch (error) {
       this.#failure ??= { error };
       this.#stop();
     }
-    this.#running.delete(controller);
-    if (this.#running.size === 0) this.#finished.resolve();
+    if (!keepsSignal) this.#controllers.delete(controller);
+    if (--this.#running === 0) this.#onIdle?.();
   }
 }
