@@ -1,8 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-import { readDocument } from '../../../src/api/yaml/document.ts';
-import { lineOf } from '../../../src/api/yaml/node.ts';
 import { UserError } from '../../../src/base/user-error.ts';
+import { YamlField } from '../../../src/host/files/yaml-field.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
 import type { SpeedModel } from './speed-model.ts';
@@ -36,22 +35,18 @@ const speedModel: Decoder<SpeedModel> = fields({ ...factors, jobs: list(jobFacto
 
 /** Reads a speed model from a YAML file. @throws UserError (exit code 2) */
 export function readSpeedModel(path: string): SpeedModel {
-  const invalid = (where: string, problem: string): UserError =>
-    new UserError(`invalid speed model ${where}: ${problem}`, { exitCode: 2 });
-  let source: string;
+  const label = `invalid speed model ${path}`;
+  let root: YamlField | undefined;
   try {
-    source = readFileSync(path, 'utf8');
+    root = YamlField.parse(label, readFileSync(path, 'utf8'));
+    return speedModel(root.plain() ?? null, '');
   } catch (error) {
-    throw invalid(path, (error as Error).message);
-  }
-  const document = readDocument(source, 'core');
-  if (!document.ok) throw invalid(`${path}:${document.error.line}`, document.error.message);
-  const { root, value } = document.value;
-  try {
-    return speedModel(value, '');
-  } catch (error) {
-    if (!(error instanceof ConfigurationError)) throw invalid(path, (error as Error).message);
-    const where = `${path}:${lineOf(root, error.field.match(/[^.[\]]+/g) ?? [])}`;
-    throw invalid(where, `${error.field || 'the file'}: ${error.message}`);
+    if (root !== undefined && error instanceof ConfigurationError)
+      throw root.error(
+        `${error.field || 'the file'}: ${error.message}`,
+        error.field.match(/[^.[\]]+/g) ?? [],
+      );
+    if (error instanceof UserError) throw error;
+    throw new UserError(`${label}: ${(error as Error).message}`, { exitCode: 2 });
   }
 }

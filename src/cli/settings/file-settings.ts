@@ -3,7 +3,8 @@
 import { dirname } from 'node:path';
 
 import { suggestion } from '../../base/nearest.ts';
-import type { ConfigurationFile, LocatedValue } from '../../host/files/configuration-file.ts';
+import type { ConfigurationFile } from '../../host/files/configuration-file.ts';
+import type { YamlField } from '../../host/files/yaml-field.ts';
 import { usageError } from '../../host/options.ts';
 import type { GivenSettings, GivenValue, Setting } from './setting.ts';
 
@@ -27,11 +28,11 @@ const commandLineOnly = new Set(['config', 'check-config', 'systemd', 'now']);
 
 /** Rejects a key that is not in `known`. @throws UserError with the file, the line and a suggestion */
 export function rejectUnknownKeys({ entries }: ConfigurationFile, known: readonly string[]): void {
-  for (const { key, value } of entries) {
+  for (const { name: key, location } of entries) {
     if (known.includes(key)) continue;
     // Print only what looks like a key, because a misplaced line may hold a secret.
     const name = /^[\w -]*/.exec(key)![0].slice(0, 48);
-    const prefix = `${value.location}: unknown key "${name}${name === key ? '' : '…'}"`;
+    const prefix = `${location}: unknown key "${name}${name === key ? '' : '…'}"`;
     if (commandLineOnly.has(key)) throw usageError(`${prefix}: pass --${key} on the command line`);
     const remedy = k3sKeys.get(key);
     if (remedy !== undefined) throw usageError(`${prefix}: this k3s setting is not supported; ${remedy}`);
@@ -49,38 +50,31 @@ export function settingsInFile(
   const given = new Map<string, readonly GivenValue[]>();
   const locations = new Map<string, string>();
   const directory = dirname(file.path);
-  for (const { key, value } of file.entries) {
+  for (const value of file.entries) {
+    const key = value.name;
     const found = [...settings].find(([name, { aliases }]) => name === key || aliases?.includes(key));
     if (found === undefined) continue;
     const [name, setting] = found;
     const earlier = locations.get(name);
-    if (earlier !== undefined)
-      throw usageError(`${value.location}: ${key} is already set at ${earlier}: remove one of them`);
+    if (earlier !== undefined) throw value.error(`${key} is already set at ${earlier}: remove one of them`);
     locations.set(name, value.location);
     given.set(
       name,
-      textsOf(key, setting, value).map((each) => ({ ...each, directory, key })),
+      textsOf(setting, value).map((each) => ({ ...each, directory, key })),
     );
   }
   return given;
 }
 
-function textsOf(key: string, setting: Setting, value: LocatedValue): { text: string; location: string }[] {
+function textsOf(setting: Setting, value: YamlField): { text: string; location: string }[] {
   const { kind, type, pairSeparator } = setting;
-  const { location } = value;
-  if (value.shape === 'scalar') return [{ text: value.text, location }];
-  if (kind !== 'list') {
-    const found = value.shape === 'empty' ? 'no value' : `a ${value.shape}`;
-    throw usageError(`${location}: invalid ${key}: expected ${type.expected}, but found ${found}`);
-  }
-  if (value.shape === 'empty') return [];
-  if (value.shape === 'list') return value.items.flatMap((item) => textsOf(key, setting, item));
-  return value.entries.map(({ key: left, value: right }) => {
-    if (pairSeparator === undefined || (right.shape !== 'scalar' && right.shape !== 'empty'))
-      throw usageError(`${right.location}: invalid ${key}: expected ${type.expected}, but found a mapping`);
-    return {
-      text: left + pairSeparator + (right.shape === 'scalar' ? right.text : ''),
-      location: right.location,
-    };
+  const { name, node, isSet, location } = value;
+  if (isSet && node.shape === 'scalar') return [{ text: node.text.trim(), location }];
+  const invalid = `invalid ${name}: expected ${type.expected}, but found`;
+  if (kind !== 'list') throw value.error(`${invalid} ${isSet ? `a ${node.shape}` : 'no value'}`);
+  if (value.isList) return value.items().flatMap((item) => textsOf(setting, item));
+  return value.entries().map((pair) => {
+    if (pairSeparator === undefined || pair.node.shape !== 'scalar') throw pair.error(`${invalid} a mapping`);
+    return { text: pair.name + pairSeparator + pair.text().trim(), location: pair.location };
   });
 }

@@ -67,7 +67,7 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
     const warn = (warning: string): void => void warnings.push(warning);
     const file = readConfigurationFile(warn);
     const { keys } = table;
-    if (file?.entries.some(({ key }) => !keys.includes(key)) === true) {
+    if (file?.entries.some(({ name: key }) => !keys.includes(key)) === true) {
       // A server and an agent may share the file, so each accepts the keys of the other.
       const { serverTable } = await import('./server-table.ts');
       rejectUnknownKeys(file, [...new Set([...serverTable.keys, ...agentTable.keys])]);

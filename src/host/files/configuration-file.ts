@@ -6,34 +6,19 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 
-import { isNullNode, YamlError, type YamlNode, type YamlTree } from '../../api/yaml/node.ts';
+import { isNullNode, YamlError, type YamlTree } from '../../api/yaml/node.ts';
 import { parseStandardSyntax } from '../../api/yaml/standard-parser.ts';
 import { systemCode } from '../../platform/os/system-errors.ts';
 import { usageError } from '../options.ts';
+import { decodeText, YamlField } from './yaml-field.ts';
 
 export const configurationFileDefault = '/etc/drydock/config.yaml';
 export const configurationFileVariable = 'DRYDOCK_CONFIG_FILE';
 
-/** A scalar keeps the text that the operator wrote, so that `1.10` and `007` keep their digits. */
-type ConfiguredValue =
-  | { readonly shape: 'empty' }
-  | { readonly shape: 'scalar'; readonly text: string }
-  | { readonly shape: 'list'; readonly items: readonly LocatedValue[] }
-  | { readonly shape: 'mapping'; readonly entries: readonly ConfiguredEntry[] };
-
-/** `location` is `FILE:LINE`. */
-export type LocatedValue = ConfiguredValue & { readonly location: string };
-
-interface ConfiguredEntry {
-  readonly key: string;
-  /** Its location is that of the key. */
-  readonly value: LocatedValue;
-}
-
 export interface ConfigurationFile {
   /** Absolute. */
   readonly path: string;
-  readonly entries: readonly ConfiguredEntry[];
+  readonly entries: readonly YamlField[];
 }
 
 /** The value of `--config`, or false if this process must not read a file. */
@@ -80,10 +65,10 @@ export function readConfigurationFile(
 
 /** Returns the scalar value of a key, for a command that needs no other setting. @throws UserError */
 export function configuredText(key: string): string | undefined {
-  const value = readConfigurationFile()?.entries.find((entry) => entry.key === key)?.value;
+  const value = readConfigurationFile()?.entries.find((entry) => entry.name === key);
   if (value === undefined) return undefined;
-  if (value.shape === 'scalar' && value.text !== '') return value.text;
-  throw usageError(`${value.location}: invalid ${key}: expected one value`);
+  if (value.node.shape === 'scalar' && value.text().trim() !== '') return value.text().trim();
+  throw value.error(`invalid ${key}: expected one value`);
 }
 
 const readFailures: Readonly<Record<string, string>> = {
@@ -91,13 +76,6 @@ const readFailures: Readonly<Record<string, string>> = {
   EISDIR: 'it is a directory',
   EACCES: 'permission denied',
 };
-
-/** Decodes UTF-8, or UTF-16 with a byte order mark, and normalizes line ends. */
-export function decodeText(bytes: Buffer): string {
-  const mark = bytes.toString('hex', 0, 2);
-  const encoding = mark === 'fffe' ? 'utf-16le' : mark === 'feff' ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');
-}
 
 const checkLayout =
   'check the indentation, and write each setting as `key: value` with a space after the colon';
@@ -145,23 +123,16 @@ export function parseConfigurationFile(path: string, text: string): Configuratio
   if (second !== undefined)
     throw usageError(`${locate(second)}: expected one YAML document: remove the "---" line`);
 
-  const valueOf = (node: YamlNode, location: string, depth: number): LocatedValue => {
-    if (isNullNode(node)) return { shape: 'empty', location };
-    if (node.shape === 'scalar') return { shape: 'scalar', text: node.text.trim(), location };
-    if (depth === depthMax) throw usageError(`${location}: the value is nested too deeply`);
-    if (node.shape === 'list')
-      return {
-        shape: 'list',
-        items: node.items.map((item) => valueOf(item, locate(item), depth + 1)),
-        location,
-      };
-    const entries = node.entries.map(({ key, value }) => {
-      if (key.shape !== 'scalar') throw usageError(`${locate(key)}: invalid YAML: ${quoteValue}`);
-      return { key: key.text, value: valueOf(value, locate(key), depth + 1) };
-    });
-    return { shape: 'mapping', entries, location };
+  const checkNesting = (field: YamlField, depth: number): void => {
+    const { node } = field;
+    if (node.shape === 'scalar') return;
+    if (depth === depthMax) throw field.error('the value is nested too deeply');
+    const complex = node.shape === 'mapping' && node.entries.find(({ key }) => key.shape !== 'scalar');
+    if (complex) throw usageError(`${locate(complex.key)}: invalid YAML: ${quoteValue}`);
+    for (const child of field.isList ? field.items() : field.entries()) checkNesting(child, depth + 1);
   };
-  const root = valueOf(document.root, locate(document.root), 0);
-  if (root.shape === 'mapping') return { path, entries: root.entries };
-  throw usageError(`${root.location}: expected settings: ${checkLayout}`);
+  const root = new YamlField(path, document.root, document.root.line);
+  checkNesting(root, 0);
+  if (root.node.shape === 'mapping') return { path, entries: root.entries() };
+  throw root.error(`expected settings: ${checkLayout}`);
 }

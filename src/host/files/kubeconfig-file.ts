@@ -11,6 +11,7 @@ import { readExecPlugin, type ExecPlugin } from '../kubeconfig/exec-plugin.ts';
 import { isServerKubeconfig, type KubeconfigSelection } from '../kubeconfig/selection.ts';
 import { usageError } from '../options.ts';
 import { isKeyPair, type KeyPair } from '../pki/key-pair.ts';
+import { requireCertificates } from './certificate-field.ts';
 import { YamlField } from './yaml-field.ts';
 
 /** The cluster and user of a kubeconfig's context. */
@@ -72,7 +73,7 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
     server,
     // Only the CA proves that a listed server still belongs to this cluster.
     otherServers: options.server === undefined && ca.text !== '' ? otherServersOf(cluster, server) : [],
-    ca: ca.field.requireCertificates(ca.text),
+    ca: requireCertificates(ca.field, ca.text),
     isUnchecked,
     serverName: cluster.field('tls-server-name').text(),
     ...(proxy !== undefined && { proxy }),
@@ -203,7 +204,7 @@ function readPem(entry: YamlField, key: string): { readonly field: YamlField; re
 function credentialsOf(user: YamlField): Credentials {
   const cert = readPem(user, 'client-certificate');
   const key = cert.text === '' ? undefined : readPem(user, 'client-key');
-  const client = { cert: cert.field.requireCertificates(cert.text), key: key?.text ?? '' };
+  const client = { cert: requireCertificates(cert.field, cert.text), key: key?.text ?? '' };
   if (key !== undefined && !isKeyPair(client))
     throw key.field.error(
       `invalid ${key.field.name}: expected the client certificate's key, as unencrypted PEM`,

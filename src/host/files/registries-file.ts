@@ -4,6 +4,7 @@ import { apiRootOf, registryKey } from '../../kubelet/runtime/images/registries.
 import type { Mirror, Registries, RegistryConfig } from '../../kubelet/runtime/images/registries.ts';
 import type { RegistryCredentials } from '../../kubelet/runtime/runtime.ts';
 import { isKeyPair } from '../pki/key-pair.ts';
+import { requireCertificates } from './certificate-field.ts';
 import { readRewrites } from './registry-rewrites.ts';
 import { YamlField } from './yaml-field.ts';
 
@@ -103,11 +104,11 @@ function readTls(tls: YamlField): RegistryConfig['tls'] {
   const [ca, cert, key] = [tls.field('ca_file'), tls.field('cert_file'), tls.field('key_file')];
   if ((cert.text() === '') !== (key.text() === ''))
     throw tls.error('cert_file and key_file must be set together');
-  const client = { cert: cert.requireCertificates(cert.fileText()), key: key.fileText() };
+  const client = { cert: requireCertificates(cert, cert.fileText()), key: key.fileText() };
   if (client.cert !== '' && !isKeyPair(client))
     throw key.error('invalid key_file: expected the key of cert_file, as unencrypted PEM');
   return {
-    ca: ca.requireCertificates(ca.fileText()),
+    ca: requireCertificates(ca, ca.fileText()),
     isUnchecked: tls.field('insecure_skip_verify').flag(),
     ...(client.cert !== '' && { client }),
   };

@@ -2,13 +2,19 @@ import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 
 import { readDocument } from '../../api/yaml/document.ts';
-import { isNullNode, scalarNode, textOfNode, type YamlNode } from '../../api/yaml/node.ts';
+import {
+  isNullNode,
+  lineOf,
+  scalarNode,
+  textOfNode,
+  type YamlNode,
+  type YamlPath,
+} from '../../api/yaml/node.ts';
 import { ValueBuilder } from '../../api/yaml/values.ts';
 import { suggestion } from '../../base/nearest.ts';
 import { UserError } from '../../base/user-error.ts';
-import { certificateBlocks } from '../../platform/os/net/system-trust.ts';
 import { diskError } from '../../platform/os/system-errors.ts';
-import { isCertificate } from '../pki/key-pair.ts';
+import { usageError } from '../options.ts';
 
 const needsQuotes = 'not valid YAML (unknown alias or tag): put text that starts with * or ! in quotes';
 
@@ -26,41 +32,64 @@ const messages: Readonly<Record<string, string>> = {
  */
 export class YamlField {
   readonly #file: string;
-  readonly #node: YamlNode;
+  readonly node: YamlNode;
   readonly #line: number;
   /** The key, or for an item of a list, the list's key. */
   readonly name: string;
 
   /** Parses a file in UTF-8 or UTF-16. `allowsDuplicates` lets the last of two equal keys win. */
   static read(path: string, { allowsDuplicates = false } = {}): YamlField {
-    const text = readUserText(path, (message) => new UserError(message, { exitCode: 2 }));
+    const text = readUserText(path, usageError);
     const onDuplicate = allowsDuplicates ? () => {} : undefined;
     const document = readDocument(text, 'core', { onDuplicate, rejectsUnknownTags: true });
-    if (document.ok) return new YamlField(path, document.value.root, 1, 'the file');
+    if (document.ok) return new YamlField(path, document.value.root);
     const { code, line, message } = document.error;
-    throw new UserError(`${path}:${line}: ${messages[code] ?? pasteProblem(text) ?? message}`, {
-      exitCode: 2,
-    });
+    throw usageError(`${path}:${line}: ${messages[code] ?? pasteProblem(text) ?? message}`);
   }
 
-  private constructor(file: string, node: YamlNode, line: number, name: string) {
+  /** Parses the text of a file without secrets, which a syntax error may therefore quote. */
+  static parse(file: string, text: string): YamlField {
+    const document = readDocument(text, 'core');
+    if (document.ok) return new YamlField(file, document.value.root);
+    throw usageError(`${file}:${document.error.line}: ${document.error.message}`);
+  }
+
+  constructor(file: string, node: YamlNode, line = 1, name = 'the file') {
     this.#file = file;
-    this.#node = node;
+    this.node = node;
     this.#line = line;
     this.name = name;
   }
 
   get isSet(): boolean {
-    return !isNullNode(this.#node);
+    return !isNullNode(this.node);
   }
 
   get isList(): boolean {
-    return this.#node.shape === 'list';
+    return this.node.shape === 'list';
   }
 
-  /** Returns an error at this field's line. */
-  error(message: string): UserError {
-    return new UserError(`${this.#file}:${this.#line}: ${message}`, { exitCode: 2 });
+  /** `FILE:LINE`. The line of a map's field is that of its key. */
+  get location(): string {
+    return `${this.#file}:${this.#line}`;
+  }
+
+  /** Returns an error at this field's line, or at that of the value at `path` below it. */
+  error(message: string, path?: YamlPath): UserError {
+    return usageError(`${this.#file}:${path ? lineOf(this.node, path) : this.#line}: ${message}`);
+  }
+
+  /** Runs `parse`, and adds this field's location to its UserError. */
+  check<T>(parse: () => T): T {
+    try {
+      return parse();
+    } catch (error) {
+      return this.rethrow(error);
+    }
+  }
+
+  rethrow(error: unknown): never {
+    throw error instanceof UserError ? this.error(error.message) : error;
   }
 
   /** Returns the fields of a map, including those of merge keys. With `allowed`, rejects other keys. */
@@ -72,13 +101,18 @@ export class YamlField {
     throw unknown.error(`unknown key "${unknown.name}" in ${this.name}: ${expected}`);
   }
 
-  #allFields(): readonly YamlField[] {
+  /** Returns the fields of a map as they are written, with repeated keys and unresolved merge keys. */
+  entries(): readonly YamlField[] {
     if (!this.isSet) return [];
-    if (this.#node.shape !== 'mapping')
+    if (this.node.shape !== 'mapping')
       throw this.error(`invalid ${this.name}: expected a map of keys and values`);
-    const all = this.#node.entries.map(
+    return this.node.entries.map(
       ({ key, value }) => new YamlField(this.#file, value, key.line, textOfNode(key)),
     );
+  }
+
+  #allFields(): readonly YamlField[] {
+    const all = this.entries();
     const merged = all
       .filter(({ name }) => name === '<<')
       .flatMap((field) => (field.isList ? field.items().toReversed() : [field]))
@@ -94,16 +128,16 @@ export class YamlField {
 
   items(): readonly YamlField[] {
     if (!this.isSet) return [];
-    if (this.#node.shape !== 'list') throw this.error(`invalid ${this.name}: expected a list`);
-    return this.#node.items.map((item) => new YamlField(this.#file, item, item.line, this.name));
+    if (this.node.shape !== 'list') throw this.error(`invalid ${this.name}: expected a list`);
+    return this.node.items.map((item) => new YamlField(this.#file, item, item.line, this.name));
   }
 
   /** Returns a scalar as it was written, so that the password 0123 does not become a number. */
   text(): string {
     if (!this.isSet) return '';
-    if (this.#node.shape !== 'scalar')
+    if (this.node.shape !== 'scalar')
       throw this.error(`invalid ${this.name}: expected text, not a list or a map`);
-    return this.#node.text;
+    return this.node.text;
   }
 
   /** Also accepts the booleans of YAML 1.1, which Go programs read. */
@@ -120,7 +154,7 @@ export class YamlField {
       onDuplicate: () => {},
       revive: (value) => (typeof value === 'bigint' ? Number(value) : value),
     });
-    return builder.build(this.#node) ?? undefined;
+    return builder.build(this.node) ?? undefined;
   }
 
   /** Returns an absolute path. A relative one starts at this file's directory. */
@@ -133,13 +167,6 @@ export class YamlField {
     if (this.text() === '') return '';
     return readUserText(this.path(), (message) => this.error(`invalid ${this.name}: ${message}`));
   }
-
-  /** Returns `pem`, which came from this field, if it is empty or has only valid certificates. */
-  requireCertificates(pem: string): string {
-    const blocks = certificateBlocks(pem);
-    if (this.text() === '' || (blocks.length > 0 && blocks.every(isCertificate))) return pem;
-    throw this.error(`invalid ${this.name}: expected certificates in PEM format`);
-  }
 }
 
 /** Names the causes of syntax errors that text from a web page brings, and that the parser's message hides. */
@@ -150,14 +177,16 @@ function pasteProblem(text: string): string | undefined {
     : undefined;
 }
 
-/** Reads text without its byte order mark. PowerShell writes UTF-16 when output is redirected to a file. */
 function readUserText(path: string, fail: (message: string) => UserError): string {
-  let bytes: Buffer;
   try {
-    bytes = readFileSync(path);
+    return decodeText(readFileSync(path));
   } catch (error) {
     throw fail(diskError(error, 'read', path).message);
   }
+}
+
+/** Decodes UTF-8, or UTF-16 with a byte order mark as PowerShell writes it, and normalizes line ends. */
+export function decodeText(bytes: Buffer): string {
   const start = bytes.toString('hex', 0, 2);
   const encoding = start === 'fffe' ? 'utf-16le' : start === 'feff' ? 'utf-16be' : 'utf-8';
   return new TextDecoder(encoding).decode(bytes).replaceAll(/\r\n?/g, '\n');

@@ -2,8 +2,7 @@
 
 import { Command } from 'commander';
 
-import { readDocument } from '../../../api/yaml/document.ts';
-import { textOfNode, type YamlNode } from '../../../api/yaml/node.ts';
+import { textOfNode } from '../../../api/yaml/node.ts';
 import type {
   Experiment,
   ExperimentPoint,
@@ -19,7 +18,7 @@ import {
 import { traceFiles } from '../../../../bench/scheduling/traces/registry.ts';
 import { parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { suggestion } from '../../../base/nearest.ts';
-import { UserError } from '../../../base/user-error.ts';
+import { YamlField } from '../../../host/files/yaml-field.ts';
 import { usageError } from '../../../host/options.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { distinguishPolicies } from '../../../host/policies/policy-text.ts';
@@ -32,8 +31,8 @@ interface ParsedConditions extends Pick<ExperimentPoint, 'venue' | 'files'> {
   readonly settings: PlanSettings;
 }
 
-/** The values of a key, each with its line. */
-type Values = ReadonlyMap<string, number>;
+/** The values of a key, by their text. */
+type Values = ReadonlyMap<string, YamlField>;
 
 /** The name of each setting, by its key. */
 const names = new Map([...settingNames, ['on', 'on'], ['timeScale', 'timeScale']]);
@@ -45,22 +44,23 @@ const keys = [...names.keys(), 'policies', 'parameters', 'seeds', 'metrics'];
  * @throws UserError (exit code 2) with the file and line
  */
 export async function parseExperiment(text: string, file: string): Promise<Experiment> {
-  const source = new ExperimentSource(text, file);
-  const { lists, parameters } = source;
+  const root = YamlField.parse(file, text);
+  const { lists, parameters } = readKeys(root);
   const settings = new Map(
     [...names].flatMap(([key, name]) => (lists.has(key) ? [[name, lists.get(key)!]] : [])),
   );
-  const policies =
-    lists.get('policies') ?? source.fail(1, 'the key policies is missing; add a list such as [fcfs, easy]');
-  if (!settings.has('trace')) source.fail(1, 'the key traces is missing; add a list such as [synthetic]');
-  checkParameters(source, [...settings.values(), policies]);
+  const policies = lists.get('policies');
+  if (policies === undefined)
+    throw root.error('the key policies is missing; add a list such as [fcfs, easy]');
+  if (!settings.has('trace')) throw root.error('the key traces is missing; add a list such as [synthetic]');
+  checkParameters(parameters, [...settings.values(), policies]);
 
-  const [[range, seedsLine] = ['1..1', 1], second] = lists.get('seeds') ?? [];
+  const [[range, seedsField] = ['1..1', root], second] = lists.get('seeds') ?? [];
   if (second !== undefined)
-    source.fail(second[1], 'seeds has several values; expected one range, such as 1..10');
-  const seeds = source.at(seedsLine, () => parseSeeds(range, undefined));
+    throw second[1].error('seeds has several values; expected one range, such as 1..10');
+  const seeds = seedsField.check(() => parseSeeds(range, undefined));
   const metrics = lists.get('metrics');
-  for (const [name, line] of metrics ?? []) source.at(line, () => parseMetric(name));
+  for (const [name, field] of metrics ?? []) field.check(() => parseMetric(name));
 
   const textsOf = (map: ReadonlyMap<string, Values>): Grid['settings'] =>
     Object.fromEntries(Array.from(map, ([name, values]) => [name, [...values.keys()]]));
@@ -69,22 +69,21 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
     policies: [...policies.keys()],
     parameters: textsOf(parameters),
   };
-  const gridPoints = source.at(seedsLine, () => pointsOf(grid, seedCount(seeds)));
-  const loaded = await loadPolicies(source, gridPoints, policies);
+  const gridPoints = seedsField.check(() => pointsOf(grid, seedCount(seeds)));
+  const loaded = await loadPolicies(gridPoints, policies);
   const parsed = new Map<string, ParsedConditions>();
   const seen = new Set<string>();
   const points = gridPoints.map((point): ExperimentPoint => {
     const conditions = fillAll(point.settings, point.parameters);
     const { policy, files } = loaded.get(fill(point.policy, point.parameters))!;
     const id = JSON.stringify(conditions);
-    const lineOf = (name: string): number => settings.get(name)!.get(point.settings[name]!)!;
-    const own = parsed.get(id) ?? parseConditions(source, conditions, lineOf);
+    const fieldOf = (name: string): YamlField => settings.get(name)!.get(point.settings[name]!)!;
+    const own = parsed.get(id) ?? parseConditions(lists.get('on'), conditions, fieldOf);
     parsed.set(id, own);
     if (seen.has(id + policy))
-      source.fail(
-        policies.get(point.policy)!,
-        `${policy} would run twice under the same conditions; remove one of the values`,
-      );
+      throw policies
+        .get(point.policy)!
+        .error(`${policy} would run twice under the same conditions; remove one of the values`);
     seen.add(id + policy);
     const plan = { ...own.settings, policy };
     return Object.assign(point, { conditions, plan, venue: own.venue, files: [...own.files, ...files] });
@@ -92,23 +91,21 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
   return { grid, points, seeds: [...seedsIn(seeds)], metrics: metrics && [...metrics.keys()] };
 }
 
-function checkParameters(source: ExperimentSource, templates: readonly Values[]): void {
-  const unused = new Set(source.parameters.keys());
-  for (const [template, line] of templates.flatMap((values) => Array.from(values))) {
+function checkParameters(parameters: ReadonlyMap<string, Values>, templates: readonly Values[]): void {
+  const unused = new Set(parameters.keys());
+  for (const [template, field] of templates.flatMap((values) => Array.from(values))) {
     for (const name of parametersIn(template)) {
       unused.delete(name);
-      if (source.parameters.has(name)) continue;
-      const hint = suggestion(name, [...source.parameters.keys()]);
-      source.fail(
-        line,
+      if (parameters.has(name)) continue;
+      const hint = suggestion(name, [...parameters.keys()]);
+      throw field.error(
         `unknown parameter $${name}; list its values under parameters, or write $$ for a dollar sign${hint}`,
       );
     }
   }
   for (const name of unused) {
-    const [line] = source.parameters.get(name)!.values();
-    source.fail(
-      line!,
+    const [field] = parameters.get(name)!.values();
+    throw field!.error(
       `parameter ${name} is not used; write $${name} in a policy or a setting, or remove it`,
     );
   }
@@ -116,36 +113,35 @@ function checkParameters(source: ExperimentSource, templates: readonly Values[])
 
 /** Returns the text with a distinct name and the files of each policy, by its text. */
 async function loadPolicies(
-  source: ExperimentSource,
   points: readonly GridPoint[],
   templates: Values,
 ): Promise<ReadonlyMap<string, { readonly policy: string; readonly files: readonly string[] }>> {
-  const lines = new Map(
+  const fields = new Map(
     points.map(({ policy, parameters }) => [fill(policy, parameters), templates.get(policy)!]),
   );
-  for (const [text, line] of lines) {
+  for (const [text, field] of fields) {
     // The runs report the warnings.
-    await loadPolicy(text, { warn: () => {} }).catch((error: unknown) => source.rethrow(line, error));
+    await loadPolicy(text, { warn: () => {} }).catch((error: unknown) => field.rethrow(error));
   }
-  const distinct = distinguishPolicies([...lines.keys()]);
+  const distinct = distinguishPolicies([...fields.keys()]);
   return new Map(
-    Array.from(lines.keys(), (text, i) => [text, { policy: distinct[i]!, files: policyFiles(text) }]),
+    Array.from(fields.keys(), (text, i) => [text, { policy: distinct[i]!, files: policyFiles(text) }]),
   );
 }
 
 /** Settings are added one by one, to find the line of an error. */
 function parseConditions(
-  source: ExperimentSource,
+  environments: Values | undefined,
   conditions: ExperimentPoint['conditions'],
-  lineOf: (setting: string) => number,
+  fieldOf: (setting: string) => YamlField,
 ): ParsedConditions {
   const values: Record<string, string> = {};
   // A file that compares replays with other environments has its time scale for those.
-  const hasEnvironments = (source.lists.get('on')?.size ?? 0) > 1;
+  const hasEnvironments = (environments?.size ?? 0) > 1;
   return Object.entries(conditions)
     .map(([name, value]) => {
       if (name !== 'timeScale' || !hasEnvironments || conditions['on'] !== 'replay') values[name] = value;
-      return source.at(lineOf(name), () => {
+      return fieldOf(name).check(() => {
         const settings = parseSettings(values);
         return { settings, files: traceFiles(settings.trace), venue: parseVenue(values) };
       });
@@ -164,71 +160,39 @@ function parseVenue({ on = 'replay', timeScale }: ExperimentPoint['conditions'])
   return options && { environments: options.environments, timeScale: options.timeScale };
 }
 
-/** The keys of an experiment file and their values as text. A single value is a list of one. */
-class ExperimentSource {
-  readonly lists = new Map<string, Values>();
-  readonly parameters = new Map<string, Values>();
-  readonly #file: string;
-
-  constructor(text: string, file: string) {
-    this.#file = file;
-    const document = readDocument(text, 'core');
-    if (!document.ok) this.fail(document.error.line, document.error.message);
-    for (const [key, line, value] of this.#entries(
-      document.value.root,
-      'a map with the keys traces and policies',
-    )) {
-      if (!keys.includes(key))
-        this.fail(line, `unknown key ${key}; expected one of ${keys.join(', ')}${suggestion(key, keys)}`);
-      if (key !== 'parameters') this.lists.set(key, this.#values(key, line, value));
-      else
-        for (const [name, at, values] of this.#entries(
-          value,
-          'a map from the names of parameters to their values',
-        ))
-          this.parameters.set(name, this.#values(name, at, values));
-    }
+function readKeys(root: YamlField): Record<'lists' | 'parameters', ReadonlyMap<string, Values>> {
+  const [lists, parameters] = [new Map<string, Values>(), new Map<string, Values>()];
+  for (const field of readMap(root, 'with the keys traces and policies')) {
+    const key = field.name;
+    if (!keys.includes(key))
+      throw field.error(`unknown key ${key}; expected one of ${keys.join(', ')}${suggestion(key, keys)}`);
+    if (key !== 'parameters') lists.set(key, readValues(field));
+    else
+      for (const each of readMap(field, 'from the names of parameters to their values'))
+        parameters.set(each.name, readValues(each));
   }
+  return { lists, parameters };
+}
 
-  fail(line: number, message: string): never {
-    throw usageError(`${this.#file}:${line}: ${message}`);
-  }
+function readMap(field: YamlField, expected: string): readonly YamlField[] {
+  if (field.node.shape !== 'mapping') throw field.error(`expected a map ${expected}`, []);
+  return field.entries();
+}
 
-  /** Runs `parse`, and adds the file and line to its UserError. */
-  at<T>(line: number, parse: () => T): T {
-    try {
-      return parse();
-    } catch (error) {
-      return this.rethrow(line, error);
-    }
+/** A single value is a list of one. */
+function readValues(field: YamlField): Values {
+  const { name: key, node } = field;
+  const values = new Map<string, YamlField>();
+  for (const item of field.isList ? field.items() : [field]) {
+    // Values stay as they are written, so that 0.90 and 1e3 reach a policy unchanged.
+    const text = textOfNode(item.node).trim();
+    if (text === '')
+      throw item.error(`invalid ${key}: expected a value or a list of values; put text with ": " in quotes`);
+    if (node.shape === 'list' && node.isFlow && /^[\w-]+=|^[^()]*\([^()]*$/.test(text))
+      throw item.error(`a comma has split a value of ${key} at ${text}; put values with commas in quotes`);
+    if (values.has(text)) throw item.error(`${text} is listed twice in ${key}; remove one`);
+    values.set(text, item);
   }
-
-  rethrow(line: number, error: unknown): never {
-    if (error instanceof UserError) this.fail(line, error.message);
-    throw error;
-  }
-
-  #entries(
-    node: YamlNode,
-    expected: string,
-  ): readonly (readonly [key: string, line: number, value: YamlNode])[] {
-    if (node.shape !== 'mapping') return this.fail(node.line, `expected ${expected}`);
-    return node.entries.map(({ key, value }) => [textOfNode(key), key.line, value]);
-  }
-
-  #values(key: string, line: number, node: YamlNode): Values {
-    const values = new Map<string, number>();
-    for (const item of node.shape === 'list' ? node.items : [node]) {
-      const at = node.shape === 'list' ? item.line : line;
-      // Values stay as they are written, so that 0.90 and 1e3 reach a policy unchanged.
-      const text = textOfNode(item).trim();
-      if (text === '')
-        this.fail(at, `invalid ${key}: expected a value or a list of values; put text with ": " in quotes`);
-      if (node.shape === 'list' && node.isFlow && /^[\w-]+=|^[^()]*\([^()]*$/.test(text))
-        this.fail(at, `a comma has split a value of ${key} at ${text}; put values with commas in quotes`);
-      if (values.has(text)) this.fail(at, `${text} is listed twice in ${key}; remove one`);
-      values.set(text, at);
-    }
-    return values.size > 0 ? values : this.fail(line, `${key} is empty; add a value or remove the key`);
-  }
+  if (values.size === 0) throw field.error(`${key} is empty; add a value or remove the key`);
+  return values;
 }
