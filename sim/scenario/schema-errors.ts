@@ -1,4 +1,4 @@
-import type { ErrorObject } from 'ajv';
+import { Ajv, type ErrorObject, type ValidateFunction } from 'ajv';
 
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import { nearest, suggestion } from '../../src/base/nearest.ts';
@@ -106,4 +106,11 @@ function formatValue(value: unknown): string {
   if (value === null || value === undefined) return 'empty';
   const text = JSON.stringify(value);
   return text.length > shownCharactersMax ? `${text.slice(0, shownCharactersMax)}…` : text;
+}
+
+/** Returns a validator whose errors have the details that `schemaErrors` needs. */
+export function compileSchema<T>(schema: object): ValidateFunction<T> {
+  // Inlining and optimizing take longer than they save, because a process validates few files.
+  const compiler = { inlineRefs: false, code: { optimize: false }, logger: false } as const;
+  return new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true, ...compiler }).compile<T>(schema);
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../../src/base/assert.ts';
+import { isLoopback } from '../../../src/base/ip.ts';
 import { NetworkError, type NetworkErrorCode } from '../../../src/platform/errors.ts';
 import type { Address, Identity, Listener } from '../../../src/platform/network.ts';
 import type { EventLoop } from '../core/event-loop.ts';
@@ -270,8 +271,4 @@ export class Fabric {
 
 function normalizeHost(host: string): string {
   return host === 'localhost' || host === '::1' ? '127.0.0.1' : host;
-}
-
-function isLoopback(host: string): boolean {
-  return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }

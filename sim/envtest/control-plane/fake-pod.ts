@@ -1,6 +1,7 @@
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import type { Container, Pod, PodStatus } from '../../../src/api/types/pod.ts';
 import { must, unreachable } from '../../../src/base/assert.ts';
+import { exponentialDelayMillis } from '../../../src/base/exponential-delay.ts';
 import { latestAttempts, planPod, type PodAction } from '../../../src/kubelet/pod/actions.ts';
 import { buildPodStatus, isTerminal, type Waiting } from '../../../src/kubelet/pod/status.ts';
 import type { PodSandbox, RuntimeContainer } from '../../../src/kubelet/runtime/runtime.ts';
@@ -192,7 +193,7 @@ export class FakePod {
     const latest = latestAttempts(this.#containers).get(name);
     const image = allContainers(spec).find((each) => each.name === name)?.image;
     if (latest?.finishedAtMillis === undefined || latest.image !== image) return 0;
-    return latest.finishedAtMillis + Math.min(restartMillis * 2 ** latest.attempt, restartMillisMax);
+    return latest.finishedAtMillis + exponentialDelayMillis(restartMillis, restartMillisMax, latest.attempt);
   }
 
   #waiting(pod: Pod, missing: string | undefined, restartsAtMillis: number): ReadonlyMap<string, Waiting> {

@@ -1,5 +1,3 @@
-import { Ajv } from 'ajv';
-
 import { readDocument } from '../../../src/api/yaml/document.ts';
 import { lineOf, type YamlPath } from '../../../src/api/yaml/node.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
@@ -8,7 +6,7 @@ import { behavioursSchema } from '../../cluster/containers/behaviour-schema.ts';
 import { validateBehaviours } from '../../cluster/containers/validate-behaviours.ts';
 import { objectSchema, formatPath } from '../../cluster/input/schema.ts';
 import { scopeOf } from '../../cluster/input/scenario-scope.ts';
-import { schemaErrors } from '../../scenario/schema-errors.ts';
+import { compileSchema, schemaErrors } from '../../scenario/schema-errors.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ObjectCatalog } from '../../cluster/manifests/object-catalog.ts';
 
@@ -29,8 +27,7 @@ export function parseBehaviours(
   const errors: string[] = [];
   const errorAt = (path: YamlPath, message: string, key?: string): void =>
     void errors.push(`${file}:${lineOf(root, hasKey ? path : path.slice(1), key)}: ${message}`);
-  const ajv = new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true });
-  const validate = ajv.compile<{ readonly behaviours: readonly Behaviour[] }>(
+  const validate = compileSchema<{ readonly behaviours: readonly Behaviour[] }>(
     objectSchema({ behaviours: behavioursSchema }),
   );
   if (!validate(value)) {

@@ -1,5 +1,3 @@
-import { Ajv } from 'ajv';
-
 import { readDocuments } from '../../../src/api/yaml/document.ts';
 import { lineOf, type YamlPath } from '../../../src/api/yaml/node.ts';
 import { isMap, mapOf } from '../../../src/api/formats/json.ts';
@@ -7,7 +5,7 @@ import { err, ok, type Result } from '../../../src/base/result.ts';
 import { operationSchema } from '../../scenario/controller-run/test-controller.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
 import type { ObjectCatalog } from '../../cluster/manifests/object-catalog.ts';
-import { schemaErrors } from '../../scenario/schema-errors.ts';
+import { compileSchema, schemaErrors } from '../../scenario/schema-errors.ts';
 import type { Change, Operation } from '../../scenario/controller-run/controller-test.ts';
 import { appliedBy, changeScope, prepareOperation } from '../../scenario/controller-run/prepare-test.ts';
 
@@ -26,9 +24,7 @@ export function parseChanges(
 ): Result<readonly Change[], string> {
   const documents = readDocuments(text, 'scenario');
   if (!documents.ok) return err(`${file}:${documents.error.line}: ${documents.error.message}`);
-  const validate = new Ajv({ allErrors: true, verbose: true, allowUnionTypes: true }).compile(
-    objectSchema({ change: operationSchema }),
-  );
+  const validate = compileSchema(objectSchema({ change: operationSchema }));
   const changes: Change[] = [];
   for (const { root, value } of documents.value) {
     for (const [item, itemPath] of itemsOf(value, [])) {

@@ -1,6 +1,5 @@
 /** The flags of `drydock sim test --controller`. Each function throws a UserError with exit code 2. */
 
-import { Ajv } from 'ajv';
 import type { Command } from 'commander';
 
 import { objectSchema } from '../../../../sim/cluster/input/schema.ts';
@@ -13,7 +12,7 @@ import {
   type Fault,
   type Plan,
 } from '../../../../sim/scenario/controller-run/plan.ts';
-import { schemaErrors } from '../../../../sim/scenario/schema-errors.ts';
+import { compileSchema, schemaErrors } from '../../../../sim/scenario/schema-errors.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { quoteArgument } from '../../../host/command-line.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
@@ -127,7 +126,7 @@ export function parsePlan({ plan = [], onlyChanges }: ControllerFlags, seed: num
   const changes = Array.from({ length: count }, (_, i) => i + 1).filter(
     (one) => numbers?.includes(one) ?? true,
   );
-  const validate = new Ajv({ allErrors: true, verbose: true }).compile(objectSchema({ plan: faultSchema }));
+  const validate = compileSchema(objectSchema({ plan: faultSchema }));
   const faults = plan.map((text) => {
     const reject = (why: string) => usageError(`invalid --plan ${JSON.stringify(text)}: ${why}`);
     let fault: unknown;
