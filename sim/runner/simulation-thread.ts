@@ -1,7 +1,5 @@
-import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
-
 import { scriptPath } from '../../src/host/program.ts';
+import { WorkerPool } from '../../src/host/worker-pool.ts';
 import type { TimedReport } from './scenario-run.ts';
 import type { ScenarioSource } from './source.ts';
 
@@ -42,13 +40,22 @@ const retainedBytesMaxDefault = 640 * 2 ** 20;
 /** Runs simulations on a worker thread, one seed at a time. */
 export class SimulationThread {
   #job: SimulationJob;
-  readonly #retainedBytesMax: number;
-  #worker: Worker | undefined;
+  readonly #pool: WorkerPool<WorkerRequest, WorkerResponse>;
   #workersStarted = 0;
 
   constructor(job: SimulationJob, retainedBytesMax = retainedBytesMaxDefault) {
     this.#job = job;
-    this.#retainedBytesMax = retainedBytesMax;
+    this.#pool = new WorkerPool({
+      script: scriptPath('sim-worker'),
+      threadsMax: 1,
+      workerOptions: () => {
+        this.#workersStarted++;
+        const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
+        // The flags of a program that embeds drydock may be invalid here, such as --input-type.
+        return { workerData: this.#job, resourceLimits, execArgv: [] };
+      },
+      isReusable: ({ memoryBytes }) => memoryBytes <= retainedBytesMax,
+    });
   }
 
   /** The number of workers so far, including those that replaced one because of its memory. */
@@ -60,28 +67,10 @@ export class SimulationThread {
   async run(seed: number, job?: SimulationJob): Promise<TimedReport> {
     const isNewJob = job !== undefined && job !== this.#job;
     this.#job = job ?? this.#job;
-    const worker = (this.#worker ??= this.#start());
-    worker.ref();
-    worker.postMessage({ seed, job: isNewJob ? job : undefined } satisfies WorkerRequest);
-    const [{ report, memoryBytes }] = (await once(worker, 'message')) as [WorkerResponse];
-    worker.unref();
-    if (memoryBytes > this.#retainedBytesMax) await this.terminate();
-    return report;
+    return (await this.#pool.run({ seed, job: isNewJob ? job : undefined })).report;
   }
 
-  async terminate(): Promise<void> {
-    const worker = this.#worker;
-    this.#worker = undefined;
-    await worker?.terminate();
-  }
-
-  #start(): Worker {
-    this.#workersStarted++;
-    return new Worker(scriptPath('sim-worker'), {
-      workerData: this.#job,
-      resourceLimits: { maxYoungGenerationSizeMb: youngGenerationMegabytes },
-      // The flags of a program that embeds drydock may be invalid here, such as --input-type.
-      execArgv: [],
-    });
+  terminate(): Promise<void> {
+    return this.#pool.close();
   }
 }

@@ -1,6 +1,5 @@
-import { Worker } from 'node:worker_threads';
-
 import { appended } from '../../../src/base/lists.ts';
+import { ThreadExit, WorkerPool } from '../../../src/host/worker-pool.ts';
 import { failureOf, runTask, type RunTask, type TaskOutcome } from './task.ts';
 
 interface PoolOptions {
@@ -18,25 +17,20 @@ interface PoolOptions {
 export async function runInPool(tasks: readonly RunTask[], options: PoolOptions): Promise<void> {
   const { workerScript, threads, onOutcome } = options;
   const order = orderByTrace(tasks);
-  const count = Math.min(tasks.length, threads);
-  const workers = count > 1 ? Array.from({ length: count }, () => new TaskWorker(workerScript)) : [];
-  let next = 0;
-  let isStopped = false;
-  const drain = async (run: (task: RunTask) => Promise<TaskOutcome>): Promise<void> => {
-    while (next < order.length) {
-      const index = order[next++]!;
-      const outcome = await run(tasks[index]!);
-      if (isStopped) return;
-      onOutcome(outcome, index);
-    }
-  };
+  if (Math.min(tasks.length, threads) <= 1) {
+    for (const index of order) onOutcome(await runTask(tasks[index]!), index);
+    return;
+  }
+  const pool = new WorkerPool<RunTask, TaskOutcome>({ script: workerScript, threadsMax: threads });
+  const run = (task: RunTask): Promise<TaskOutcome> =>
+    pool.run(task).catch((error: NodeJS.ErrnoException | null) => {
+      if (error?.code === 'ERR_WORKER_OUT_OF_MEMORY') return failureOf(task.plan, outOfMemory);
+      return failureOf(task.plan, error instanceof ThreadExit ? error.message : error);
+    });
   try {
-    await (count > 1
-      ? Promise.all(workers.map((worker) => drain((task) => worker.run(task))))
-      : drain(runTask));
+    await Promise.all(order.map(async (index) => onOutcome(await run(tasks[index]!), index)));
   } finally {
-    isStopped = true;
-    await Promise.all(workers.map((worker) => worker.terminate()));
+    await pool.close();
   }
 }
 
@@ -48,44 +42,6 @@ function orderByTrace(tasks: readonly RunTask[]): readonly number[] {
     groups.set(key, appended(groups.get(key), index));
   }
   return [...groups.values()].flat();
-}
-
-/** Runs one task at a time on a thread. If the thread dies, that task fails and the next starts a new one. */
-class TaskWorker {
-  readonly #script: string;
-  #thread: Worker | undefined;
-  #current: { readonly task: RunTask; resolve(outcome: TaskOutcome): void } | undefined;
-
-  constructor(script: string) {
-    this.#script = script;
-  }
-
-  run(task: RunTask): Promise<TaskOutcome> {
-    return new Promise((resolve) => {
-      this.#current = { task, resolve };
-      (this.#thread ??= this.#start()).postMessage(task);
-    });
-  }
-
-  async terminate(): Promise<void> {
-    await this.#thread?.terminate();
-  }
-
-  #start(): Worker {
-    const thread = new Worker(this.#script);
-    const onDeath = (cause: unknown): void => {
-      // An error is followed by an exit, when the next task may already run on another thread.
-      if (this.#thread !== thread) return;
-      this.#thread = undefined;
-      this.#current?.resolve(failureOf(this.#current.task.plan, cause));
-    };
-    thread.on('message', (outcome: TaskOutcome) => this.#current?.resolve(outcome));
-    thread.on('error', (error: NodeJS.ErrnoException) =>
-      onDeath(error?.code === 'ERR_WORKER_OUT_OF_MEMORY' ? outOfMemory : error),
-    );
-    thread.on('exit', (code) => onDeath(`its thread exited with code ${code}`));
-    return thread;
-  }
 }
 
 const outOfMemory =

@@ -1,6 +1,9 @@
 import { readRange, unreadable, type Location } from './files.ts';
 
-/** Reads the central directory of a zip archive (PKWARE's APPNOTE, sections 4.3 and 4.5.3). */
+/**
+ * Reads the central directory of a zip archive (PKWARE's APPNOTE, sections 4.3 and 4.5.3). yauzl cannot
+ * replace this: traces are read synchronously, and it rejects an archive with padding at its end.
+ */
 
 const endSignature = Buffer.from('PK\x05\x06', 'latin1');
 const end64Signature = Buffer.from('PK\x06\x06', 'latin1');
