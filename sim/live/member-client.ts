@@ -24,8 +24,12 @@ export interface Status {
 export class MemberClient {
   readonly #channel: GrpcChannel;
 
-  constructor(platform: Platform, address: Address) {
-    this.#channel = new GrpcChannel(platform, address, { connectTimeoutMillis: 500 });
+  constructor(
+    platform: Platform,
+    address: Address,
+    options: { connectTimeoutMillis?: number } = { connectTimeoutMillis: 500 },
+  ) {
+    this.#channel = new GrpcChannel(platform, address, options);
   }
 
   async status(timeoutMillis: number): Promise<Status> {

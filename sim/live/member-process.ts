@@ -1,9 +1,9 @@
-import { spawn, type ChildProcess } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { ManagedProcess } from '../../src/host/managed-process.ts';
 import type { FaultHits } from '../engine/core/fault-hits.ts';
-import { assert, must } from '../../src/base/assert.ts';
+import { assert } from '../../src/base/assert.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { MemberId } from '../../src/raft/types.ts';
@@ -11,7 +11,7 @@ import { MemberClient } from './member-client.ts';
 import type { RealMember } from './real-member.ts';
 
 /** The number of log lines included in the report of an unexpected exit. */
-const lastLinesMax = 5;
+const lastLinesMax = 4;
 
 export interface MemberProcessOptions {
   readonly name: string;
@@ -35,10 +35,7 @@ export class MemberProcess implements RealMember {
   readonly id: MemberId;
   readonly client: MemberClient;
   readonly #options: MemberProcessOptions;
-  readonly #lastLines: string[] = [];
-  #child: ChildProcess | undefined;
-  /** The processes that were killed, whose exit is expected. */
-  readonly #killed = new Set<ChildProcess>();
+  #child: ManagedProcess | undefined;
   #wanted = false;
   #closed = false;
   #pausedUntilMillis = 0;
@@ -70,7 +67,7 @@ export class MemberProcess implements RealMember {
     if (!this.#wanted) return;
     this.#wanted = false;
     this.#options.hits.hit('kill');
-    this.#end();
+    this.#child?.kill();
   }
 
   /** A power loss cannot be simulated here, so this only kills the process. */
@@ -106,9 +103,9 @@ export class MemberProcess implements RealMember {
     this.#options.hits.hit('pause');
     const until = performance.now() + forMillis;
     this.#pausedUntilMillis = Math.max(this.#pausedUntilMillis, until);
-    child.kill('SIGSTOP');
+    child.signal('SIGSTOP');
     setTimeout(() => {
-      if (performance.now() >= this.#pausedUntilMillis - 1) child.kill('SIGCONT');
+      if (performance.now() >= this.#pausedUntilMillis - 1) child.signal('SIGCONT');
     }, forMillis);
   }
 
@@ -119,57 +116,47 @@ export class MemberProcess implements RealMember {
     this.client.close();
     const child = this.#child;
     if (child === undefined) return;
-    const gone = new Promise((resolve) => child.once('close', resolve));
-    this.#end();
+    const gone = new Promise((resolve) => child.child.once('close', resolve));
+    child.kill();
     await gone;
   }
 
   #spawn(): void {
     const { command, flags, onLog, onEnded } = this.#options;
-    const [program, ...first] = command;
-    const child = spawn(must(program), [...first, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
+    const lastLines: string[] = [];
+    const child = spawnMember([...command, ...flags], this.logFile, (line) => {
+      if (lastLines.push(line) > lastLinesMax) lastLines.shift();
+      onLog(line);
+    });
     this.#child = child;
     this.#pausedUntilMillis = 0;
-    this.#log(`--- process ${child.pid} started`);
-    let rest = '';
-    const read = (chunk: Buffer): void => {
-      const lines = `${rest}${chunk.toString()}`.split('\n');
-      rest = lines.pop()!;
-      for (const line of lines) {
-        this.#log(line);
-        onLog(line);
-      }
-    };
-    child.stdout.on('data', read);
-    child.stderr.on('data', read);
-    let over = false;
-    const ended = (how: string): void => {
-      if (over) return;
-      over = true;
-      this.#log(`--- process ${child.pid} exited: ${how}`);
+    void child.exited.then((status) => {
       this.#child = undefined;
-      if (!this.#killed.delete(child)) {
+      if (!child.isKilled) {
         this.#wanted = false;
-        onEnded(`exited unexpectedly: ${how}; last output: ${this.#lastLines.slice(0, -1).join(' | ')}`);
+        onEnded(`exited unexpectedly: ${status}; last output: ${lastLines.join(' | ')}`);
       } else if (this.#wanted) this.#spawn();
-    };
-    child.once('exit', (code, signal) => ended(signal ?? `exit code ${code}`));
-    child.once('error', (error) => ended(error.message));
+    });
   }
 
   #unsupported(what: string): void {
     assert(false, `the scenario should have been rejected: a member behind relays does not have ${what}`);
   }
+}
 
-  #end(): void {
-    if (this.#child === undefined) return;
-    this.#killed.add(this.#child);
-    this.#child.kill('SIGKILL');
-  }
-
-  #log(line: string): void {
-    appendFileSync(this.logFile, `${line}\n`);
-    this.#lastLines.push(line);
-    if (this.#lastLines.length > lastLinesMax) this.#lastLines.shift();
-  }
+/** Starts a member's process, and appends its start, output and exit to `logFile`. */
+export function spawnMember(
+  command: readonly string[],
+  logFile: string,
+  onLog: (line: string) => void,
+): ManagedProcess {
+  const log = (line: string): void => appendFileSync(logFile, `${line}\n`);
+  const onLine = (line: string): void => {
+    log(line);
+    onLog(line);
+  };
+  const child = new ManagedProcess(command, { onLine });
+  log(`--- process ${child.pid} started at ${new Date().toISOString()}`);
+  void child.exited.then((status) => log(`--- process ${child.pid} exited: ${status}`));
+  return child;
 }

@@ -91,7 +91,7 @@ export class Server {
     ]);
     const http = new Http1Client(port, admin);
     let ended: string | undefined;
-    void running.ended.then((how) => (ended = how));
+    void running.exited.then((how) => (ended = how));
     const isReady = async (): Promise<boolean> =>
       (await http.request('GET', '/readyz').catch(() => undefined))?.status === 200;
     while (!(await isReady())) {

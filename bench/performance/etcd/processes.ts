@@ -3,6 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
+import { ManagedProcess } from '../../../src/host/managed-process.ts';
+
 /**
  * The unit of CPU times in /proc/PID/stat. USER_HZ is 100 on every Linux platform that Node supports
  * (proc(5)).
@@ -27,13 +29,9 @@ export function residentBytes(pid: number): { readonly total: number; readonly a
   return { total: field('VmRSS'), anonymous: field('RssAnon') };
 }
 
-export interface RunningProcess {
-  readonly pid: number;
+export interface RunningProcess extends ManagedProcess {
   /** Returns the tail of the process's standard error. */
   readonly log: () => string;
-  /** Resolves with the exit code or signal when the process exits. */
-  readonly ended: Promise<string>;
-  readonly child: ChildProcess;
 }
 
 /** Owns the processes and directories of one run, and removes them however the run ends. */
@@ -66,19 +64,16 @@ export class Workspace {
 
   /** Starts a process. `onLog` receives its standard error. */
   start(program: string, args: readonly string[], onLog: (text: string) => void = () => {}): RunningProcess {
-    const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
+    const running = new ManagedProcess([program, ...args], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const { child, exited } = running;
     this.#children.add(child);
     let log = '';
-    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+    child.stderr!.setEncoding('utf8').on('data', (text: string) => {
       log = (log + text).slice(-logTailBytes);
       onLog(text);
     });
-    const ended = new Promise<string>((resolve) => {
-      child.once('error', (error) => resolve(error.message));
-      child.once('exit', (code, signal) => resolve(signal ?? `exit code ${code}`));
-    });
-    void ended.then(() => this.#children.delete(child));
-    return { pid: child.pid ?? 0, log: () => log, ended, child };
+    void exited.then(() => this.#children.delete(child));
+    return Object.assign(running, { log: () => log });
   }
 
   /** Runs a program to completion and returns its standard output. */
@@ -100,10 +95,7 @@ export class Workspace {
   }
 
   async stop(running: RunningProcess): Promise<void> {
-    running.child.kill('SIGTERM');
-    const timer = setTimeout(() => running.child.kill('SIGKILL'), stopMillisMax);
-    await running.ended;
-    clearTimeout(timer);
+    await running.stop(stopMillisMax);
   }
 }
 

@@ -130,7 +130,7 @@ class Member {
     this.dataDirectory = dataDirectory;
     this.startMillis = startMillis;
     this.restart = startAgain;
-    void running.ended.then((outcome) => {
+    void running.exited.then((outcome) => {
       this.#ended = outcome;
     });
   }
@@ -159,7 +159,7 @@ class Member {
       if (log.includes(readyLine)) isReady();
     });
     const timeout = sleep(startMillisMax, `not ready after ${startMillisMax / 1000} s`, { ref: false });
-    const outcome = await Promise.race([ready, running.ended, timeout]);
+    const outcome = await Promise.race([ready, running.exited, timeout]);
     if (outcome !== 'ready') throw new Error(`${name} did not start (${outcome}):\n${running.log()}`);
     await waitForRead(memberPorts.client, startedAt + startMillisMax);
     const startMillis = performance.now() - startedAt;

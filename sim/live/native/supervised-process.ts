@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { exponentialDelayMillis } from '../../../src/base/exponential-delay.ts';
 import { UserError } from '../../../src/base/user-error.ts';
-import { signalGroup } from '../../../src/platform/os/process/signal-group.ts';
+import { ManagedProcess } from '../../../src/host/managed-process.ts';
 import type { RunObserver } from '../../scenario/controller-run/executor.ts';
 import type { Workspace } from './workspace.ts';
 
@@ -13,7 +12,6 @@ const restartMillis = 200;
 const restartMillisMax = 1600;
 /** How long the output is still read after an exit. A process that has left the group may hold the pipes open. */
 const drainMillisMax = 500;
-const lineLengthMax = 16 * 1024;
 
 export interface Launch {
   readonly command: readonly [string, ...string[]];
@@ -25,8 +23,7 @@ export class SupervisedProcess {
   /** Resolves after `stop`, when the program has ended. Rejects with a UserError if it cannot be started. */
   readonly ended: Promise<void>;
   readonly #stopping = new AbortController();
-  /** Kills the current process and its group. */
-  #kill: (() => void) | undefined;
+  #process: ManagedProcess | undefined;
 
   constructor(launch: Launch, workspace: Workspace, observer: Pick<RunObserver, 'logged' | 'exited'>) {
     this.ended = this.#supervise(launch, workspace, observer);
@@ -34,7 +31,7 @@ export class SupervisedProcess {
 
   /** Sends SIGKILL. The observer is not notified of this exit. */
   kill(): void {
-    this.#kill?.();
+    this.#process?.kill();
   }
 
   stop(): Promise<void> {
@@ -52,7 +49,7 @@ export class SupervisedProcess {
     for (let exits = 0; !signal.aborted;) {
       const code = await this.#runOnce(launch, workspace, (line) => observer.logged(line));
       if (code !== undefined && !signal.aborted) observer.exited(code);
-      const pauseMillis = Math.min(restartMillis * 2 ** exits, restartMillisMax);
+      const pauseMillis = exponentialDelayMillis(restartMillis, restartMillisMax, exits);
       exits = code === undefined ? 0 : exits + 1;
       await sleep(code === undefined ? restartMillis : pauseMillis, undefined, { signal }).catch(() => {});
     }
@@ -60,49 +57,20 @@ export class SupervisedProcess {
 
   /** Resolves with the exit code, or with undefined after `kill`. */
   async #runOnce(
-    { command: [program, ...args], env }: Launch,
+    { command, env }: Launch,
     workspace: Workspace,
     onLine: (line: string) => void,
   ): Promise<number | undefined> {
-    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true });
-    const { pid } = child;
-    workspace.setProcessGroup(pid);
-    let isKilled = false;
-    this.#kill = () => {
-      isKilled = true;
-      signalGroup(pid ?? 0, 'SIGKILL');
-    };
+    this.#process = new ManagedProcess(command, { env, onLine, ownsGroup: true });
+    const { child, exited } = this.#process;
+    if (child.pid === undefined) throw new UserError(`failed to start ${command[0]}: ${await exited}`);
+    workspace.setProcessGroup(child.pid);
     const closed = new Promise((resolve) => child.on('close', resolve));
-    for (const output of [child.stdout, child.stderr]) readLines(output, onLine);
-    try {
-      const code = await new Promise<number>((resolve, reject) => {
-        child.on('error', (error) => reject(new UserError(`failed to start ${program}: ${error.message}`)));
-        child.on('exit', (exitCode, signal) => resolve(exitCode ?? 128 + constants.signals[signal!]));
-      });
-      return isKilled ? undefined : code;
-    } finally {
-      this.#kill = undefined;
-      // As in a container, the program's children end with it.
-      signalGroup(pid ?? 0, 'SIGKILL');
-      workspace.setProcessGroup(undefined);
-      await Promise.race([closed, sleep(drainMillisMax, undefined, { ref: false })]);
-      for (const output of [child.stdout, child.stderr]) output.destroy();
-    }
+    await exited;
+    const { isKilled } = this.#process;
+    workspace.setProcessGroup(undefined);
+    await Promise.race([closed, sleep(drainMillisMax, undefined, { ref: false })]);
+    for (const output of [child.stdout, child.stderr]) output?.destroy();
+    return isKilled ? undefined : (child.exitCode ?? 128 + constants.signals[child.signalCode!]);
   }
-}
-
-/** Splits output into lines. A longer line than `lineLengthMax` is passed on in parts. */
-function readLines(output: Readable, onLine: (line: string) => void): void {
-  let rest = '';
-  const flush = (): void => {
-    if (rest !== '') onLine(rest);
-    rest = '';
-  };
-  output.setEncoding('utf8').on('end', flush);
-  output.on('data', (chunk: string) => {
-    const lines = (rest + chunk).split('\n');
-    rest = lines.pop()!;
-    for (const line of lines) onLine(line);
-    if (rest.length > lineLengthMax) flush();
-  });
 }

@@ -1,13 +1,12 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { appendFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
 import { GrpcEtcdClient } from '../../../src/etcd/client/grpc-client.ts';
-import { HashKVRequest, HashKVResponse } from '../../../src/etcd/proto/rpc.ts';
-import { GrpcChannel } from '../../../src/grpc/channel.ts';
+import type { ManagedProcess } from '../../../src/host/managed-process.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import { MemberClient } from '../member-client.ts';
+import { spawnMember } from '../member-process.ts';
 import { Violation } from './history.ts';
 
 const readyLine = 'ready to serve client requests';
@@ -35,10 +34,9 @@ export class Member {
   readonly #platform: Platform;
   readonly #options: MemberOptions;
   readonly #log: string;
-  #child: ChildProcess | undefined;
-  #expected = false;
+  #child: ManagedProcess | undefined;
   #client: GrpcEtcdClient | undefined;
-  #channel: GrpcChannel | undefined;
+  #maintenance: MemberClient | undefined;
   /** The highest revision that it has ever reported. */
   #highestRevision = 0;
 
@@ -82,43 +80,25 @@ export class Member {
       'initial-advertise-peer-urls': peerUrl,
       'initial-cluster': initialCluster,
     }).flatMap(([flag, value]) => [`--${flag}`, value]);
-    const [program, ...first] = command;
-    const child = spawn(must(program), [...first, ...own, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#child = child;
-    this.#expected = false;
-    appendFileSync(this.#log, `--- ${new Date().toISOString()} started as process ${child.pid}\n`);
     await new Promise<void>((resolve, reject) => {
-      let begin = '';
       let ready = false;
       const timer = setTimeout(() => {
         reject(new Violation(`${this.name} was not ready within ${readyMillisMax} ms: see ${this.#log}`));
       }, readyMillisMax);
-      const read = (chunk: Buffer): void => {
-        const text = chunk.toString();
-        appendFileSync(this.#log, text);
-        if (ready) return;
-        begin += text;
-        if (!begin.includes(readyLine) || this.#child !== child || this.#expected) return;
+      const child = spawnMember([...command, ...own, ...flags], this.#log, (line) => {
+        if (ready || !line.includes(readyLine) || this.#child !== child || child.isKilled) return;
         ready = true;
         clearTimeout(timer);
         this.#serve();
         resolve();
-      };
-      child.stdout.on('data', read);
-      child.stderr.on('data', read);
-      child.once('error', (error) => reject(error));
-      child.once('exit', (code, signal) => {
+      });
+      this.#child = child;
+      void child.exited.then((status) => {
         clearTimeout(timer);
-        if (this.#child === child) this.#child = undefined;
-        appendFileSync(this.#log, `--- ended: ${signal ?? `exit code ${code}`}\n`);
-        if (this.#expected) resolve();
-        else {
-          const failure = new Violation(
-            `${this.name} exited unexpectedly (${signal ?? `exit code ${code}`})`,
-          );
-          if (ready) this.onFailure(failure);
-          else reject(failure);
-        }
+        this.#child = undefined;
+        if (child.pid === 0) reject(new Error(status));
+        else if (child.isKilled) resolve();
+        else (ready ? this.onFailure : reject)(new Violation(`${this.name} exited unexpectedly (${status})`));
       });
     });
   }
@@ -131,27 +111,24 @@ export class Member {
       endpoints: [this.address],
       requestTimeoutMillis: requestMillisMax,
     });
-    this.#channel = new GrpcChannel(this.#platform, this.address);
+    this.#maintenance = new MemberClient(this.#platform, this.address, {});
   }
 
   /** Sends SIGKILL and resolves when the process has exited. Does nothing if it is not running. */
   async kill(): Promise<void> {
     const child = this.#child;
     if (child === undefined) return;
-    this.#expected = true;
-    const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-    child.kill('SIGKILL');
-    await gone;
+    child.kill();
+    await child.exited;
     this.#client?.close();
-    this.#channel?.close();
+    this.#maintenance?.close();
     this.#client = undefined;
-    this.#channel = undefined;
+    this.#maintenance = undefined;
   }
 
   /** Sends SIGKILL without waiting, for use when this process exits. */
   abandon(): void {
-    this.#expected = true;
-    this.#child?.kill('SIGKILL');
+    this.#child?.kill();
   }
 
   /**
@@ -171,12 +148,7 @@ export class Member {
 
   /** Returns the member's HashKV with the revisions that it covers. */
   async hash(revision: number): Promise<string> {
-    const reply = await must(this.#channel).unary(
-      '/etcdserverpb.Maintenance/HashKV',
-      HashKVRequest.encode({ revision }),
-      { timeoutMillis: requestMillisMax },
-    );
-    const { hash, compactRevision: compacted, hashRevision: of } = HashKVResponse.decode(reply);
-    return `${hash.toString(16)} of ${of}, compacted at ${compacted}`;
+    const reply = await must(this.#maintenance).hashKv(revision, requestMillisMax);
+    return `${reply.hash.toString(16)} of ${reply.revision}, compacted at ${reply.compactRevision}`;
   }
 }

@@ -3,14 +3,14 @@
  * child reads its settings from standard input, and stops when that closes, even if the server was killed.
  */
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
+import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
 
 /** Exists in the data directory of a server that is a node too. */
@@ -56,43 +56,35 @@ export async function runWithAgent(
 
 async function superviseAgent(directory: string, settings: string, signal: AbortSignal): Promise<void> {
   const logger = new ConsoleLogger();
-  let delayMillis = restartMillisMin;
-  while (!signal.aborted) {
+  for (let exits = 0; !signal.aborted; exits++) {
     const startedAt = performance.now();
     // Spawning fails, for example, when the host is out of memory or file descriptors.
     const status = await runChild(directory, settings, signal).catch((error: Error) => error.message);
     if (signal.aborted) return;
-    if (performance.now() - startedAt > restartMillisMax) delayMillis = restartMillisMin;
+    if (performance.now() - startedAt > restartMillisMax) exits = 0;
+    const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, exits);
     logger.error('the agent exited, restarting it', { status, retryMillis: delayMillis });
     await sleep(delayMillis, undefined, { signal }).catch(() => {});
-    delayMillis = Math.min(2 * delayMillis, restartMillisMax);
   }
 }
 
 /** Resolves with the exit code or the signal that ended the agent. */
 async function runChild(directory: string, settings: string, signal: AbortSignal): Promise<string> {
-  const child = spawn(process.execPath, [scriptPath('drydock'), 'server-agent', directory], {
+  const agent = new ManagedProcess([process.execPath, scriptPath('drydock'), 'server-agent', directory], {
     stdio: ['pipe', 'inherit', 'inherit'],
     // With its own process group, Ctrl-C reaches only the server.
     detached: true,
     // Only the server reports its readiness to systemd.
     env: { ...process.env, NOTIFY_SOCKET: undefined },
   });
-  const exited = once(child, 'exit') as Promise<[number | null, string | null]>;
   // The agent may exit before it has read its settings, which `exited` reports.
-  child.stdin?.on('error', () => {}).write(`${settings}\n`);
-  let deadline: NodeJS.Timeout | undefined;
-  const stop = (): void => {
-    child.kill('SIGTERM');
-    deadline = setTimeout(() => child.kill('SIGKILL'), stopMillisMax);
-  };
+  agent.child.stdin?.on('error', () => {}).write(`${settings}\n`);
+  const stop = (): void => void agent.stop(stopMillisMax);
   signal.addEventListener('abort', stop, { once: true });
   try {
-    const [code, killedBy] = await exited;
-    return killedBy ?? `exit code ${code}`;
+    return await agent.exited;
   } finally {
     signal.removeEventListener('abort', stop);
-    clearTimeout(deadline);
-    child.stdin?.destroy();
+    agent.child.stdin?.destroy();
   }
 }
