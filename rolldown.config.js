@@ -137,7 +137,7 @@ const cniPlugin = {
 export const packageBundles = [...browserScripts, program, cniPlugin];
 
 /**
- * `npm run bench:sim` is bundled like the program, so that it measures the code that `drydock sim` runs.
+ * `npm run bench -- sim` is bundled like the program, so that it measures the code that `drydock sim` runs.
  *
  * @type {import('rolldown').BuildOptions}
  */

@@ -8,7 +8,7 @@ import { testArguments, writeVariants } from '../../bench/performance/controller
 import { scriptPath } from '../../src/host/program.ts';
 import { requires } from '../requirements.ts';
 
-// `npm run bench:controllers` searches for all ten bugs.
+// `npm run bench -- controllers` searches for all ten bugs.
 it(
   'finds the crash between two status writes in a Go operator',
   { ...requires('go'), timeout: 900_000 },

@@ -1,13 +1,18 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
 import { Semaphore } from '../../../src/base/semaphore.ts';
-import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
 import { Workspace } from '../etcd/processes.ts';
-import { machine } from '../machine.ts';
+import {
+  formatFigure,
+  markTarget,
+  progress,
+  renderTable,
+  results,
+  runAndExit,
+  saveResults,
+} from '../report.ts';
 import type { Case, Context, Figure } from './case.ts';
 import { cases, contextOf, pacedCases } from './cases.ts';
 import { Http1Client, Http2Client } from './client.ts';
@@ -27,7 +32,6 @@ interface Options {
   readonly json?: boolean;
 }
 
-const results = join(process.cwd(), 'bench/results');
 const drydock = join(import.meta.dirname, '../../../program/cli/drydock.js');
 const turn = new Semaphore(1);
 const realFlags = [
@@ -36,7 +40,7 @@ const realFlags = [
   '--http2-max-streams-per-connection=1000',
 ];
 
-const options = new Command('bench:apiserver')
+const options = new Command('npm run bench -- apiserver')
   .description("measure the API server's CPU time per operation, memory and startup time")
   .option(
     '--real <path>',
@@ -55,22 +59,15 @@ const options = new Command('bench:apiserver')
   .parse()
   .opts<Options>();
 
-function renderTable(figures: readonly Figure[]): string {
-  const table = new Table({
-    head: ['', 'unit', 'kube-apiserver', 'drydock', 'ratio', 'target', ''],
-    colAligns: ['left', 'left', 'right', 'right', 'right', 'right', 'left'],
-    style: { head: [], border: [], compact: true },
-  });
-  const rounded = (value: number): string => value.toFixed(value < 100 ? 1 : 0);
-  for (const { title, unit, value, real, target } of figures) {
-    const verdict =
-      target === undefined
-        ? ['', '']
-        : [`≤ ${rounded(target)}`, value <= target ? colors.green('✔') : colors.red('✘')];
-    const beside = real === undefined ? ['', ''] : [rounded(real), (value / real).toFixed(2)];
-    table.push([title, unit, beside[0], rounded(value), beside[1], ...verdict]);
-  }
-  return table.toString();
+function cellsOf({ title, unit, value, real, target }: Figure): Record<string, string> {
+  return {
+    case: title,
+    unit,
+    'kube-apiserver': formatFigure(real),
+    drydock: formatFigure(value),
+    ratio: formatFigure(value / (real ?? NaN)),
+    target: target === undefined ? '' : markTarget(`≤ ${formatFigure(target)}`, value <= target),
+  };
 }
 
 async function start(workspace: Workspace, command: readonly [string, ...string[]]): Promise<Context> {
@@ -92,10 +89,6 @@ function beside(figure: Figure, reference: readonly Figure[]): Figure {
   if (figure.title === 'ready' || figure.real === undefined || figure.target === undefined)
     return { ...figure, real };
   return { ...figure, real, target: (figure.target * real) / figure.real };
-}
-
-function progress(text: string): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 }
 
 async function main(): Promise<void> {
@@ -121,23 +114,12 @@ async function main(): Promise<void> {
     // Stop the server cleanly, because it writes its CPU profile on exit.
     await server.stop(workspace);
   }
-  const document = {
-    machine: machine(),
-    at: new Date().toISOString(),
-    http2: options.http1 !== true,
-    figures,
-  };
-  const file = join(results, 'apiserver.json');
-  mkdirSync(results, { recursive: true });
-  writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
-  if (options.json === true) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(figures)}\nsaved to ${file}\n`);
+  saveResults(
+    'apiserver',
+    { http2: options.http1 !== true, figures },
+    renderTable(figures.map(cellsOf)),
+    options.json,
+  );
 }
 
-main().then(
-  () => process.exit(0),
-  (error: unknown) => {
-    process.stderr.write(`bench:apiserver: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exit(1);
-  },
-);
+runAndExit('apiserver', main);

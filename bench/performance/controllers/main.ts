@@ -1,4 +1,4 @@
-/** `npm run bench:controllers` measures how fast the search finds ten bugs, and that it invents none. */
+/** `npm run bench -- controllers` measures how fast the search finds ten bugs, and that it invents none. */
 
 import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
@@ -18,7 +18,7 @@ const missesMax = 1;
 /** The correct operator is tested in parts, so that an interrupted benchmark still has a result. */
 const seedsPerPart = 200;
 
-const command = new Command('npm run bench:controllers --')
+const command = new Command('npm run bench -- controllers')
   .description('search for the bugs in the variants of examples/go-operator, and test the correct operator')
   .argument('[case...]', `any of ${Object.keys(bugs).join(', ')}, bugs and correct (default: all)`)
   .option('--seeds <n>', 'number of random plans for the correct operator', '1000')

@@ -1,12 +1,12 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 
 import { Command, InvalidArgumentError } from 'commander';
 
-import { machine } from '../machine.ts';
+import { progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
 import { cases as smallCases, preloadedStore, type Figures, type Fixture } from './cases.ts';
 import { Workspace } from './processes.ts';
-import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
+import { cellsOf, measuredRows, type MeasuredRow } from './report.ts';
 import { scaleCases } from './scale-cases.ts';
 import { Store, type Contestant } from './store.ts';
 
@@ -39,9 +39,8 @@ interface Options {
 
 const cases = [...smallCases, ...scaleCases];
 const names = cases.map(({ name }) => name);
-const results = join(process.cwd(), 'bench/results');
 
-const program = new Command('bench:etcd')
+const program = new Command('npm run bench -- etcd')
   .description(
     'compare drydock with a real etcd: throughput, latency, CPU and memory, in one run on one disk',
   )
@@ -91,14 +90,10 @@ function findProgram(name: string): string | undefined {
 function requireProgram(name: string, remedy: string): string {
   const path = findProgram(name);
   if (path === undefined) {
-    process.stderr.write(`bench:etcd: ${name} not found: ${remedy}\n`);
+    process.stderr.write(`bench etcd: ${name} not found: ${remedy}\n`);
     process.exit(2);
   }
   return path;
-}
-
-function progress(text: string): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
 }
 
 /** Preloaded stores that consecutive cases share. */
@@ -170,25 +165,8 @@ async function main(): Promise<void> {
   }
   progress('');
   await fixtures.use('none', []);
-  const document = {
-    machine: machine(),
-    etcd: (await workspace.run(etcd.command[0], ['--version'])).split('\n')[0],
-    at: new Date().toISOString(),
-    seconds,
-    rows,
-  };
-  mkdirSync(results, { recursive: true });
-  const file = join(results, 'etcd.json');
-  writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
-  if (options.json === true) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(rows)}\nsaved to ${file}\n`);
+  const [version] = (await workspace.run(etcd.command[0], ['--version'])).split('\n');
+  saveResults('etcd', { etcd: version, seconds, rows }, renderTable(rows.map(cellsOf)), options.json);
 }
 
-main().then(
-  () => process.exit(0),
-  (error: unknown) => {
-    progress('');
-    process.stderr.write(`bench:etcd: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exit(1);
-  },
-);
+runAndExit('etcd', main);

@@ -1,7 +1,5 @@
-import Table from 'cli-table3';
-
-import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
-import type { BenchCase, Figures, Row, Target } from './cases.ts';
+import { formatFigure, markTarget } from '../report.ts';
+import type { BenchCase, Figures, Target } from './cases.ts';
 import { median } from '../../scheduling/statistics/summary.ts';
 
 /** A row as saved in bench/results/etcd.json. */
@@ -48,35 +46,10 @@ function evaluateTarget(target: Target, ratio: number, drydock: number): Target 
   return { ...target, met: target.bound === 'at least' ? figure >= target.value : figure <= target.value };
 }
 
-export function renderTable(rows: readonly MeasuredRow[]): string {
-  const table = new Table({
-    head: ['case', 'unit', 'etcd', 'drydock', 'ratio', 'target', ''],
-    colAligns: ['left', 'left', 'right', 'right', 'right', 'right', 'left'],
-    style: { head: [], border: [], compact: true },
-  });
-  for (const { title, unit, etcd, drydock, ratio, target } of rows) {
-    const mark = target === undefined ? '' : target.met ? colors.green('✔') : colors.red('✘');
-    table.push([
-      title,
-      unit,
-      figure(etcd),
-      figure(drydock),
-      Number.isNaN(ratio) ? '' : ratio.toFixed(2),
-      formatTarget(target, unit),
-      mark,
-    ]);
-  }
-  return table.toString();
-}
-
-function formatTarget(target: Row['target'], unit: string): string {
-  if (target === undefined) return '';
+export function cellsOf({ title, unit, etcd, drydock, ratio, target }: MeasuredRow): Record<string, string> {
+  const figures = { etcd: formatFigure(etcd), drydock: formatFigure(drydock), ratio: formatFigure(ratio) };
+  if (target === undefined) return { case: title, unit, ...figures, target: '' };
   const sign = target.bound === 'at least' ? '≥' : '≤';
-  return target.of === 'ratio' ? `${sign} ${target.value.toFixed(1)}` : `${sign} ${target.value} ${unit}`;
-}
-
-function figure(value: number): string {
-  if (Number.isNaN(value)) return '';
-  if (value >= 1000) return Math.round(value).toLocaleString('en');
-  return value >= 100 ? value.toFixed(0) : value >= 10 ? value.toFixed(1) : value.toFixed(2);
+  const limit = target.of === 'ratio' ? target.value.toFixed(1) : `${target.value} ${unit}`;
+  return { case: title, unit, ...figures, target: markTarget(`${sign} ${limit}`, target.met) };
 }

@@ -1,24 +1,20 @@
 /** Measures clusters on test hosts. A missed target does not fail the run. */
 
-import Table from 'cli-table3';
 import { Argument, Command, Option } from 'commander';
 
 import { positive } from '../../../sim/live/soak/options.ts';
 import { missingForHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
+import { formatFigure, markTarget, renderTable } from '../report.ts';
 import type { BenchOptions, Figure } from './bench-case.ts';
 import { benchCases } from './cases/registry.ts';
 
-function renderTable(figures: readonly Figure[]): string {
-  const table = new Table({ head: ['', 'each', 'target'], style: { head: [], border: [], compact: true } });
-  for (const { title, values, atMost } of figures) {
-    const verdict = atMost === undefined ? '' : `≤ ${atMost} ${Math.max(...values) <= atMost ? '✔' : '✘'}`;
-    table.push([title, values.map((value) => value.toFixed(value < 10 ? 1 : 0)).join('  '), verdict]);
-  }
-  return table.toString();
+function cellsOf({ title, values, atMost }: Figure): Record<string, string> {
+  const target = atMost === undefined ? '' : markTarget(`≤ ${atMost}`, Math.max(...values) <= atMost);
+  return { case: title, each: values.map((value) => formatFigure(value)).join('  '), target };
 }
 
 const caseHelp = Object.entries(benchCases).map(([name, { summary }]) => `  ${name.padEnd(10)}${summary}`);
-const command = new Command('bench:hosts')
+const command = new Command('npm run bench -- hosts')
   .description('measure servers and agents on test hosts (needs root and nft)')
   .addArgument(new Argument('[cases...]', 'cases to run (default: all)').choices(Object.keys(benchCases)))
   .addOption(
@@ -39,6 +35,6 @@ for (const name of command.args.length === 0 ? Object.keys(benchCases) : command
   console.error(`running the case ${name}`);
   figures.push(...(await benchCases[name]!.measure(options)));
 }
-console.log(options.json === true ? JSON.stringify(figures, null, 2) : renderTable(figures));
+console.log(options.json === true ? JSON.stringify(figures, null, 2) : renderTable(figures.map(cellsOf)));
 // The port forwards to the hosts would keep the process alive.
 process.exit(0);

@@ -1,7 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createConnection, createServer } from 'node:net';
 
-import Table from 'cli-table3';
 import { Command } from 'commander';
 
 import type { EndpointSlice, Service } from '../../../src/api/types/service.ts';
@@ -15,6 +14,7 @@ import { buildProxyTable, diffProxyTables } from '../../../src/proxy/proxy-table
 import type { BuiltRules, ProxyTable } from '../../../src/proxy/proxy-table.ts';
 import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
 import { quantile } from '../../scheduling/statistics/summary.ts';
+import { renderTable } from '../report.ts';
 
 /**
  * Measures the service proxy: the time to update one of thousands of Services in nftables, and the connection
@@ -27,7 +27,7 @@ interface Options {
   readonly inside?: boolean;
 }
 
-const command = new Command('bench:proxy')
+const command = new Command('npm run bench -- proxy')
   .description('measure nftables update time and the connection latency of each proxy backend')
   .option('--services <count>', 'number of Services', '5000')
   .option('--connections <count>', 'number of connections per route', '2000')
@@ -138,16 +138,14 @@ async function main(): Promise<void> {
   await nftables.close();
   server.close();
 
-  const out = new Table({
-    head: ['milliseconds', 'p50', 'p99'],
-    style: { head: [], border: [], compact: true },
-  });
-  out.push(
+  const rows = [
     [`write ${count} services`, firstMillis.toFixed(0), ''],
     [`change one of ${count}`, ...quantiles(changes)],
+  ];
+  for (const [route, values] of latencies) rows.push([`connect and respond: ${route}`, ...quantiles(values)]);
+  console.log(
+    renderTable(rows.map(([milliseconds = '', p50 = '', p99 = '']) => ({ milliseconds, p50, p99 }))),
   );
-  for (const [route, values] of latencies) out.push([`connect and respond: ${route}`, ...quantiles(values)]);
-  process.stdout.write(`${out.toString()}\n`);
 }
 
 if (options.inside === true) {
@@ -155,6 +153,6 @@ if (options.inside === true) {
 } else {
   const self = [process.execPath, ...process.argv.slice(1), '--inside'];
   const { status } = spawnSync('unshare', ['--net', ...self], { stdio: 'inherit' });
-  if (status !== 0) process.stderr.write('bench:proxy needs root, nftables and util-linux\n');
+  if (status !== 0) process.stderr.write('bench proxy needs root, nftables and util-linux\n');
   process.exitCode = status ?? 1;
 }

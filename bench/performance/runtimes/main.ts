@@ -28,7 +28,7 @@ interface Options {
 
 type Step = 'sandbox' | 'create' | 'start' | 'pod' | 'stop';
 
-await new Command('bench:runtimes')
+await new Command('npm run bench -- runtimes')
   .option('--socket <path>', 'socket of a CRI runtime, such as /run/containerd/containerd.sock')
   .option(
     '--isolation <level>',

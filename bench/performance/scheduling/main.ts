@@ -69,7 +69,7 @@ function rowOf({ cpuSecondsMax, megabytesMax }: ReplayCase, usage: Usage, tenth:
 }
 
 const names = casesOf(undefined).map(({ name }) => name);
-const program: Command = new Command('bench:scheduling')
+const program: Command = new Command('npm run bench -- scheduling')
   .description('measure the CPU time and peak memory of trace replays')
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`)
   .option('--data <dir>', 'directory with queueing/easy-kth/KTH-SP2-filtered.swf.gz and sia/philly.csv')

@@ -1,12 +1,9 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-
 import { Command, InvalidArgumentError } from 'commander';
 
-import { machine } from '../machine.ts';
+import { progress, renderTable, runAndExit, saveResults } from '../report.ts';
 import { cases } from './cases.ts';
 import { seedsDefault, seedsMin } from './cluster-seeds.ts';
-import { measuredRows, renderTable, type MeasuredRow } from './report.ts';
+import { cellsOf, measuredRows, type MeasuredRow } from './report.ts';
 
 /**
  * Measures the simulator's speed in simulated seconds per CPU second, for a store, a full cluster and a large
@@ -29,9 +26,8 @@ interface Options {
 }
 
 const names = cases.map(({ name }) => name);
-const results = join(process.cwd(), 'bench/results');
 
-const program = new Command('bench:sim')
+const program = new Command('npm run bench -- sim')
   .description("measure the simulator's speed in simulated seconds per CPU second")
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`, collectCase, [])
   .option('--only <case>', 'same as naming the case, repeatable', collectCase, [])
@@ -52,10 +48,6 @@ function parseSeeds(text: string): number {
   return seeds;
 }
 
-function progress(text: string): void {
-  if (process.stderr.isTTY) process.stderr.write(`\r\x1b[K${text}`);
-}
-
 async function main(): Promise<void> {
   const { only, seeds, quick = false, json = false } = program.parse().opts<Options>();
   const selected = [...program.args, ...only];
@@ -66,19 +58,7 @@ async function main(): Promise<void> {
     rows.push(...measuredRows(benchCase, await benchCase.measure(quick, seeds)));
   }
   progress('');
-  const document = { machine: machine(), at: new Date().toISOString(), quick, rows };
-  mkdirSync(results, { recursive: true });
-  const file = join(results, 'sim.json');
-  writeFileSync(file, `${JSON.stringify(document, null, 2)}\n`);
-  if (json) process.stdout.write(`${JSON.stringify(document, null, 2)}\n`);
-  else process.stdout.write(`${renderTable(rows)}\nsaved to ${file}\n`);
+  saveResults('sim', { quick, rows }, renderTable(rows.map(cellsOf)), json);
 }
 
-main().then(
-  () => process.exit(0),
-  (error: unknown) => {
-    progress('');
-    process.stderr.write(`bench:sim: ${error instanceof Error ? error.message : String(error)}\n`);
-    process.exit(1);
-  },
-);
+runAndExit('sim', main);

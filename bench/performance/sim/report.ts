@@ -1,6 +1,4 @@
-import Table from 'cli-table3';
-
-import { stdoutColors as colors } from '../../../src/host/terminal/colors.ts';
+import { formatFigure, markTarget } from '../report.ts';
 import type { BenchCase, Figures, Row } from './bench-case.ts';
 
 /** A row as saved in bench/results/sim.json. */
@@ -24,22 +22,8 @@ export function measuredRows({ name, rows }: BenchCase, figures: Figures): reado
   });
 }
 
-export function renderTable(rows: readonly MeasuredRow[]): string {
-  const table = new Table({
-    head: ['case', '', 'figure', 'unit', 'target', ''],
-    colAligns: ['left', 'left', 'right', 'left', 'right', 'left'],
-    style: { head: [], border: [], compact: true },
-  });
-  for (const { case: name, title, figure, unit, atLeast, atMost, met } of rows) {
-    const mark = met === undefined ? '' : met ? colors.green('✔') : colors.red('✘');
-    const target =
-      atLeast !== undefined ? `≥ ${text(atLeast)}` : atMost !== undefined ? `≤ ${text(atMost)}` : '';
-    table.push([name, title, text(figure), unit, target, mark]);
-  }
-  return table.toString();
-}
-
-function text(value: number): string {
-  if (value >= 100) return Math.round(value).toLocaleString('en');
-  return value >= 10 ? value.toFixed(1) : value.toFixed(2);
+export function cellsOf({ figure, unit, atLeast, atMost, met, ...row }: MeasuredRow): Record<string, string> {
+  const limit = `${atLeast === undefined ? '≤' : '≥'} ${formatFigure(atLeast ?? atMost)}`;
+  const target = met === undefined ? '' : markTarget(limit, met);
+  return { case: row.case, '': row.title, figure: formatFigure(figure), unit, target };
 }

@@ -6,7 +6,7 @@ import { pods } from './pods.ts';
 import { restore } from './restore.ts';
 import { tenant } from './tenant.ts';
 
-/** The cases of `npm run bench:hosts` by name, in the order in which they run. */
+/** The cases of `npm run bench -- hosts` by name, in the order in which they run. */
 export const benchCases: Readonly<Record<string, BenchCase>> = {
   install,
   pods,
