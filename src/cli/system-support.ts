@@ -41,6 +41,6 @@ function unsupported(feature: string, systems: string): UserError {
   const isWindows = process.platform === 'win32';
   return new UserError(
     `${feature} needs ${systems}: run it in ${isWindows ? 'WSL 2 or ' : ''}a Linux virtual machine. ` +
-      `On this system you can use sim, sim test, ${isWindows ? '' : 'envtest, '}bench, policy, etcd and apiserver.`,
+      `On this system you can use sim, sim test, ${isWindows ? '' : 'envtest, etcd, '}bench and policy.`,
   );
 }

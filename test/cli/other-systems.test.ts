@@ -1,13 +1,17 @@
 /** Runs the code for macOS and Windows on this machine, by replacing `process.platform`. */
 
 import { spawnSync } from 'node:child_process';
-import { afterEach, describe, expect, it, vi } from 'vitest';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { isDependency, toGuestPath, toHostPath } from '../../sim/runner/js-guest/guest-paths.ts';
 import { requireSupportedSystem } from '../../src/cli/system-support.ts';
 import { commandLine } from '../../src/host/command-line.ts';
 import { pythonCommand } from '../../src/host/policies/python.ts';
 import { scriptPath } from '../../src/host/program.ts';
+import { LmdbBackends } from '../../src/platform/os/disk/lmdb-backend.ts';
 
 const { platform } = process;
 const setPlatform = (value: string) => Object.defineProperty(process, 'platform', { value });
@@ -39,7 +43,7 @@ it('exits with one line that names the commands that work', () => {
   ).toMatchObject({
     status: 1,
     stderr: expect.stringMatching(
-      /^.*drydock certs check needs Linux: .* sim, sim test, envtest, bench.*\n$/,
+      /^.*drydock certs check needs Linux: .* sim, sim test, envtest, etcd, bench.*\n$/,
     ),
   });
 });
@@ -48,6 +52,15 @@ describe('on Windows', () => {
   it('rejects envtest, and names WSL', () => {
     setPlatform('win32');
     expect(() => requireSupportedSystem('envtest')).toThrow('needs Linux or macOS: run it in WSL 2');
+  });
+
+  it('rejects defragmentation without failing the database', async () => {
+    const directory = mkdtempSync(join(tmpdir(), 'drydock-windows-'));
+    const backend = await new LmdbBackends().open(directory);
+    onTestFinished(() => backend.close().then(() => rmSync(directory, { recursive: true })));
+    setPlatform('win32');
+    await expect(backend.rewrite()).rejects.toThrow('Windows cannot replace an open file');
+    await expect(backend.flush()).resolves.toBeUndefined();
   });
 
   it('quotes for cmd.exe', () => {

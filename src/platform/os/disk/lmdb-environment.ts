@@ -69,6 +69,10 @@ export async function copyEnvironment(
   source: Environment,
   isCancelled: () => boolean,
 ): Promise<Environment | undefined> {
+  if (process.platform === 'win32') {
+    const message = `cannot rewrite the database ${directory}: Windows cannot replace an open file; save and restore a snapshot instead`;
+    throw new DiskError('EIO', directory, message);
+  }
   let copy: Environment | undefined;
   let isComplete = false;
   try {
