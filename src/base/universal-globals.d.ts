@@ -41,6 +41,7 @@ declare class URLSearchParams implements Iterable<[string, string]> {
 }
 
 declare class URL {
+  static canParse(url: string, base?: string): boolean;
   constructor(url: string, base?: string | URL);
   readonly href: string;
   readonly protocol: string;

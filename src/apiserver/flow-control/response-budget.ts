@@ -3,7 +3,7 @@ import type { ResponseTransfer } from '../../platform/http.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
-import { serviceAccountOf } from '../authentication/well-known-users.ts';
+import { tenantOf } from '../limits/large-requests.ts';
 import { AccountGroup, ResponseAccount } from './response-account.ts';
 
 /** The part of a pool that one tenant may hold. */
@@ -82,12 +82,11 @@ export class ResponseBudget {
     return isAdmitted;
   }
 
-  /** The service accounts of a tenant's namespace are one owner, because the tenant can create more of them. */
-  #placeOf({ name, groups }: User): { readonly pool: Pool; readonly name: string } {
+  #placeOf(user: User): { readonly pool: Pool; readonly name: string } {
+    const { name, groups } = user;
     if (name.startsWith('system:kube-') || groups.some((group) => systemGroups.has(group)))
       return { pool: this.#system, name };
-    const namespace = serviceAccountOf(name)?.namespace;
-    return { pool: this.#tenants, name: namespace === undefined ? `user ${name}` : `namespace ${namespace}` };
+    return { pool: this.#tenants, name: tenantOf(user) };
   }
 
   /** Evicts in a microtask, because an account grows while its watch is being notified or served. */
