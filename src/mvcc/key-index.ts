@@ -127,7 +127,7 @@ export class KeyHistory {
 
 /**
  * The in-memory index of all keys that have a history. Its data is outside the JavaScript heap, in the
- * leaves of a tree that also counts the keys that currently exist. docs/design/storage.md has the layout.
+ * leaves of a tree that also counts the keys that currently exist. index/history-rows.ts has the layout.
  */
 export class KeyIndex {
   readonly #tree = new KeyTree(new HistoryRows());

@@ -75,6 +75,7 @@ export class Snapshots {
   /** Returns the receiver for a link that carries a snapshot. */
   receive(link: Link): LinkEvents {
     return receiveSnapshot(this.#options.platform, link, {
+      // A snapshot of an applied index is not stored, because its directory may be the one in use.
       hasApplied: (index) => index <= this.#options.appliedIndex(),
       skipped: this.#options.received,
       open: (index) => {
