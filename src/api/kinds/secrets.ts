@@ -12,7 +12,7 @@ import { readJson } from '../schema/json-reader.ts';
 import { ageOf, nameOf } from './cells.ts';
 import { dataTooLongError, validateDataKey, validateImmutable } from './configmaps.ts';
 import { define, withParts } from './define.ts';
-import { countJsonValues } from '../schema/value-count.ts';
+import { measureJson } from '../schema/value-count.ts';
 
 const dataMaxBytes = 1024 * 1024;
 
@@ -94,7 +94,7 @@ const configValuesMax = 25_000;
 
 /** Returns Go's error message if `text` is not a JSON object. */
 function mapProblem(text: string): string | undefined {
-  if (countJsonValues(encodeUtf8(text)) > configValuesMax)
+  if (measureJson(encodeUtf8(text)).count > configValuesMax)
     return `must have at most ${configValuesMax} JSON values`;
   const read = readJson(text);
   if (!read.ok) return read.error;

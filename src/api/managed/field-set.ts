@@ -4,7 +4,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
 import { parseExactJson, readJson } from '../schema/json-reader.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
-import { countJsonValues } from '../schema/value-count.ts';
+import { measureJson } from '../schema/value-count.ts';
 import { charge } from '../validation/work-budget.ts';
 
 /**
@@ -303,7 +303,7 @@ const workPerKey = 50;
 /** Normalizes a key step, whose JSON can have any key order and whitespace. Returns undefined if it is invalid. */
 function normalizeStep(step: string): string | undefined {
   if (!step.startsWith('k:')) return step;
-  charge(workPerKey * countJsonValues(encodeUtf8(step)));
+  charge(workPerKey * measureJson(encodeUtf8(step)).count);
   const keys = readJson(step.slice(2));
   return keys.ok && isMap(keys.value.value) ? keyStep(Object.entries(keys.value.value)) : undefined;
 }

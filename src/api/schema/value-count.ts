@@ -22,19 +22,21 @@ export function countValues(value: unknown): number {
 const [space, quote, comma, backslash] = [0x20, 0x22, 0x2c, 0x5c];
 const [listStart, listEnd, mapStart, mapEnd] = [0x5b, 0x5d, 0x7b, 0x7d];
 
-/** Counts the values in JSON text, which need not be valid. */
-export function countJsonValues(bytes: Uint8Array): number {
-  let count = 0;
+/** Counts the values in JSON text, which need not be valid, and finds how deeply they nest. */
+export function measureJson(bytes: Uint8Array): { readonly count: number; readonly depthMax: number } {
+  let [count, depth, depthMax] = [0, 0, 0];
   let isFirst = false;
   for (let at = 0; at < bytes.length; at++) {
     const code = bytes[at]!;
     if (code <= space) continue;
     if (code === comma || (isFirst && code !== listEnd && code !== mapEnd)) count++;
     isFirst = code === listStart || code === mapStart;
+    if (isFirst) depthMax = Math.max(depthMax, ++depth);
+    else if (code === listEnd || code === mapEnd) depth--;
     if (code !== quote) continue;
     for (at++; at < bytes.length && bytes[at] !== quote; at++) if (bytes[at] === backslash) at++;
   }
-  return count;
+  return { count, depthMax };
 }
 
 /**
@@ -111,7 +113,7 @@ class ProtobufCounter {
   #raw(bytes: Uint8Array, depth: number): void {
     this.count++;
     if (startsWithMagic(bytes)) this.envelope(bytes, depth);
-    else this.count += countJsonValues(bytes);
+    else this.count += measureJson(bytes).count;
   }
 
   #tag(reader: ProtoReader): number {

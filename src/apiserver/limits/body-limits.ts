@@ -1,7 +1,8 @@
-import { requestEntityTooLarge } from '../../api/meta/errors.ts';
+import { nestingMax } from '../../api/formats/nesting.ts';
+import { badRequest, requestEntityTooLarge } from '../../api/meta/errors.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { startsWithMagic } from '../../api/schema/protobuf-envelope.ts';
-import { countJsonValues, countProtobufValues, countValues } from '../../api/schema/value-count.ts';
+import { measureJson, countProtobufValues, countValues } from '../../api/schema/value-count.ts';
 import { requestBodyBytesMax } from '../../platform/http.ts';
 import type { HttpRequest } from '../../platform/http.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
@@ -60,8 +61,11 @@ export function checkBody(request: HttpRequest, { bytesMax, valuesMax, stored }:
   const isJsonPatch = mediaTypeOf(request.headers['content-type']) === 'application/json-patch+json';
   const max = isJsonPatch ? Math.max(valuesMax, jsonPatchValuesMin) : valuesMax;
   const count = upperBoundOfValues(request, max);
-  if (count > max && count > roundTripValuesMax(stored?.object, max))
-    throw tooManyValues('the body of this request', max);
+  if (count <= max || count <= roundTripValuesMax(stored?.object, max)) return;
+  // Input that nests too deeply gets 400 at any size, as from the decoders.
+  if (startsLikeJson(request.body) && measureJson(request.body).depthMax > nestingMax)
+    throw badRequest(`the body of this request exceeded max depth of ${nestingMax}`);
+  throw tooManyValues('the body of this request', max);
 }
 
 /** Returns the limit for a client that sends back what it has read, with some changes. */
@@ -80,9 +84,9 @@ function upperBoundOfValues({ body, headers }: HttpRequest, max: number): number
   const mayHaveAliases = isYaml && body.includes(anchorMark) && body.includes(aliasMark);
   if (body.length <= max && !mayHaveAliases) return body.length;
   if (!isYaml)
-    return startsWithMagic(body) ? countProtobufValues(body, countedValuesMax) : countJsonValues(body);
+    return startsWithMagic(body) ? countProtobufValues(body, countedValuesMax) : measureJson(body).count;
   // YAML must be parsed to be counted. Its parser has limits of its own, but its fast path for JSON has none.
-  const jsonCount = startsLikeJson(body) ? countJsonValues(body) : 0;
+  const jsonCount = startsLikeJson(body) ? measureJson(body).count : 0;
   if (jsonCount > max) return jsonCount;
   const read = readYaml(decodeUtf8(body));
   return read.ok ? countValues(read.value.value) : 0;

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { encodeProtobuf } from '../../../src/api/formats/protobuf.ts';
-import { countJsonValues, countValues } from '../../../src/api/schema/value-count.ts';
+import { measureJson, countValues } from '../../../src/api/schema/value-count.ts';
 import { userOf } from '../../../src/apiserver/authentication/user.ts';
 import { LargeRequests } from '../../../src/apiserver/limits/large-requests.ts';
 import { encodeUtf8 } from '../../../src/base/bytes.ts';
@@ -50,7 +50,7 @@ function definitionOf(kind: string, spec: Json): Json {
 it('counts the same values in JSON text as in its decoded form', () => {
   fc.assert(
     fc.property(fc.jsonValue(), fc.nat(2), (value, indent) => {
-      expect(countJsonValues(encodeUtf8(JSON.stringify(value, null, indent)))).toBe(countValues(value));
+      expect(measureJson(encodeUtf8(JSON.stringify(value, null, indent))).count).toBe(countValues(value));
     }),
   );
 });
