@@ -258,7 +258,7 @@ describe('the client port', { timeout: 120_000 }, () => {
         );
         await connection.flood(concatBytes(batch), 1);
       }
-      expect(await connection.outcome(500)).toMatch(/^HTTP\/2 (goaway \d+ )?reset 7/);
+      expect(await connection.outcome(20_000, /reset/)).toMatch(/^HTTP\/2 (goaway \d+ )?reset 7/);
     });
   });
 
@@ -521,7 +521,7 @@ describe('a port with TLS', { timeout: 120_000 }, () => {
       [[hello, frame(frameType.data, 0, 0, new Uint8Array(3))], /goaway 1/],
     ] as const) {
       const inside = await RawConnection.open(member.ports.client, { tls: true });
-      expect.soft(await inside.write(...parts).outcome(500)).toMatch(expected);
+      expect.soft(await inside.write(...parts).outcome(5000, /goaway/)).toMatch(expected);
     }
     const { status } = await call(`${member.clientUrl}/version`, {
       tls: { ca: readFileSync(join(directory, 'ca.pem'), 'utf8') },

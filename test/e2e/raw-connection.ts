@@ -83,12 +83,13 @@ export class RawConnection {
   }
 
   /**
-   * Waits until the connection closes or `millisMax` passes, then destroys it and summarizes what was
-   * received.
+   * Waits until the connection closes, `millisMax` passes or the summary of what was received matches
+   * `awaited`. Then destroys the connection and returns that summary.
    */
-  async outcome(millisMax = 1500): Promise<string> {
+  async outcome(millisMax = 1500, awaited?: RegExp): Promise<string> {
     const until = performance.now() + millisMax;
-    while (!this.closed && performance.now() < until) await sleep(5);
+    while (!this.closed && performance.now() < until && !awaited?.test(summarizeResponse(this.received)))
+      await sleep(5);
     const parts = [summarizeResponse(this.received), this.closed ? 'closed' : 'open'];
     this.socket.destroy();
     return parts.filter((word) => word !== '').join(', ');

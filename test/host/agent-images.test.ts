@@ -4,17 +4,18 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { openAgentImageStores } from '../../src/host/admin/agent-images.ts';
+import { selectConfigurationFile } from '../../src/host/files/configuration-file.ts';
 
 it('finds the agents of `drydock up`, or else the agent of the host', async () => {
   const root = mkdtempSync(join(tmpdir(), 'drydock-agents-'));
   const cwd = vi.spyOn(process, 'cwd').mockReturnValue(root);
   onTestFinished(() => {
     cwd.mockRestore();
-    vi.unstubAllEnvs();
+    selectConfigurationFile(false);
     rmSync(root, { recursive: true });
   });
   writeFileSync(join(root, 'config.yaml'), 'data-dir: installed\n');
-  vi.stubEnv('DRYDOCK_CONFIG_FILE', join(root, 'config.yaml'));
+  selectConfigurationFile(join(root, 'config.yaml'));
   const addAgent = (path: string) => {
     mkdirSync(join(root, path), { recursive: true });
     writeFileSync(join(root, path, 'agent.json'), '{}');

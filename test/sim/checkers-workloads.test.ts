@@ -87,7 +87,7 @@ describe('all store workloads together', () => {
   ] as const;
 
   for (const { client, also } of clients) {
-    it(`over ${client}: every checker passes and observes its facts`, { timeout: 60_000 }, async () => {
+    it(`over ${client}: every checker passes and observes its facts`, async () => {
       const collector = new FactCollector();
       const report = await run(scenarioText(client), { recorders: [collector] });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
@@ -96,7 +96,7 @@ describe('all store workloads together', () => {
     });
   }
 
-  it('auth: users and an administrator', { timeout: 60_000 }, async () => {
+  it('auth: users and an administrator', async () => {
     const collector = new FactCollector();
     const report = await run(authText, { recorders: [collector] });
     expect(report).toMatchObject({ verdict: 'passed', violations: [] });
@@ -117,17 +117,17 @@ describe('a faulty client is detected when it misreports', () => {
     return `${violations[0]?.checker}: ${violations[0]?.message}`;
   };
 
-  it('lease renewals', { timeout: 60_000 }, async () => {
+  it('lease renewals', async () => {
     expect(await find((etcd) => changed(etcd, { leaseKeepAlive: () => Promise.resolve(9) }))).toMatch(
       /^lease-rules: .*(it had already ended|must not expire before)/,
     );
   });
 
-  it('the revision of a serializable read', { timeout: 60_000 }, async () => {
+  it('the revision of a serializable read', async () => {
     expect(await find(everOlder)).toMatch(/^no-time-travel: .*on the same connection$/);
   });
 
-  it('the holder of a lock', { timeout: 60_000 }, async () => {
+  it('the holder of a lock', async () => {
     const alone = (etcd: StoreConnection): StoreConnection =>
       changed(etcd, {
         range: async (request) => {

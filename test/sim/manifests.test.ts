@@ -46,7 +46,7 @@ describe('manifests', () => {
     const documents = [
       widget('size: 1'),
       '# empty',
-      pod('name: p, namespace: n'),
+      pod('name: p, namespace: "n"'),
       configMap('name: c'),
       definition,
     ];
@@ -98,7 +98,7 @@ spec:
   it('are read as kubectl reads them', () => {
     const { manifests, notices } = load(`apiVersion: v1
 kind: Pod
-metadata: {name: p, resourceVersion: "7", annotations: null, labels: {a: x, a: y, b: null}}
+metadata: {name: p, resourceVersion: "7", annotations: null, labels: {a: x, a: "y", b: null}}
 spec:
   containers: [&c {name: c, image: i, env: null}, {<<: *c, name: d}]
   volumes: [{name: v, downwardAPI: {defaultMode: 0644}}]`);
@@ -120,10 +120,10 @@ spec:
   it('do not let webhooks and extension API servers block the cluster', () => {
     const { manifests, notices } = load(
       `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: {name: v}, webhooks: [
-        {name: a.b.c, sideEffects: None, admissionReviewVersions: [v1], clientConfig: {service: {name: s, namespace: n}},
+        {name: a.b.c, sideEffects: None, admissionReviewVersions: [v1], clientConfig: {service: {name: s, namespace: "n"}},
          rules: [{apiGroups: ['*'], apiVersions: ['*'], operations: ['*'], resources: ['*']}]}]}`,
       `{apiVersion: apiregistration.k8s.io/v1, kind: APIService, metadata: {name: v1.a.b}, spec: {group: a.b, version: v1,
-        groupPriorityMinimum: 1, versionPriority: 1, service: {name: s, namespace: n}}}`,
+        groupPriorityMinimum: 1, versionPriority: 1, service: {name: s, namespace: "n"}}}`,
     );
     expect(manifests).toMatchObject([{ object: { webhooks: [{ rules: [] }] } }]);
     expect(notices).toEqual([

@@ -16,6 +16,7 @@ import {
 } from '../../../src/apiserver/admission/dynamic/webhooks.ts';
 import { superuser } from '../../../src/apiserver/authentication/user.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
+import { runAtOnce } from '../../../src/platform/step-pacer.ts';
 import type { Json } from '../harness.ts';
 import { testPlatform } from '../test-platform.ts';
 
@@ -76,6 +77,7 @@ function creation(
     dryRun: false,
     user: superuser,
     fieldManager: 'test',
+    runStep: runAtOnce,
     warn: (message) => void warnings.push(message),
     annotate: (key, value) => void notes.set(key, value),
     notes,

@@ -17,6 +17,7 @@ it('counts store operations, including those in transactions, and follows a repl
   const member = {
     store: new Store(),
     auth: { revision: 1 },
+    alarms: () => [],
     id: memberId('a'),
     leader: noMember,
     release: '3.6.0',
