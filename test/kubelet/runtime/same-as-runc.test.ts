@@ -210,7 +210,10 @@ describe(
     it.each(Object.keys(users))(
       'show a %s container and its exec processes the same things',
       async (user) => {
-        const [embedded, oci, runc] = await Promise.all(runtimes.map((each) => observe(each, user)));
+        // One at a time, because each container lists the shared volume and briefly creates a file in it.
+        const observed = [];
+        for (const each of runtimes) observed.push(await observe(each, user));
+        const [embedded, oci, runc] = observed;
         for (const kind of ['main', 'exec'] as const) {
           const reference = runc![kind];
           expect(reference).toMatchObject({ 'reopen 1': 'ok', 'sysctl kernel/shm_rmid_forced': '1' });
