@@ -17,10 +17,12 @@ const expectedRequests = 7317;
 
 /**
  * Removes the value from the message of a failed rule. Since 1.35 the message shows the value instead of its
- * type.
+ * type. Also removes the resource version from an object in a message, because it depends on timing.
  */
-function withoutValuesOfRules(response: ApiResponse): ApiResponse {
-  const body = JSON.stringify(response.body).replaceAll(/: (\\"\w+\\"|\d+)(?=: (failed rule|was ))/g, '');
+function withoutVaryingValues(response: ApiResponse): ApiResponse {
+  const body = JSON.stringify(response.body)
+    .replaceAll(/: (\\"\w+\\"|\d+)(?=: (failed rule|was ))/g, '')
+    .replaceAll(/(resourceVersion\\+":\\+")\d+/g, '$1');
   return { ...response, body: JSON.parse(body) as ApiResponse['body'] };
 }
 
@@ -49,7 +51,7 @@ describe('drydock responds like kube-apiserver for a custom resource', requires(
       request: string,
       ...args: Parameters<ApiServerProcess['request']>
     ): Promise<boolean> => {
-      const sendTo = (server: ApiServerProcess) => server.request(...args).then(withoutValuesOfRules);
+      const sendTo = (server: ApiServerProcess) => server.request(...args).then(withoutVaryingValues);
       const responses = await Promise.all([sendTo(upstream), sendTo(drydock)]);
       results.push(diffResponses(request, ...responses));
       return responses.every(({ status }) => status < 300);

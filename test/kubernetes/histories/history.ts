@@ -29,6 +29,11 @@ export async function* runHistory(
     const response = await send(step);
     const { status, body } = await server.request('GET', path);
     const after = status === 404 ? {} : body;
+    // kube-apiserver rebuilds the finalizers of a deleted namespace from a Go map, so their order is random.
+    const { finalizers } = mapOf(after['metadata']);
+    const isShuffled =
+      template.resource.kind === 'Namespace' && step.method === 'DELETE' && listOf(finalizers).length > 1;
+    if (isShuffled) for (const { metadata } of [after, response.body]) metadata?.finalizers?.sort();
     yield {
       request: `${template.resource.kind} ${step.method} ${step.suffix} ${JSON.stringify(step.body)}`,
       response: [String(response.status), ...statementsOf(response)],
@@ -38,8 +43,8 @@ export async function* runHistory(
         `written: ${versionOf(after) !== versionOf(before)}`,
       ],
     };
-    before = after;
-    for (const one of planBackdating(after, second)) before = (await send(one)).body;
+    before = isShuffled ? (await send(merge('', { metadata: { finalizers } }))).body : after;
+    for (const one of planBackdating(before, second)) before = (await send(one)).body;
   }
 }
 
