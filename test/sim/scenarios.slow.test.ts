@@ -8,7 +8,7 @@ import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts
 import type { SimulationReport } from '../../sim/scenario/report.ts';
 import type { StoreConnection } from '../../sim/scenario/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
-import { shareOf } from '../thorough.ts';
+import { isThorough, shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';
 import { changed, losePuts, repeatReads, skipEvents } from './faulty-clients.ts';
 
@@ -62,6 +62,14 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'zone-outage.yaml': { seeds: [1], reaches: ['crash'] },
 };
 
+/** The longest runs. Other scenarios and test/sim/swarm.slow.test.ts have the same faults. */
+const thoroughOnly = new Set([
+  'api-races.yaml',
+  'agent-loss.yaml',
+  'relist-herd.yaml',
+  'rolling-restart.yaml',
+]);
+
 const directory = 'scenarios';
 const readFile = (path: string): string => readFileSync(`${directory}/${path}`, 'utf8');
 
@@ -101,6 +109,7 @@ describe('every scenario', () => {
   });
   const runTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
   for (const { file, scenario } of scenarios) {
+    if (thoroughOnly.has(file) && !isThorough) continue;
     const twice = runTwice.has(file);
     for (const seed of shareOf(cases[file]?.seeds ?? [], 2)) {
       it(

@@ -3,14 +3,15 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
+import { isThorough } from '../../thorough.ts';
 import { KnownDifferences, type Difference } from '../known-differences.ts';
 import { runHistory, type StepResult } from './history.ts';
 import { templates } from './templates.ts';
 
-const historiesOfEachKind = 20;
+const historiesOfEachKind = isThorough ? 20 : 2;
 const stepsMax = 20;
 /** Fewer than the maximum, because a history ends at a known difference in the stored object. */
-const expectedSteps = 6304;
+const expectedSteps = isThorough ? 6304 : 626;
 
 function findUniqueStatements({ response, state }: StepResult, other: StepResult): readonly string[] {
   const shared = new Set([...other.response, ...other.state]);
@@ -58,7 +59,7 @@ describe(
         }
       }
       stepCount += results.length;
-      known.expectExactly(template.resource.kind, results);
+      known.expectExactly(template.resource.kind, results, { isSample: !isThorough });
     });
 
     it('in the expected number of steps, with known differences only for existing kinds', () => {
