@@ -68,6 +68,8 @@ const commitOperationsMax = 10_000;
 const commitBytesMax = 2 * 1024 * 1024;
 /** Blocks with deleted records are repacked once there are this many, which takes about 1 ms. */
 const editedBlocksMax = 256;
+/** They stay in memory until then, and a block is as large as its largest record. */
+const editedBytesMax = 4 * 1024 * 1024;
 /** The tail is packed into blocks at this size, so that its records die young and are cheap to collect. */
 const tailRecordsMax = 1024;
 /** Above this many pending bytes, `drained` makes the caller wait. */
@@ -157,6 +159,7 @@ export class LmdbBackend implements Backend {
   #openOperations = 0;
   #openBytes = 0;
   readonly #edited = new Set<Block>();
+  #editedBytes = 0;
   /** Writes that are ready but not yet submitted to LMDB. */
   #blockWrites: BlockWrite[] = [];
   #valueWrites = new Map<string, Uint8Array | undefined>();
@@ -320,7 +323,8 @@ export class LmdbBackend implements Backend {
     for (const [name, value] of this.#stepValues) this.#valueWrites.set(name, value);
     this.#stepValues.clear();
     this.#counts = { format: formatVersion, records: this.#recordCount, liveBytes: this.#liveBytes };
-    if (this.#edited.size >= editedBlocksMax || this.#tailCommitted >= tailRecordsMax) this.#seal();
+    const mustRepack = this.#edited.size >= editedBlocksMax || this.#editedBytes >= editedBytesMax;
+    if (mustRepack || this.#tailCommitted >= tailRecordsMax) this.#seal();
     if (this.#isDue()) this.#write();
     else this.#timer ??= setTimeout(() => this.#onCommitTimer(), this.#commitMillis);
   }
@@ -534,6 +538,7 @@ export class LmdbBackend implements Backend {
       this.#blocks[position] = block;
       this.#last = { block, reader };
       this.#edited.add(block);
+      this.#editedBytes += reader.bytes.length;
     }
     block.dead[must(reader.find(main, sub))] = 1;
     block.deadCount++;
@@ -593,6 +598,7 @@ export class LmdbBackend implements Backend {
     packSurvivors();
     this.#blocks = blocks.concat(old.slice(next));
     this.#edited.clear();
+    this.#editedBytes = 0;
     this.#last = undefined;
   }
 
