@@ -38,11 +38,7 @@ export function observeMembers(bus: ObservationBus, requests?: RequestTracker): 
   const watched = new WeakMap<Store, Watcher>();
 
   const watchStore = (member: MemberId, store: Store, startRevision: number): Watcher => {
-    const request = { key: '\0', rangeEnd: '\0', startRevision };
-    const watcher = store.watch(request, {
-      events: (events) => history.changed(member, events),
-      compacted: () => {},
-    });
+    const watcher = history.watch(member, store, startRevision);
     watched.set(store, watcher);
     return watcher;
   };
@@ -85,6 +81,15 @@ export function observeMembers(bus: ObservationBus, requests?: RequestTracker): 
   };
 }
 
+/** Returns a function that turns the further changes of a LeanMember's store into observations. */
+export function observeLeanStores(
+  bus: ObservationBus,
+  requests: RequestTracker,
+): (member: MemberId, store: Store) => void {
+  const history = new HistoryReporter(bus, requests);
+  return (member, store) => void history.watch(member, store, store.revision + 1);
+}
+
 /** Reports each revision and request once, as seen by the first member to apply it. */
 class HistoryReporter {
   readonly #bus: ObservationBus;
@@ -101,7 +106,12 @@ class HistoryReporter {
     this.#requests = requests;
   }
 
-  changed(member: MemberId, events: readonly StoreEvent[]): void {
+  watch(member: MemberId, store: Store, startRevision: number): Watcher {
+    const request = { key: '\0', rangeEnd: '\0', startRevision };
+    return store.watch(request, { events: (events) => this.#changed(member, events), compacted: () => {} });
+  }
+
+  #changed(member: MemberId, events: readonly StoreEvent[]): void {
     if (events.at(-1)!.modRevision <= this.#newestRevision) return;
     for (const [revision, storeEvents] of byRevision(events)) {
       if (revision <= this.#newestRevision) continue;

@@ -14,6 +14,8 @@ import {
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { EtcdClient } from '../../src/etcd/client/client.ts';
 import { connectEtcd } from '../../src/etcd/client/link-client.ts';
+import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
+import { EtcdError } from '../../src/etcd/errors.ts';
 import type { Address } from '../../src/platform/network.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { DecisionRecord } from '../../src/scheduler/cycle/decision-record.ts';
@@ -117,7 +119,8 @@ export async function runServer(
   };
   const controlPlane = { run: runControlPlane, adapters: controlPlaneAdapters(server) };
   const adapters: ServerAdapters = {
-    openStore: (options) => openStore(platform, server, options),
+    openStore: (options) =>
+      store.isLean ? openLeanStore(platform, server) : openStore(platform, server, options),
     loadControlPlane: () => Promise.resolve(controlPlane),
     certificates: differences.serverCertificates.value,
   };
@@ -143,6 +146,29 @@ async function openStore(
     },
     // StoreHosts kills the whole process when its member fails.
     abandon: () => Promise.resolve(),
+  };
+}
+
+async function openLeanStore(
+  platform: Platform,
+  { host, store, observers }: SimulatedServer,
+): Promise<ServerStore> {
+  const member = await store.startLean(host, platform);
+  const reject = (): Promise<never> =>
+    Promise.reject(new EtcdError('unimplemented', 'the membership of a lean control plane cannot change'));
+  const stop = (): Promise<void> => Promise.resolve(member.stop());
+  return {
+    client: observers.observeStore(new LocalEtcdClient(member), host.name),
+    administration: {
+      members: () => Promise.resolve(member.members()),
+      isVoter: () => Promise.resolve(true),
+      add: reject,
+      remove: reject,
+      promote: reject,
+    },
+    failed: new Promise(() => {}),
+    stop,
+    abandon: stop,
   };
 }
 

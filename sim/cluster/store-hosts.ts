@@ -4,6 +4,8 @@ import {
   LostDataError,
   MemberRemovedError,
 } from '../../src/etcd/storage/data-directory.ts';
+import { LocalEtcdClient } from '../../src/etcd/client/local-client.ts';
+import type { Store } from '../../src/mvcc/store.ts';
 import { memberIdOf } from '../../src/etcd/membership/cluster.ts';
 import { serveEtcdLink } from '../../src/etcd/server/link-server.ts';
 import type { MemberOptions } from '../../src/etcd/member/options.ts';
@@ -18,6 +20,7 @@ import type { Release } from '../engine/fault-target.ts';
 import { SharedBytes, SharingEtcdClient } from '../engine/backend/shared-bytes.ts';
 import type { FaultAtlas } from '../engine/fault-atlas.ts';
 import type { Host } from '../engine/host.ts';
+import { LeanMember, type ControlPlane } from './lean-member.ts';
 import { releases } from './releases.ts';
 import { startService } from './store-service.ts';
 import type { World } from '../engine/world.ts';
@@ -70,6 +73,10 @@ export interface StoreHostsOptions {
   readonly facts?: FactSink;
   /** Whether members also serve etcd's gRPC API. Defaults to false. */
   readonly grpc?: boolean;
+  /** Defaults to `full`. */
+  readonly controlPlane?: ControlPlane;
+  /** Receives the store of each LeanMember, which does not call `observer`. */
+  readonly observeLeanStore?: (member: MemberId, store: Store) => void;
 }
 
 /**
@@ -92,7 +99,7 @@ export class StoreHosts implements MembershipControl {
   readonly #records = new SharedBytes();
   readonly #values = new SharedBytes();
   /** Each host's most recently started member. */
-  readonly #members = new Map<string, { readonly epoch: number; readonly member: Member }>();
+  readonly #members = new Map<string, { readonly epoch: number; readonly member: Member | LeanMember }>();
 
   constructor(world: World, options: StoreHostsOptions) {
     this.#options = options;
@@ -126,6 +133,10 @@ export class StoreHosts implements MembershipControl {
   /** The hosts that currently have a member, in order. */
   get hosts(): readonly Host[] {
     return this.all.filter((host) => this.#origins.has(host));
+  }
+
+  get isLean(): boolean {
+    return this.#options.controlPlane === 'lean';
   }
 
   /** Whether the membership can change in this run. */
@@ -174,7 +185,7 @@ export class StoreHosts implements MembershipControl {
   }
 
   /** Returns the host's running member, or undefined while the host is down or starting. */
-  member(host: Host): Member | undefined {
+  member(host: Host): Member | LeanMember | undefined {
     const known = this.#members.get(host.name);
     return host.isUp && known?.epoch === host.epoch ? known.member : undefined;
   }
@@ -287,6 +298,21 @@ export class StoreHosts implements MembershipControl {
       this.#ended(host, error);
     });
     const local = new SharingEtcdClient(member, this.#values);
+    await platform.network.links.listen(this.etcdAddress(host), (link) => serveEtcdLink(local, link));
+    return member;
+  }
+
+  /** Starts the only member of a lean control plane, and serves it to clients. */
+  async startLean(host: Host, platform: Platform): Promise<LeanMember> {
+    const { name, epoch, release } = host;
+    const peerUrls = this.peerUrls(name);
+    const id = memberIdOf(clusterToken, name, peerUrls);
+    const self = { id, name, peerUrls, clientUrls: [], learner: false, user: serverUser(name) };
+    const previous = this.#members.get(name)?.member as LeanMember | undefined;
+    const member = new LeanMember(platform, self, releases[release].etcd, previous);
+    this.#members.set(name, { epoch, member });
+    this.#options.observeLeanStore?.(id, member.store);
+    const local = new LocalEtcdClient(member);
     await platform.network.links.listen(this.etcdAddress(host), (link) => serveEtcdLink(local, link));
     return member;
   }

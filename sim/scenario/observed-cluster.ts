@@ -2,7 +2,7 @@ import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { controllerTestTiming, isControllerTest } from './controller-run/test-controller.ts';
 import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
 import { Cluster } from '../cluster/cluster.ts';
-import { observeMembers } from '../cluster/member-observations.ts';
+import { observeLeanStores, observeMembers } from '../cluster/member-observations.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import { RequestTracker } from '../cluster/request-tracker.ts';
 import type { World } from '../engine/world.ts';
@@ -32,6 +32,7 @@ export function createObservedCluster(
     facts: bus,
     guests,
     observer: raftTrace === undefined ? observer : withRaftTrace(observer, raftTrace),
+    observeLeanStore: observeLeanStores(bus, requests),
     observeClient: (client, user) => observeApiClient(client, bus, user),
     observeStore: (etcd, server) => observeStoreClient(requests.observeStore(etcd, server), bus, server),
     ...(onDecision !== undefined && { onDecision }),

@@ -20,6 +20,7 @@ import type { RawCluster, RawScenario } from './raw-scenario.ts';
 import { ObjectCatalog } from '../cluster/manifests/object-catalog.ts';
 import type { ReadFile } from '../cluster/manifests/read-files.ts';
 import { ineffectiveSettings } from './ineffective-settings.ts';
+import { leanNotice, validateLeanControlPlane } from './lean-control-plane.ts';
 import { readNodeGroups, readServerZones } from './read-hosts.ts';
 import type { LoadScenarioPolicy, ScenarioPolicy } from './scenario-policy.ts';
 import { validatorOf } from './scenario-validator.ts';
@@ -135,6 +136,7 @@ export function parseScenario(
   checkWorkloads(raw, extensions, report);
   validateServiceWorkload(raw, scope, report);
   if (raw.modes?.includes('real') === true) validateRealMode(raw, timeline, report, errorAt);
+  if (cluster.controlPlane === 'lean') validateLeanControlPlane(raw, report);
   // Building a program can take minutes, so it waits until the rest is valid.
   const guests = errors.length > 0 ? [] : readGuests(controllers, prepareGuest, report);
   if (errors.length > 0 || !manifests.ok) return failure();
@@ -148,6 +150,7 @@ export function parseScenario(
     manifests: manifests.value,
     guests,
     notices: [
+      ...(cluster.controlPlane === 'lean' ? [leanNotice] : []),
       ...catalog.notices,
       ...(policy?.notices ?? []),
       ...[...ineffectiveSettings(raw, scope)].map(
@@ -227,6 +230,7 @@ function buildCluster(raw: RawCluster, report: Report): Omit<ScenarioCluster, 'b
     backendCommitMillis: millisOf(raw['backend-commit']),
   };
   return {
+    controlPlane: raw['control-plane'] ?? 'full',
     servers: serverZones.length,
     serverZones,
     spares: raw.spares ?? 0,

@@ -1,6 +1,7 @@
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../engine/fault-target.ts';
 import type { RawExpectations } from './read-expectations.ts';
+import type { ControlPlane } from '../cluster/lean-member.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { RawGuest } from '../cluster/guests/guest-spec.ts';
 import type { RawObject } from '../cluster/manifests/object-catalog.ts';
@@ -44,6 +45,7 @@ export type RawCluster = Readonly<
         readonly 'strict-reconfig-check': boolean;
         readonly servers: number | readonly RawServerGroup[];
         readonly agents: number | readonly RawNodeGroup[];
+        readonly 'control-plane': ControlPlane;
         readonly timing: FailoverProfile;
         readonly release: Release;
         readonly policy: string;

@@ -4,6 +4,7 @@ import { assertionNameSchema as name, conditionSchemas } from '../checks/asserti
 import { expectationsSchemaWith, releaseSchema } from './read-expectations.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
 import { durationSchema, objectSchema, type Schema } from '../cluster/input/schema.ts';
+import { controlPlanes } from '../cluster/lean-member.ts';
 import { Extensions } from './extensions/extensions.ts';
 import { guestsSchema } from '../cluster/guests/guest-spec.ts';
 import { workloadsSchemaWith } from './workloads/registry.ts';
@@ -60,6 +61,10 @@ const topLevelSchema = (extensions: Extensions): Schema =>
         servers: serversSchema,
         spares: { type: 'integer', minimum: 0, maximum: 9 },
         agents: agentsSchema,
+        'control-plane': {
+          enum: controlPlanes,
+          description: '`full`, or `lean` for one server whose store has no Raft or disk',
+        },
         timing: {
           enum: ['fast', 'default'],
           description: '`fast`, or `default` for the default timeouts of Kubernetes',

@@ -4,6 +4,7 @@ import type { Bounds } from '../checks/checkers/bounds.ts';
 import type { CheckerName } from '../checks/checkers/registry.ts';
 import type { AlwaysAssertion, EventuallyAssertion, StateCondition } from '../checks/assertions/assertion.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
+import type { ControlPlane } from '../cluster/lean-member.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { NodeTemplate } from '../cluster/node-groups.ts';
 import type { StoreSettings } from '../cluster/store-hosts.ts';
@@ -41,6 +42,7 @@ export interface Scenario {
 }
 
 export interface ScenarioCluster {
+  readonly controlPlane: ControlPlane;
   readonly servers: number;
   /** The zone of each server, in order. */
   readonly serverZones: readonly (string | undefined)[];

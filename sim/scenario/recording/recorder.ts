@@ -259,8 +259,8 @@ export class Recorder implements Checker, PacketListener {
     else if (host.pausedUntilMillis > at) {
       const pausedUntil = host.pausedUntilMillis;
       this.#record(this.#power, { at, host: index, up: true, pausedUntil }, 'restarts');
-    } else if (this.#hosts[index]?.kind === 'agent') {
-      // A server is up again when its member has opened its log.
+    } else if (this.#hosts[index]?.kind === 'agent' || this.#store().isLean) {
+      // A server with a log is up again when its member has opened it.
       this.#record(this.#power, { at, host: index, up: true }, 'restarts');
     }
   }

@@ -21,11 +21,17 @@ import { awaitRead } from '../member/sliced-reads.ts';
 /** The minimum lease TTL: 1.5 election timeouts, rounded up (etcd's minTTL with default settings). */
 const ttlSecondsMin = 2;
 
+/** What a LocalEtcdClient uses of its member. */
+export type LocalMember = Pick<
+  Member,
+  'propose' | 'linearizableRead' | 'read' | 'watch' | 'newLeaseId' | 'leaseKeepAlive' | 'header' | 'status'
+>;
+
 /** An EtcdClient for a member in the same thread. */
 export class LocalEtcdClient implements EtcdClient {
-  readonly #member: Member;
+  readonly #member: LocalMember;
 
-  constructor(member: Member) {
+  constructor(member: LocalMember) {
     this.#member = member;
   }
 

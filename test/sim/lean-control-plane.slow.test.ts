@@ -1,0 +1,88 @@
+import { describe, expect, it } from 'vitest';
+
+import { leanNotice } from '../../sim/scenario/lean-control-plane.ts';
+import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
+import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
+import { service, workload } from './application-manifests.ts';
+import { engine } from './engine.ts';
+
+function parse(mode: string, { cluster = {}, ...rest }: Record<string, unknown>) {
+  const hosts = { servers: 1, agents: 2, 'control-plane': mode, ...(cluster as object) };
+  const raw = { name: 'test', cluster: hosts, expect: {}, duration: '1s', ...rest };
+  return parseScenario(JSON.stringify(raw), 'test.yaml', () => '');
+}
+
+const steps = (...all: readonly object[]) => ({ timeline: all.map((step) => ({ at: '+1s', ...step })) });
+
+describe('a scenario with a lean control plane', () => {
+  it.each([
+    ['cluster.servers', { cluster: { servers: [{ zone: 'a' }, { zone: 'b' }] } }],
+    ['cluster.store', { cluster: { servers: undefined, agents: undefined, store: 1 } }],
+    ['cluster.quota-bytes', { cluster: { 'quota-bytes': 1 } }],
+    ['modes', { modes: ['sim', 'real'] }],
+    ['workload.kv', { workload: { kv: { clients: 1, keys: 1 } } }],
+    ['timeline[0].wipe', steps({ wipe: 'leader' })],
+    ['timeline[1].wipe', steps({ kill: 'servers', as: 'lost' }, { wipe: 'lost' })],
+    ['timeline[0].wipe', { cluster: { servers: [{ zone: 'a' }] }, ...steps({ wipe: { zone: 'a' } }) }],
+    ['timeline[0].crash-point', steps({ 'crash-point': { host: 'leader', point: 'raft.elected' } })],
+    ['timeline[0].rare', steps({ rare: { host: 'leader', branch: 'wal.no-spare' } })],
+    ['expect.always[0]', { expect: { always: ['snapshots-true'] } }],
+    ['expect.bounds.leader-changes', { expect: { bounds: { 'leader-changes': 1 } } }],
+    ['expect.finally[0].converged', { expect: { finally: [{ converged: true }] } }],
+  ])('is rejected at %s', (path, fields) => {
+    expect(parse('full', fields).error).toBeUndefined();
+    expect(parse('lean', fields).error).toEqual([
+      expect.stringContaining(`test.yaml:1: ${path} needs the full control plane, because`),
+    ]);
+  });
+
+  it("may have faults of an agent's disk", () => {
+    expect(parse('lean', steps({ wipe: 'agent-1' })).error).toBeUndefined();
+  });
+});
+
+describe('both control planes', { timeout: 300_000 }, () => {
+  const running = (count: number) => ({ 'pods-running': { count } });
+  const scale = { scale: { deployment: 'web', replicas: 3 } };
+  const scenarioOf = (mode: string, faults: readonly object[], expected: object) => {
+    const { value, error } = parse(mode, {
+      objects: [workload('web', { replicas: 1 }), service('web')],
+      workload: { service: [{ name: 'web' }] },
+      timeline: [{ when: running(1), heal: 'all' }, ...steps(...faults).timeline],
+      expect: expected,
+    });
+    expect(error).toBeUndefined();
+    return value;
+  };
+  const available = { bounds: { 'longest-outage': '1s' } };
+
+  it.each([
+    [
+      'a lost response and a crash of the server',
+      [{ 'lose-response': { component: 'scheduler' } }, scale, { crash: 'leader' }, { restart: 'servers' }],
+      { ...available, liveness: '20s', finally: [running(3)] },
+      [],
+    ],
+    [
+      'the loss of the only replica',
+      [{ crash: { pods: { app: 'web' } } }, { at: '+4s', heal: 'all' }],
+      available,
+      ['longest-outage'],
+    ],
+    ['a broken invariant', [scale], { always: [{ name: 'few', cel: 'pods.size() < 3' }] }, ['few']],
+  ])('give the same verdict on %s', async (_name, faults, expected, violated) => {
+    const full = await simulate(scenarioOf('full', faults, expected), { seed: 1, engine });
+    const lean = await simulate(scenarioOf('lean', faults, expected), { seed: 1, engine });
+    for (const { violations } of [full, lean])
+      expect(violations).toMatchObject(violated.map((checker) => ({ checker })));
+    expect(lean.checkers).toEqual(full.checkers);
+    expect([full, lean].map(({ notices }) => notices.includes(leanNotice))).toEqual([false, true]);
+    expect([full, lean].map(({ points }) => 'wal.append.after-sync' in points)).toEqual([true, false]);
+  });
+
+  it('repeat a seed exactly, also if lean', async () => {
+    const scenario = scenarioOf('lean', [{ restart: 'servers' }], {});
+    const report = await simulateTwice(scenario, { seed: 2, engine, untilMillis: 4000 });
+    expect(report).toMatchObject({ violations: [], steps: { restart: 1 } });
+  });
+});
