@@ -49,7 +49,12 @@ export function verdictText({ verdict }: Pick<TimedReport, 'verdict'>): string {
   return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
 }
 
-export function renderSweep(source: ScenarioSource, report: SweepReport): string {
+/** An interrupted sweep shows every retained failure in full, because no command repeats the same sweep. */
+export function renderSweep(
+  source: ScenarioSource,
+  report: SweepReport,
+  { details = false, isInterrupted = false },
+): string {
   const { seeds, passed, simulatedMillis, cpuMillis, realMillis } = report;
   const missed = missedProbes(report);
   const mark = passed === seeds && missed.length === 0 ? stdoutColors.green('✔') : stdoutColors.red('✘');
@@ -60,27 +65,48 @@ export function renderSweep(source: ScenarioSource, report: SweepReport): string
   const lines = [
     `${mark} ${name}: ${passed} of ${seeds} seeds passed; ${(simulatedMillis / 1000).toFixed(0)} simulated seconds, ` +
       `${(simulatedMillis / cpuMillis).toFixed(1)} per CPU second; ${(seeds / (realMillis / 1000)).toFixed(2)} seeds per second`,
+    ...(isInterrupted ? ['interrupted: seeds that were still running are not counted'] : []),
+    ...(details ? detailLines(report) : [summaryLine(report)]),
+    ...tallyLines(report.services),
+    ...labelled('notice', report.notices),
+  ];
+  for (const { name: probe, about } of missed)
+    lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
+  lines.push(...renderFailures(source, report, isInterrupted ? report.failed.length : failuresShownMax));
+  return `${lines.join('\n')}\n`;
+}
+
+function summaryLine(report: SweepReport): string {
+  const shares = Object.entries({
+    checkers: withoutAliases('checkers', report.checkers),
+    'fault kinds': withoutAliases('faults', report.faults),
+    probes: report.probes,
+  }).map(([what, counts]) => {
+    const all = Object.values(counts);
+    return `${all.filter(({ runs }) => runs > 0).length} of ${all.length} ${what}`;
+  });
+  return `  exercised  ${shares.join(', ')}; --details lists them`;
+}
+
+function detailLines(report: SweepReport): readonly string[] {
+  return [
     table(['step', 'runs', 'times'], withoutAliases('steps', report.steps)),
     table(['fault', 'runs', 'times'], withoutAliases('faults', report.faults)),
     table(['probe', 'runs', 'times'], report.probes),
     reachedLine('checkers', withoutAliases('checkers', report.checkers), 'exercised'),
     reachedLine('crash points', report.points),
     reachedLine('rare branches', report.branches),
-    ...tallyLines(report.services),
-    ...labelled('notice', report.notices),
   ];
-  for (const { name: probe, about } of missed)
-    lines.push(stdoutColors.red(`✘ probe not hit in ${seeds} seeds: ${probe}: ${about}`));
-  return `${[...lines, ...renderFailures(source, report)].join('\n')}\n`;
 }
 
 /** Formats the failed seeds of a sweep, with their violations and the commands that reproduce them. */
 export function renderFailures(
   source: ScenarioSource,
   { seeds, passed, failed }: SweepReport,
+  shownMax = failuresShownMax,
 ): readonly string[] {
   const lines: string[] = [];
-  for (const run of failed.slice(0, failuresShownMax)) {
+  for (const run of failed.slice(0, shownMax)) {
     const where = `${sourceText(source)} --seed ${run.seed}`;
     lines.push(
       stdoutColors.red(`✘ seed ${run.seed}`),
@@ -88,9 +114,9 @@ export function renderFailures(
       `  reproduce: ${invocation()} sim ${where}; shrink: ${invocation()} sim shrink ${where}`,
     );
   }
-  if (failed.length > failuresShownMax) {
-    const more = failed.slice(failuresShownMax).map(({ seed }) => seed);
-    lines.push(`and ${seeds - passed - failuresShownMax} more, such as ${more.join(', ')}`);
+  if (failed.length > shownMax) {
+    const more = failed.slice(shownMax).map(({ seed }) => seed);
+    lines.push(`and ${seeds - passed - shownMax} more, such as ${more.join(', ')}`);
   }
   return lines;
 }

@@ -27,6 +27,8 @@ export interface SweepOptions {
   readonly failFast?: boolean;
   /** No seed is started after this signal aborts. */
   readonly signal?: AbortSignal;
+  /** When this resolves, the sweep returns the seeds that have finished. The caller must then exit. */
+  readonly interruption?: Promise<void>;
   /** Called with the report of each run, in order of completion. */
   readonly onReport?: (report: TimedReport) => void;
   /** Suppresses the progress output on standard error. */
@@ -112,7 +114,8 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
     }
   };
   try {
-    await Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
+    const finished = Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
+    await Promise.race([finished, options.interruption ?? finished]);
   } finally {
     progress?.stop();
   }

@@ -44,6 +44,7 @@ describe('drydock sim', () => {
     directory = mkdtempSync(join(tmpdir(), 'drydock-sim-'));
     writeFileSync(file('short.yaml'), short);
     writeFileSync(file('failing.yaml'), failing);
+    writeFileSync(file('store.yaml'), short.replace('servers: 3, agents: 1', 'store: 1'));
     writeFileSync(file('typo.yaml'), short.replace('agents', 'agnets'));
   });
   afterAll(() => rmSync(directory, { recursive: true }));
@@ -71,6 +72,24 @@ describe('drydock sim', () => {
     expect(stdout).toMatch(/events {5}\d+ .*\n {2}trace {6}[0-9a-f]{16}\n/);
     expect(stderr).toBe('');
   });
+
+  it('summarizes a passing sweep, and prints its tables with --details', async () => {
+    const args = [file('store.yaml'), '--seeds', '1..1'];
+    expect((await run(args)).stdout).toMatch(/^.*1 of 1 seeds passed.*\n.*2 of 2 checkers.*\n$/);
+    expect((await run([...args, '--details'])).stdout).toMatch(/probe .* runs[^]*crash points: /);
+  }, 120_000);
+
+  it('prints the failures of an interrupted sweep', async () => {
+    const args = [drydock, 'sim', file('failing.yaml'), '--minutes', '2', '--jobs', '1'];
+    const { code, stdout } = await new Promise<CommandResult>((resolve) => {
+      const child = execFile(process.execPath, args, (error, output, stderr) =>
+        resolve({ code: Number(error?.code), stdout: output, stderr }),
+      );
+      child.stderr!.on('data', (text) => text.includes('violates') && child.kill('SIGINT'));
+    });
+    expect(code).toBe(130);
+    expect(stdout).toMatch(/interrupted[^]*0 of 1 pods are running[^]*reproduce: .* --seed \d+;/);
+  }, 120_000);
 
   it('exits with 1 and prints the violation, its time and the command that reproduces it', async () => {
     const { stdout, code } = await run([file('failing.yaml'), '--seeds', '4..5']);

@@ -41,6 +41,7 @@ interface SimOptions extends SwarmFlags {
   readonly seeds?: string;
   readonly minutes?: string;
   readonly failFast?: boolean;
+  readonly details?: boolean;
   readonly jobs?: string;
   readonly shard?: string;
   readonly checkDeterminism?: boolean;
@@ -66,6 +67,10 @@ export function addSimCommand(program: Command): void {
       'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, coverage steers which seeds run',
     )
     .option('--fail-fast', 'sweep: start no more seeds after the first failure')
+    .option(
+      '--details',
+      'sweep: list the steps, faults, probes, checkers and code paths that the seeds reached',
+    )
     .option('--jobs <n>', 'number of threads for a sweep (default: one per core)')
     .option(
       '--shard <i/n>',
@@ -111,7 +116,8 @@ Examples:
 Exit codes:
   0  all checks passed
   1  a checker reported a violation, or a swarm sweep never reached a situation that it must cover
-  2  the scenario or a flag is invalid`,
+  2  the scenario or a flag is invalid
+  130  a sweep was interrupted; it first reports the seeds that have finished`,
     )
     .action(async (file: string | undefined, options: SimOptions) => {
       const source = selectSource(file, options.swarm, options.scope, options.policy);
@@ -128,6 +134,8 @@ Exit codes:
 }
 
 async function runOne(source: ScenarioSource, options: SimOptions): Promise<void> {
+  if (options.details === true)
+    throw new UserError('--details applies to a sweep; add --seeds or --minutes', { exitCode: 2 });
   const seed = parseSeed(options.seed ?? '1');
   if (options.print === true) {
     const raw = loadRawScenario(source, seed);
@@ -197,7 +205,15 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   // Report an invalid scenario before any thread starts.
   await loadGuests(loadScenario(source, seeds.from).guests);
+  let isInterrupted = false;
+  const interruption = new Promise<void>((resolve) => {
+    // The listeners stay, because npm forwards a signal that the terminal has already sent.
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => resolve());
+  }).then(() => {
+    isInterrupted = true;
+  });
   const report = await sweep({
+    interruption,
     source,
     seeds,
     jobs,
@@ -206,7 +222,10 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
     failFast: options.failFast === true,
   });
   process.stdout.write(
-    options.json === true ? `${JSON.stringify(report, null, 2)}\n` : renderSweep(source, report),
+    options.json === true
+      ? `${JSON.stringify(report, null, 2)}\n`
+      : renderSweep(source, report, { details: options.details === true, isInterrupted }),
+    () => void interruption.then(() => process.exit(130)),
   );
   if (report.failed.length > 0 || missedProbes(report).length > 0) process.exitCode = 1;
 }
