@@ -64,6 +64,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'sim/live': [...simBelow('sim/live'), ...hostAndBelow],
   'bench/scheduling': [...simBelow('sim/runner'), ...inSrc('scheduler client api platform host')],
   'bench/performance': allButCli,
+  'bench/coverage': ['sim/runner'],
   'bench/mutants': [...simBelow('sim/envtest'), 'src/host'],
 };
 
@@ -75,6 +76,7 @@ const nondeterministicLayers = new Set([
   'sim/live',
   'bench/scheduling',
   'bench/performance',
+  'bench/coverage',
   'bench/mutants',
 ]);
 
