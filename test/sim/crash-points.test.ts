@@ -165,6 +165,21 @@ describe('rare branches', () => {
     expect(active / seeds / branches.length).toBeLessThan(0.3);
   });
 
+  it('combine until they are cleared', () => {
+    const host = sampleBranches(1, 0, []).world.host('a');
+    const enable = (activeProbability: number, only?: RareBranch) => {
+      host.points.enableRareBranches({ activeProbability, firesProbability: 1, only });
+      return branches.filter((branch) => host.platform.faults.rare(branch));
+    };
+    enable(1, 'peers.drop');
+    expect(enable(1, 'peers.twice')).toEqual(['peers.drop', 'peers.twice']);
+    expect(enable(0)).toEqual(['peers.drop', 'peers.twice']);
+    expect(enable(0, 'peers.drop')).toEqual(['peers.twice']);
+    expect(enable(1)).toEqual(branches);
+    host.points.clearFaults();
+    expect(enable(0)).toEqual([]);
+  });
+
   it('do not depend on each other', () => {
     const all = sampleBranches(3, 1).taken;
     const one = sampleBranches(3, 1, ['peers.twice']).taken;

@@ -17,6 +17,13 @@ export interface RareOptions {
   readonly only?: RareBranch;
 }
 
+interface BranchState {
+  readonly random: RandomStream;
+  chance: number;
+  /** How many of the host's RareOptions `chance` accounts for. */
+  applied: number;
+}
+
 /** The fault points of one host. They persist across restarts. */
 export class HostFaultPoints {
   readonly #host: string;
@@ -25,8 +32,8 @@ export class HostFaultPoints {
   /** Armed crash points. The host crashes when `remaining` reaches 0. */
   readonly #armed = new Map<CrashPoint, { remaining: number; readonly crashed: () => void }>();
   #listeners: { readonly point: CrashPoint; readonly reached: () => void }[] = [];
-  readonly #branches = new Map<RareBranch, { readonly random: RandomStream; readonly chance: number }>();
-  #rare: RareOptions | undefined;
+  readonly #branches = new Map<RareBranch, BranchState>();
+  #rare: RareOptions[] = [];
 
   constructor(host: string, random: RandomStreams, hits: FaultHits) {
     this.#host = host;
@@ -35,7 +42,7 @@ export class HostFaultPoints {
   }
 
   get hasRareBranches(): boolean {
-    return this.#rare !== undefined;
+    return this.#rare.length > 0;
   }
 
   /** Cuts the host's power the `nth` (>= 1) time it reaches `point` from now on, then calls `crashed`. */
@@ -49,17 +56,20 @@ export class HostFaultPoints {
     listeners.push({ point, reached: () => reached(() => this.#listeners === listeners) });
   }
 
-  /** Enables rare branches. Whether a branch is active is decided at random when it is first reached. */
+  /**
+   * Enables rare branches in addition to the active ones. With `only`, it replaces the setting of that branch.
+   * Whether a branch is activated is decided at random when it is next reached.
+   */
   enableRareBranches(options: RareOptions): void {
-    this.#rare = options;
-    this.#branches.clear();
+    this.#rare.push(options);
   }
 
   /** Disarms all crash points and disables rare branches. */
   clearFaults(): void {
     this.#armed.clear();
     this.#listeners = [];
-    this.#rare = undefined;
+    this.#rare = [];
+    this.#branches.clear();
   }
 
   /** Records that `point` was reached, and calls `crash` if its countdown expires. */
@@ -76,13 +86,21 @@ export class HostFaultPoints {
   }
 
   rare(branch: RareBranch): boolean {
-    if (this.#rare === undefined || (this.#rare.only ?? branch) !== branch) return false;
+    if (this.#rare.length === 0) return false;
     let known = this.#branches.get(branch);
     if (known === undefined) {
-      const { activeProbability, firesProbability = rareBranches[branch] } = this.#rare;
-      const random = this.#random.stream(`rare/${this.#host}/${branch}`);
-      known = { random, chance: random.chance(activeProbability) ? firesProbability : 0 };
+      known = { random: this.#random.stream(`rare/${this.#host}/${branch}`), chance: 0, applied: 0 };
       this.#branches.set(branch, known);
+    }
+    while (known.applied < this.#rare.length) {
+      const {
+        only,
+        activeProbability,
+        firesProbability = rareBranches[branch],
+      } = this.#rare[known.applied++]!;
+      if ((only ?? branch) !== branch) continue;
+      const chance = known.random.chance(activeProbability) ? firesProbability : 0;
+      known.chance = only === undefined ? Math.max(known.chance, chance) : chance;
     }
     if (!known.random.chance(known.chance)) return false;
     this.#hits.taken(branch);

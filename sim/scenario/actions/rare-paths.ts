@@ -16,7 +16,7 @@ const activeDefault = '25%';
  * `rare-paths: {host: servers}` makes rarely taken code paths more likely. Each rare branch in
  * src/platform/fault-points.ts is activated on a host with probability `active` (default 25%). An active
  * branch is taken with probability `fires`, which defaults to the branch's registered probability. With
- * `branch`, only that one is activated, by default on every host.
+ * `branch`, only that one is activated, by default on every host. Steps add to the earlier ones.
  */
 export const rarePaths: Action = {
   name: 'rare-paths',

@@ -7,7 +7,7 @@ import type { RawCluster, RawScenario } from '../../scenario/raw-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
 import { formatMillis, type SwarmContext, type SwarmFault } from './fault.ts';
 import { consensusFaults } from './faults/consensus.ts';
-import { standingFaults } from './faults/standing.ts';
+import { manyRareBranches, standingFaults } from './faults/standing.ts';
 import { swarmFaults } from './registry.ts';
 import { storeFocuses, type StoreFocus } from './store-focus.ts';
 import { pickWeighted } from './weights.ts';
@@ -160,6 +160,7 @@ function generateTimeline(
     ]),
   ];
   const standing = [...new Set([...some(standingFaults, 0.08), ...some(focus.standingFaults, 0.8)])];
+  if (streams.stream('swarm/rare branches').chance(0.15)) standing.push(manyRareBranches);
   // A member with a destroyed disk may never recover, so together with member removals the cluster could
   // legitimately lose quorum.
   const chosen = enabled.filter(({ destroysData }) => !(membersChange && destroysData === true));

@@ -23,6 +23,7 @@ timeline:
   - {at: 3312ms, heal: all, else: skip}
   - {at: 5153ms, disk: {host: servers, slow-sync: 1ms..65ms}, else: skip}
   - {at: 6303ms, disk: {host: servers, slow-sync: 0ms}, else: skip}
+  - {at: 6540ms, rare: {host: servers, branch: leader.transfer, active: 0%}, else: skip}
   - {at: 6540ms, rare: {host: servers, branch: peers.drop, fires: 10%}, else: skip}
   - {at: 7319ms, mend: servers, else: skip}
   - {at: 8116ms, swizzle: {host: servers, for: 2016ms}, else: skip}

@@ -30,6 +30,7 @@ timeline:
   - {at: 5862ms, reset: {between: [servers, followers]}, else: skip}
   - {at: 5862ms, heal: all, else: skip}
   - {at: 6481ms, flap: {between: [server-3, server-4], every: 197ms, for: 2035ms}, else: skip}
+  - {at: 7443ms, rare: {host: servers, branch: leader.transfer, active: 0%}, else: skip}
   - {at: 7443ms, rare: {host: servers, branch: peers.drop, fires: 15%}, else: skip}
 expect: {always: [election-safety, log-matching, state-machine-safety, leader-completeness, durable-before-ack, vote-rules, commit-rules, read-index-rules, monotonic, hash-kv-equal, no-lost-ack, linearizable, no-time-travel, watch-guarantees, lease-rules, auth-rules, mutual-exclusion, snapshots-true, version-rules], liveness: 20s, finally: [{converged: true}], within: 20s}
 duration: 10000ms

@@ -98,6 +98,12 @@ export const unevenLatency: SwarmFault = {
   },
 };
 
+/** Enables about half of all rare branches, on top of those that other faults enable. */
+export const manyRareBranches: SwarmFault = {
+  name: 'many rare branches',
+  generate: ({ atMillis }) => [step(atMillis, { 'rare-paths': { host: 'servers', active: '50%' } })],
+};
+
 export const standingFaults = [
   crashesAfterRareSteps,
   crashesInStorage,
