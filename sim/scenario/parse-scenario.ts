@@ -233,6 +233,7 @@ function buildCluster(raw: RawCluster, report: Report): Omit<ScenarioCluster, 'b
     controlPlane: raw['control-plane'] ?? 'full',
     servers: serverZones.length,
     serverZones,
+    reordersDirectories: raw['reorder-directories'] ?? false,
     spares: raw.spares ?? 0,
     agents: raw.agents === undefined ? undefined : nodes.length,
     nodes,

@@ -43,6 +43,7 @@ export type RawCluster = Readonly<
     > &
       Record<'tick' | 'request-timeout' | 'corrupt-check' | 'backend-commit', string> & {
         readonly 'strict-reconfig-check': boolean;
+        readonly 'reorder-directories': boolean;
         readonly servers: number | readonly RawServerGroup[];
         readonly agents: number | readonly RawNodeGroup[];
         readonly 'control-plane': ControlPlane;

@@ -46,6 +46,8 @@ export interface ScenarioCluster {
   readonly servers: number;
   /** The zone of each server, in order. */
   readonly serverZones: readonly (string | undefined)[];
+  /** Whether a power loss keeps any subset of the unsynced directory changes, instead of a prefix. */
+  readonly reordersDirectories?: boolean;
   /** Number of spare hosts for new members. */
   readonly spares: number;
   /** Undefined for a store-only cluster without API servers. */

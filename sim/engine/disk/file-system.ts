@@ -41,7 +41,7 @@ interface NameChange {
 /**
  * The directory tree and inodes of one host's disk, with a synchronous interface. A directory entry is
  * pending until its directory is synced. On power loss, a random prefix of the pending changes survives and
- * the rest is undone, as in a journaling file system.
+ * the rest is undone, as in a journaling file system. With `reordersDirectories`, a random subset survives.
  */
 export class FileSystem {
   readonly #root: DirectoryInode = {
@@ -234,19 +234,22 @@ export class FileSystem {
    */
   losePower(
     random: RandomStream,
-    faults: { readonly keptProbability: number; readonly tornProbability: number },
+    faults: {
+      readonly keptProbability: number;
+      readonly tornProbability: number;
+      readonly reordersDirectories?: boolean;
+    },
   ): { readonly lost: number; readonly torn: number; readonly names: number } {
     const files = new Set<FileInode>();
     for (const { inode } of this.files()) files.add(inode);
-    let kept = 0;
-    while (kept < this.#pending.length && random.chance(faults.keptProbability)) kept++;
-    for (const { changes } of this.#pending.slice(kept).toReversed()) {
+    const select = faults.reordersDirectories === true ? selectLostSubset : selectLostSuffix;
+    const undone = select(this.#pending, () => random.chance(faults.keptProbability));
+    for (const { changes } of undone) {
       for (const { directory, name, before } of changes.toReversed()) {
         if (before === undefined) directory.entries.delete(name);
         else directory.entries.set(name, before);
       }
     }
-    const names = this.#pending.length - kept;
     this.#pending = [];
     // A file restored by an undone removal can lose its unsynced contents too.
     for (const { inode } of this.files()) files.add(inode);
@@ -257,7 +260,7 @@ export class FileSystem {
       lost += sectors.lost;
       torn += sectors.torn;
     }
-    return { lost, torn, names };
+    return { lost, torn, names: undone.length };
   }
 
   #change(changes: readonly { directory: DirectoryInode; name: string; inode: Inode | undefined }[]): void {
@@ -319,6 +322,24 @@ export class FileSystem {
       throw new DiskError('EISDIR', path, 'the root cannot be created, renamed or removed');
     return { directory: this.directory(names.join('/')), name };
   }
+}
+
+/** Returns the changes from the first one that is not kept, newest first. */
+function selectLostSuffix(pending: readonly PendingNames[], isKept: () => boolean): readonly PendingNames[] {
+  const first = pending.findIndex(() => !isKept());
+  return first < 0 ? [] : pending.slice(first).toReversed();
+}
+
+/** Returns the changes that are not kept, newest first. Only the changes of one name stay in order. */
+function selectLostSubset(pending: readonly PendingNames[], isKept: () => boolean): readonly PendingNames[] {
+  const keptNames = new Map<DirectoryInode, Set<string>>();
+  return pending.toReversed().filter(({ changes }) => {
+    const precedesKept = changes.some(({ directory, name }) => keptNames.get(directory)?.has(name));
+    if (!precedesKept && !isKept()) return true;
+    for (const { directory, name } of changes)
+      keptNames.set(directory, (keptNames.get(directory) ?? new Set<string>()).add(name));
+    return false;
+  });
 }
 
 /** Splits a path into components, resolving `.` and `..`. Relative paths also start at the root. */

@@ -18,6 +18,8 @@ export interface DiskOptions {
   readonly keptProbability: number;
   /** Probability that an unsynced sector contains garbage after a power loss. */
   readonly tornProbability: number;
+  /** Whether an unsynced directory change can survive a power loss that undoes an earlier one. */
+  readonly reordersDirectories: boolean;
   /** Maximum total size of all files. Writes beyond it fail with ENOSPC. */
   readonly capacityBytes: number;
 }
@@ -29,6 +31,7 @@ export const defaultDiskOptions: DiskOptions = {
   metadataMillis: 0.05,
   keptProbability: 0.5,
   tornProbability: 0.05,
+  reordersDirectories: false,
   capacityBytes: 1024 * 1024 * 1024,
 };
 

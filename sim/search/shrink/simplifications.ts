@@ -11,6 +11,7 @@ const shortestMillis = 250;
  * Member settings that have defaults. Removing a setting gives a simpler scenario than reducing its value.
  */
 const optionalSettings = [
+  'reorder-directories',
   'append-bytes',
   'inflight-appends',
   'strict-reconfig-check',
