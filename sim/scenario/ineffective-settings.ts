@@ -1,5 +1,6 @@
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { RawScenario } from './raw-scenario.ts';
+import { isStoreLimit } from '../cluster/limits.ts';
 import { validateLabels, type ScenarioScope } from '../cluster/input/scenario-scope.ts';
 
 /**
@@ -23,6 +24,10 @@ export function* ineffectiveSettings(
     (cluster.tick ?? cluster['election-ticks']) !== undefined
   ) {
     yield [['cluster', 'timing'], '`tick` or `election-ticks` sets the Raft timing'];
+  }
+  for (const name of Object.keys(cluster.limits ?? {})) {
+    if (scope.isStoreOnly && !isStoreLimit(name))
+      yield [['cluster', 'limits', name], 'a store-only cluster does not run that component'];
   }
   const conditions = [
     ...timeline.map(({ when }, i) => [['timeline', i, 'when'], when?.['pods-running']] as const),

@@ -234,6 +234,7 @@ function buildCluster(raw: RawCluster, report: Report): Omit<ScenarioCluster, 'b
     servers: serverZones.length,
     serverZones,
     reordersDirectories: raw['reorder-directories'] ?? false,
+    limits: raw.limits,
     spares: raw.spares ?? 0,
     agents: raw.agents === undefined ? undefined : nodes.length,
     nodes,

@@ -1,3 +1,4 @@
+import type { LimitValues } from '../../src/base/limits.ts';
 import type { FailoverProfile } from '../../src/cluster/timing.ts';
 import type { Release } from '../engine/fault-target.ts';
 import type { RawExpectations } from './read-expectations.ts';
@@ -44,6 +45,7 @@ export type RawCluster = Readonly<
       Record<'tick' | 'request-timeout' | 'corrupt-check' | 'backend-commit', string> & {
         readonly 'strict-reconfig-check': boolean;
         readonly 'reorder-directories': boolean;
+        readonly limits: LimitValues;
         readonly servers: number | readonly RawServerGroup[];
         readonly agents: number | readonly RawNodeGroup[];
         readonly 'control-plane': ControlPlane;

@@ -5,6 +5,7 @@ import { expectationsSchemaWith, releaseSchema } from './read-expectations.ts';
 import { behavioursSchema } from '../cluster/containers/behaviour-schema.ts';
 import { durationSchema, objectSchema, type Schema } from '../cluster/input/schema.ts';
 import { controlPlanes } from '../cluster/lean-member.ts';
+import { limitsSchema } from '../cluster/limits.ts';
 import { Extensions } from './extensions/extensions.ts';
 import { guestsSchema } from '../cluster/guests/guest-spec.ts';
 import { workloadsSchemaWith } from './workloads/registry.ts';
@@ -87,6 +88,7 @@ const topLevelSchema = (extensions: Extensions): Schema =>
         'max-learners': { type: 'integer', minimum: 1, maximum: 9 },
         'strict-reconfig-check': { type: 'boolean' },
         'reorder-directories': { type: 'boolean' },
+        limits: limitsSchema,
         'quota-bytes': { type: 'integer', minimum: 0 },
         'corrupt-check': durationSchema,
       }),

@@ -1,3 +1,4 @@
+import type { LimitValues } from '../../src/base/limits.ts';
 import type { Action } from './actions/action.ts';
 import type { Release } from '../engine/fault-target.ts';
 import type { Bounds } from '../checks/checkers/bounds.ts';
@@ -48,6 +49,8 @@ export interface ScenarioCluster {
   readonly serverZones: readonly (string | undefined)[];
   /** Whether a power loss keeps any subset of the unsynced directory changes, instead of a prefix. */
   readonly reordersDirectories?: boolean;
+  /** The limits that differ from production, on all hosts. */
+  readonly limits?: LimitValues | undefined;
   /** Number of spare hosts for new members. */
   readonly spares: number;
   /** Undefined for a store-only cluster without API servers. */

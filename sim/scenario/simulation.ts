@@ -125,6 +125,7 @@ class Simulation {
       seed,
       engine,
       trace: { keepEvents },
+      loop: { limits: scenario.cluster.limits },
       disk: { reordersDirectories: scenario.cluster.reordersDirectories === true },
       ...(scenario.cluster.agents !== undefined && { network: clusterNetwork }),
       ...(onLog === undefined ? {} : { onLog }),

@@ -23,7 +23,7 @@ export function validateRealMode(
   if ((cluster.spares ?? 0) > 0) {
     report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);
   }
-  for (const key of ['append-bytes', 'inflight-appends', 'max-learners', 'strict-reconfig-check', 'reorder-directories'] as const) {
+  for (const key of ['append-bytes', 'inflight-appends', 'max-learners', 'strict-reconfig-check', 'reorder-directories', 'limits'] as const) {
     if (cluster[key] !== undefined)
       report(['cluster', key], ` is only available in simulation; remove it, ${remedy}`);
   }

@@ -177,7 +177,7 @@ export class HandlerChain {
       const limits = this.#parts.router.bodyLimitsOf(info);
       if (
         limits !== undefined &&
-        Math.max(request.body.length, limits.stored?.byteLength ?? 0) >= largeWriteBytes
+        Math.max(request.body.length, limits.stored?.byteLength ?? 0) >= largeWriteBytes.value
       ) {
         largeSeat = await this.#largeRequests.acquire(caller);
         if (largeSeat === undefined) return throttle();

@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { TokenBucket } from '../base/token-bucket.ts';
 import type { ObjectReference } from '../api/types/meta.ts';
 
@@ -25,10 +26,10 @@ const perSecondPerObject = 1 / 300;
  * This many events that differ only in their message are posted separately. Further ones are aggregated, as
  * long as each arrives within ten minutes of the previous one.
  */
-const similarMax = 9;
+const similarMax = defineLimit('client.similar-events', 9, [1, 4]);
 const similarMillis = 600_000;
 /** The size of each LRU cache. */
-const cacheSizeMax = 4096;
+const cacheSizeMax = defineLimit('client.correlated-events', 4096, [1, 8]);
 
 interface Similar {
   readonly messages: Set<string>;
@@ -60,7 +61,7 @@ export class EventCorrelator {
     const similar = getOrCreate(this.#similar, group, () => ({ messages: new Set(), atMillis }));
     if (atMillis - similar.atMillis > similarMillis) similar.messages.clear();
     similar.atMillis = atMillis;
-    if (similar.messages.size < similarMax) similar.messages.add(message);
+    if (similar.messages.size < similarMax.value) similar.messages.add(message);
     if (similar.messages.has(message)) return { ...occurrence, key: JSON.stringify([group, message]) };
     return { ...occurrence, message: `(combined from similar events): ${message}`, key: group };
   }
@@ -70,7 +71,7 @@ function getOrCreate<T>(known: Map<string, T>, key: string, create: () => T): T 
   const value = known.get(key) ?? create();
   known.delete(key);
   known.set(key, value);
-  if (known.size > cacheSizeMax) {
+  if (known.size > cacheSizeMax.value) {
     const [oldest] = known.keys();
     known.delete(oldest!);
   }

@@ -1,4 +1,5 @@
 import { toHex } from '../base/bytes.ts';
+import { defineLimit } from '../base/limits.ts';
 import { ApiError, isApiError } from '../api/meta/status.ts';
 import { formatTime } from '../api/formats/time.ts';
 import type { CoreEvent } from '../api/types/core.ts';
@@ -14,8 +15,8 @@ interface Posted {
   readonly count: number;
 }
 
-const queuedMax = 1000;
-const cacheSizeMax = 4096;
+const queuedMax = defineLimit('client.queued-events', 1000, [1, 8]);
+const cacheSizeMax = defineLimit('client.recorded-events', 4096, [1, 8]);
 const attemptsMax = 3;
 const retryMillis = 2_000;
 
@@ -64,7 +65,7 @@ export class EventRecorder {
     const occurrence = { involvedObject, type, reason, message, component, atMillis };
     const correlated = this.#correlator.correlate(occurrence);
     if (correlated === undefined) return;
-    if (this.#queue.length >= queuedMax) {
+    if (this.#queue.length >= queuedMax.value) {
       this.#platform.logger.warn('event dropped: the queue is full', { reason, message });
       return;
     }
@@ -148,7 +149,7 @@ export class EventRecorder {
   #remember(key: string, posted: Posted): void {
     this.#posted.delete(key);
     this.#posted.set(key, posted);
-    if (this.#posted.size <= cacheSizeMax) return;
+    if (this.#posted.size <= cacheSizeMax.value) return;
     for (const oldest of this.#posted.keys()) {
       this.#posted.delete(oldest);
       return;

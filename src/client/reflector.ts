@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { isApiError, ApiError } from '../api/meta/status.ts';
 import type { ApiList, ApiObject, WatchEvent } from '../api/types/meta.ts';
 import { NetworkError } from '../platform/errors.ts';
@@ -25,9 +26,9 @@ export interface ReflectorSink<T extends ApiObject> {
  * Watches time out after a random 5 to 10 minutes, as in client-go, so that clients do not all reconnect at
  * once.
  */
-const watchSecondsMin = 300;
+const watchSecondsMin = defineLimit('client.watch-seconds', 300, [4, 20]);
 /** The page size of a list, as in client-go. */
-const pageSize = 500;
+const pageSize = defineLimit('client.list-page-objects', 500, [1, 8]);
 /** A reflector logs at most one warning in this time. Further failures are logged at debug level. */
 const warningIntervalMillis = 30_000;
 
@@ -111,7 +112,7 @@ export class Reflector<T extends ApiObject> {
   /** Runs one watch to its end. Returns whether it received any event, including a bookmark. */
   async #watch(from: string, signal: AbortSignal): Promise<boolean> {
     let receivedEvent = false;
-    const timeoutSeconds = watchSecondsMin + this.#platform.random.integer(watchSecondsMin);
+    const timeoutSeconds = watchSecondsMin.value + this.#platform.random.integer(watchSecondsMin.value);
     const events = this.#client.watch({ ...this.#selection, resourceVersion: from, timeoutSeconds, signal });
     for await (const event of events) {
       if (signal.aborted) break;
@@ -139,7 +140,7 @@ export async function listAllPages<T extends ApiObject>(
   selection: Selection = {},
   signal?: AbortSignal,
 ): Promise<ApiList<T>> {
-  let page = await client.list({ ...selection, limit: pageSize });
+  let page = await client.list({ ...selection, limit: pageSize.value });
   const items = [...page.items];
   for (
     let token = page.metadata.continue;
@@ -148,7 +149,7 @@ export async function listAllPages<T extends ApiObject>(
   ) {
     if (signal?.aborted === true) break;
     try {
-      page = await client.list({ ...selection, limit: pageSize, continue: token });
+      page = await client.list({ ...selection, limit: pageSize.value, continue: token });
     } catch (error) {
       if (!isExpired(error)) throw error;
       return client.list(selection);

@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { inParallel } from '../base/parallel.ts';
 import { WorkQueueMetrics } from '../client/client-metrics.ts';
 import type { ObjectKey } from '../client/informer.ts';
@@ -116,9 +117,9 @@ export function reportFailure(
 }
 
 /** Maximum number of concurrent writes for one decision. */
-const writesInFlightMax = 20;
+const writesInFlightMax = defineLimit('controllers.writes-in-flight', 20, [1, 4]);
 
 /** Runs `act` on all items concurrently, up to a limit. Throws the first error after all have finished. */
 export function forEachParallel<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
-  return inParallel(items, writesInFlightMax, act);
+  return inParallel(items, writesInFlightMax.value, act);
 }

@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { splitGroupVersion } from '../api/meta/resource.ts';
 import type { ApiObject } from '../api/types/meta.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -9,7 +10,7 @@ import type { Platform } from '../platform/platform.ts';
 import type { ControllerTiming } from './timing.ts';
 import { isRequestError } from './request-error.ts';
 
-const discoveryMillisDefault = 30_000;
+const discoveryMillisDefault = defineLimit('controllers.discovery-millis', 30_000, [3000, 15_000]);
 /** The time from a new CustomResourceDefinition to the discovery of its resource. */
 const definitionsMillis = 500;
 /** Maximum wait for the initial sync, so that one failing resource cannot block the others. */
@@ -99,7 +100,7 @@ export class ServedObjects {
     signal.addEventListener('abort', () => this.#pause.abort());
     while (!signal.aborted) {
       const pause = (this.#pause = new AbortController());
-      let pauseMillis = this.#timing.discoveryMillis ?? discoveryMillisDefault;
+      let pauseMillis = this.#timing.discoveryMillis ?? discoveryMillisDefault.value;
       try {
         this.#syncMonitors((await discoverResources(this.#client)).served);
       } catch (error) {

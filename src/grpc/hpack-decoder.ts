@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { byteStringOf } from '../base/protobuf.ts';
 import { ConnectionError, errorCode } from './frame.ts';
 import { HeaderBlock } from './header-block.ts';
@@ -9,7 +10,7 @@ const entryOverheadBytes = 32;
 /** The size of the peer's dynamic table. We always leave it at the default. */
 const tableBytesMax = 4_096;
 /** Number of decoded blocks cached while the dynamic table is unchanged. */
-const cachedBlocksMax = 16;
+const cachedBlocksMax = defineLimit('grpc.cached-header-blocks', 16, [1, 4]);
 /** Larger blocks are not cached. */
 const cachedBlockBytesMax = 512;
 
@@ -84,7 +85,7 @@ export class HpackDecoder {
 
   #remember(bytes: Uint8Array, start: number, end: number, block: HeaderBlock): void {
     if (end - start > cachedBlockBytesMax) return;
-    if (this.#cache.length >= cachedBlocksMax) this.#cache.pop();
+    if (this.#cache.length >= cachedBlocksMax.value) this.#cache.pop();
     this.#cache.unshift({ bytes: bytes.slice(start, end), block });
   }
 

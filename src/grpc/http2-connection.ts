@@ -14,6 +14,7 @@
  * - G5: DATA never exceeds the peer's windows, and its bytes are copied once on the way out.
  */
 import { emptyBytes } from '../base/bytes.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
 import type { ByteStream, StreamEvents } from '../platform/streams.ts';
 import {
@@ -63,15 +64,15 @@ export const concurrentStreamsMax = 4_096;
  */
 const unfinishedBytesMax = 67_108_864;
 /** Output is flushed early at this size, because one more 16 KiB frame would not fit into a slab. */
-const earlyFlushBytes = 239 * 1024;
+const earlyFlushBytes = defineLimit('grpc.early-flush-bytes', 239 * 1024, [16, 1024]);
 /** Output above this size is flushed when a stream ends, while it is still in the CPU cache. */
-const largeResponseBytes = 65_536;
+const largeResponseBytes = defineLimit('grpc.large-response-bytes', 65_536, [16, 1024]);
 /** After writing this much, a connection yields, so that a large response to a fast client stalls nothing. */
 const burstBytesMax = 4_194_304;
 /** Sending a message that was queued costs as much as writing this many more bytes. */
 const queuedMessageBytes = 1024;
 /** After receiving this much, a server's connection yields, because Node would read 2 MiB in one iteration. */
-const receiveBurstBytesMax = 131_072;
+const receiveBurstBytesMax = defineLimit('grpc.receive-burst-bytes', 131_072, [64, 4096]);
 /** Limits the responses to control frames that may queue up for a peer that does not read. */
 const controlBytesMax = 1_048_576;
 /** The burst and rate limit for resets, settings and empty frames (CVE-2023-44487 and similar attacks). */
@@ -223,7 +224,8 @@ export class Http2Connection implements StreamEvents {
     this.#isReceiving = false;
     this.flush();
     this.#receiveBurstBytes += bytes.length;
-    if (this.#receiveBurstBytes < receiveBurstBytesMax || this.#role !== 'server' || this.#ended) return;
+    if (this.#receiveBurstBytes < receiveBurstBytesMax.value || this.#role !== 'server' || this.#ended)
+      return;
     this.#receiveBurstBytes = 0;
     this.transport.pause();
     this.#clock.setTimer(0, () => this.transport.resume());
@@ -702,7 +704,7 @@ export class Http2Connection implements StreamEvents {
 
   /** Whether frames may be written now instead of being queued. */
   get mayWrite(): boolean {
-    if (this.#output.length > earlyFlushBytes) this.#flushNow();
+    if (this.#output.length > earlyFlushBytes.value) this.#flushNow();
     return !this.#blocked && !this.#isYielding && !this.#ended;
   }
 
@@ -788,13 +790,13 @@ export class Http2Connection implements StreamEvents {
 
   /** Hints that `count` bytes of DATA are about to be written, if the windows allow it. */
   expectData(count: number): void {
-    this.#output.expect(Math.min(count, earlyFlushBytes));
+    this.#output.expect(Math.min(count, earlyFlushBytes.value));
   }
 
   /** Called once our side of a stream has been completely sent. */
   streamSent(stream: Http2Stream): void {
     stream.owner?.finished?.();
-    if (this.#output.length > largeResponseBytes) this.#flushNow();
+    if (this.#output.length > largeResponseBytes.value) this.#flushNow();
     if (stream.remoteClosedAfterSend && !stream.remoteClosed) this.resetStream(stream, errorCode.noError);
     else this.#forgetIfClosed(stream);
   }

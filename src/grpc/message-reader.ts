@@ -1,11 +1,12 @@
 import { emptyBytes } from '../base/bytes.ts';
+import { defineLimit } from '../base/limits.ts';
 
 const prefixBytes = 5;
 /**
  * The initial buffer size for a multi-frame message. It doubles as data arrives, so a large length prefix
  * alone allocates little.
  */
-const firstBodyBytes = 65_536;
+const firstBodyBytes = defineLimit('grpc.first-body-bytes', 65_536, [1, 256]);
 
 export interface MessageReceiver {
   message(bytes: Uint8Array): void;
@@ -84,7 +85,7 @@ export class MessageReader {
     const needed = this.#bodyLength + take;
     let body = this.#body;
     if (body === undefined || needed > body.length) {
-      const size = Math.min(this.#expected, Math.max(firstBodyBytes, needed, (body?.length ?? 0) * 2));
+      const size = Math.min(this.#expected, Math.max(firstBodyBytes.value, needed, (body?.length ?? 0) * 2));
       if (!this.#receiver.reserve(size - (body?.length ?? 0))) {
         this.stop();
         return bytes.length;

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { Backend } from './backend.ts';
 import { CompactionHash, type CompactionPin, hashCost, type KvHash } from './hash-kv.ts';
 import type { Change, KeyIndex } from './key-index.ts';
@@ -8,7 +9,7 @@ import { scanSlice, startOf } from './sliced-scan.ts';
 import type { Key } from './types.ts';
 
 /** The number of compaction hashes retained (etcd's hashStorageMaxSize). */
-const hashesMax = 10;
+const hashesMax = defineLimit('mvcc.compaction-hashes', 10, [1, 3]);
 /**
  * A larger store is not hashed during compaction, because hashing reads every record and scrubbing only the
  * new ones.
@@ -18,7 +19,7 @@ const hashedBytesMax = 256 * 1024 * 1024;
  * A store with this many records is scrubbed in batches of a quarter of the size. Each of its deletes may
  * make the backend repack another block, whereas those of a small store share blocks.
  */
-const largeStoreRecords = 50_000;
+const largeStoreRecords = defineLimit('mvcc.large-store-records', 50_000, [1, 64]);
 
 /**
  * Marks `backend` as compacted at `revision`, which must be above all of its records. A store opened on it
@@ -127,7 +128,7 @@ export class Compaction {
     if (this.#next.main >= end) return true;
     const hash = this.#hash;
     const changes: (readonly [key: Key, change: Change])[] = [];
-    const isLarge = this.#backend.recordCount >= largeStoreRecords;
+    const isLarge = this.#backend.recordCount >= largeStoreRecords.value;
     const costMax = isLarge ? Math.ceil(recordsMax / 4) : recordsMax;
     const next = scanSlice(this.#backend, this.#next, end, costMax, (main, sub, record) => {
       changes.push([decodeKey(record), { main, sub }]);
@@ -143,7 +144,7 @@ export class Compaction {
     if (this.#next.main <= this.#revision) return true;
     this.#finished = this.#revision;
     this.#backend.setValue(revisionMarks.finished, encodeMark(this.#finished));
-    if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax);
+    if (hash !== undefined) this.#hashes = [...this.#hashes, hash.value].slice(-hashesMax.value);
     this.#hash = undefined;
     return false;
   }

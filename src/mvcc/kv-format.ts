@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { putVarint, varintBytes } from '../base/protobuf.ts';
 import { Slab } from '../base/slab.ts';
 import { decodeKey, decodeKeyValue } from './key-value-codec.ts';
@@ -48,7 +49,7 @@ export const recordKvs: KvFormat<readonly Uint8Array[]> = {
 /** The largest message that gRPC can send (Go's math.MaxInt32). */
 export const responseBytesMax = 2 ** 31 - 1;
 /** Records are joined into a run once they reach this size, so that they die young. */
-const runBytes = 64 * 1024;
+const runBytes = defineLimit('mvcc.range-run-bytes', 64 * 1024, [1, 1024]);
 
 const slab = new Slab();
 
@@ -86,7 +87,7 @@ export class RunWriter {
   add(element: Uint8Array): void {
     this.#elements.push(element);
     this.#length += 1 + varintBytes(element.length) + element.length;
-    if (this.#length >= runBytes) this.flush();
+    if (this.#length >= runBytes.value) this.flush();
   }
 
   /** Emits the elements that were added since the last run. */
@@ -140,7 +141,7 @@ class RunCollector implements KvCollector<KvRuns> {
     this.#length += run.length;
     this.#lastRun = run;
     // A short list is always complete, because it is copied into its response instead of being counted.
-    if (this.#reserve(run.length) || this.#length <= runBytes) this.#runs.push(run);
+    if (this.#reserve(run.length) || this.#length <= runBytes.value) this.#runs.push(run);
   }
 }
 

@@ -1,3 +1,4 @@
+import { defineLimit } from '../base/limits.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import { compareLeaseIds, type Lease } from './lease-codec.ts';
 import { type RankedLease, visitByRank } from './lease-list.ts';
@@ -12,8 +13,8 @@ export const expiriesPerSecondMax = 2000;
  * The interval between checkpoints of a lease's remaining TTL (etcd's --lease-checkpoint-interval), and the
  * maximum number per log entry.
  */
-const checkpointIntervalMillis = 5 * 60_000;
-const checkpointsMax = 1000;
+const checkpointIntervalMillis = defineLimit('mvcc.lease-checkpoint-millis', 5 * 60_000, [500, 5000]);
+const checkpointsMax = defineLimit('mvcc.checkpoint-batch', 1000, [1, 4]);
 
 /** The replicated leases, as a store has them. */
 export interface LeaseSource {
@@ -133,8 +134,8 @@ export class LeaseExpiry {
     early = false,
   ): { readonly id: LeaseId; readonly remainingTtlSeconds: number }[] {
     const candidates = early
-      ? this.#expiries.due(Infinity, checkpointsMax)
-      : this.#checkpoints.due(nowMillis, checkpointsMax);
+      ? this.#expiries.due(Infinity, checkpointsMax.value)
+      : this.#checkpoints.due(nowMillis, checkpointsMax.value);
     const due: { readonly id: LeaseId; readonly remainingTtlSeconds: number }[] = [];
     for (const row of candidates) {
       const leftMillis = this.#expiries.millisOf(row) - nowMillis;
@@ -203,8 +204,8 @@ export class LeaseExpiry {
   }
 
   #scheduleCheckpoint(row: number, nowMillis: number): void {
-    if (this.#leases.get(row, column.ttlSeconds) * 1000 > checkpointIntervalMillis)
-      this.#checkpoints.set(row, nowMillis + checkpointIntervalMillis);
+    if (this.#leases.get(row, column.ttlSeconds) * 1000 > checkpointIntervalMillis.value)
+      this.#checkpoints.set(row, nowMillis + checkpointIntervalMillis.value);
   }
 }
 

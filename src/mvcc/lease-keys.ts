@@ -1,10 +1,11 @@
+import { defineLimit } from '../base/limits.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { Lessor } from './lessor.ts';
 import { type Budget, costs, type Sliced } from './slices.ts';
 import type { Key, LeaseId } from './types.ts';
 
 /** The number of a lease's keys that are looked up at a time. */
-export const leaseKeysPerBatch = 256;
+export const leaseKeysPerBatch = defineLimit('mvcc.lease-key-batch', 256, [1, 4]);
 
 /** Visits the keys that are attached to a lease at revision `main`, in order. */
 export function* visitLeaseKeys(
@@ -21,7 +22,7 @@ export function* visitLeaseKeys(
   };
   let from: Key = '';
   while (keyspace.isNewest(main)) {
-    const limit = Math.max(1, Math.min(leaseKeysPerBatch, Math.ceil(budget.left)));
+    const limit = Math.max(1, Math.min(leaseKeysPerBatch.value, Math.ceil(budget.left)));
     const keys = lessor.keys(id, from, limit) ?? [];
     for (const key of keys) charge(key);
     if (keys.length < limit) return;

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { KeyHistory, LeafCursor } from './key-index.ts';
 import { RecordRun, RunBuilder } from './record-run.ts';
 
@@ -9,9 +10,9 @@ import { RecordRun, RunBuilder } from './record-run.ts';
 const overheadBytes = 300;
 const overheadBytesInRun = 24;
 /** The maximum number of records or runs examined per eviction. The next eviction continues from there. */
-const evictionStepsMax = 256;
+const evictionStepsMax = defineLimit('mvcc.eviction-steps', 256, [1, 8]);
 /** The maximum size of a run. For larger records, the cost of copying outweighs the benefit. */
-const runBytesMax = 512 * 1024;
+const runBytesMax = defineLimit('mvcc.cached-run-bytes', 512 * 1024, [64, 4096]);
 /** A run is built if a range read needs at least this fraction (1 in N) of a leaf's records. */
 const runPartMin = 4;
 
@@ -194,7 +195,7 @@ export class RecordCache {
         builder.addRecord(single?.value.record ?? read(history));
         if (single !== undefined) singles.push(single);
       }
-      if (builder.length > Math.min(runBytesMax, this.#bytesMax / 4)) return undefined;
+      if (builder.length > Math.min(runBytesMax.value, this.#bytesMax / 4)) return undefined;
     }
     for (const single of singles) this.#removeSingle(single);
     if (old !== undefined) this.#leaveRun(old, copied);
@@ -224,7 +225,7 @@ export class RecordCache {
 
   /** Evicts from whichever of runs and single records takes more space. The caller still needs `kept`. */
   #evict(kept?: Entry<RecordRun>): void {
-    for (let steps = 0; this.bytes > this.#bytesMax && steps < evictionStepsMax; steps++) {
+    for (let steps = 0; this.bytes > this.#bytesMax && steps < evictionStepsMax.value; steps++) {
       if (this.#runs.bytes <= this.#records.bytes) {
         this.#removeSingle(this.#records.advance());
         continue;

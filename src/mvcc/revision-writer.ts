@@ -1,4 +1,5 @@
 import { assert, must } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { IncrementalHash } from './incremental-hash.ts';
 import type { Change, KeyHistory } from './key-index.ts';
 import { encodeRecord, encodeTombstone } from './key-value-codec.ts';
@@ -31,7 +32,7 @@ export interface StoreTotals {
 }
 
 /** The changes of a larger revision are not kept in memory. Watchers read them from the backend. */
-const keptChangesMax = 2000;
+const keptChangesMax = defineLimit('mvcc.kept-changes', 2000, [1, 4]);
 
 /**
  * Builds the next revision. Its changes go into the index and the backend at once, but reads use the current
@@ -144,7 +145,7 @@ export class RevisionWriter {
   /** Deletes the keys of a lease that exists, in key order, and then the lease. */
   *revoke(id: LeaseId, budget: Budget): Sliced<void> {
     for (;;) {
-      const keys = must(this.#lessor.keys(id, '', leaseKeysPerBatch));
+      const keys = must(this.#lessor.keys(id, '', leaseKeysPerBatch.value));
       if (keys.length === 0) break;
       for (const key of keys) {
         if (budget.isSpent) yield;
@@ -164,7 +165,7 @@ export class RevisionWriter {
    */
   end(): readonly StoreChange[] | 'stored' | undefined {
     if (this.#changeCount === 0) return undefined;
-    const changes = this.#changeCount > keptChangesMax ? 'stored' : this.#changes;
+    const changes = this.#changeCount > keptChangesMax.value ? 'stored' : this.#changes;
     this.#changes = [];
     this.#changeCount = 0;
     this.#addedKeyCount = 0;
@@ -187,7 +188,8 @@ export class RevisionWriter {
   }
 
   #append(history: KeyHistory, key: Key, at: Change, record: Uint8Array, tombstone: boolean): void {
-    if (++this.#changeCount <= keptChangesMax) this.#changes.push({ key, main: at.main, record, tombstone });
+    if (++this.#changeCount <= keptChangesMax.value)
+      this.#changes.push({ key, main: at.main, record, tombstone });
     this.#keyspace.append(history, at, record);
     this.#hash.changed(history, tombstone ? undefined : record);
   }

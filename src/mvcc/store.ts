@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import { err, ok, type Result } from '../base/result.ts';
 import type { Backend, BackendView } from './backend.ts';
 import { Compaction } from './compaction.ts';
@@ -51,7 +52,7 @@ export interface StoreOptions {
   readonly loaded?: LoadedIndex;
 }
 
-export const cacheBytesDefault = 64 * 1024 * 1024;
+export const cacheBytesDefault = defineLimit('mvcc.cache-bytes', 64 * 1024 * 1024, [256, 65_536]);
 
 /**
  * etcd's data model: a multi-version map of byte strings.
@@ -111,7 +112,7 @@ export class Store {
     // The newest revision may be a delete that compaction removed, so the compacted revision counts too
     // (etcd#17780).
     const loaded = Math.max(last, this.compactRevision, 1);
-    const cache = new RecordCache(options.cacheBytesMax ?? cacheBytesDefault);
+    const cache = new RecordCache(options.cacheBytesMax ?? cacheBytesDefault.value);
     this.#keyspace = new Keyspace(backend, this.#index, cache, loaded);
     this.#hash = new IncrementalHash(this.#keyspace);
     this.#writer = new RevisionWriter(this.#keyspace, this.#lessor, this.#hash, this.#totals, loaded);

@@ -1,4 +1,5 @@
 import { assert } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { VisitRecord } from './backend.ts';
 import { decodeHead } from './key-value-codec.ts';
 import { type Key, type KeyValue, revision } from './types.ts';
@@ -20,20 +21,20 @@ export interface WatchSource {
 }
 
 /** The most changes of one revision that are delivered as it ends. More are read from the backend. */
-const notifiedChangesMax = 2000;
+const notifiedChangesMax = defineLimit('mvcc.notified-changes', 2000, [1, 4]);
 /** The most pairs of a change and a watcher that are queued as a revision ends. */
-const notifiedMatchesMax = 250_000;
+const notifiedMatchesMax = defineLimit('mvcc.notified-matches', 250_000, [1, 16]);
 /** The most watchers that one step delivers to, moves or ends. */
-const watchersPerStepMax = 2500;
+const watchersPerStepMax = defineLimit('mvcc.step-watchers', 2500, [1, 16]);
 /** In a step, reading a record costs 1, and so does each of these amounts. */
 const bytesPerCost = 1024;
 const matchesPerCost = 100;
 /** However large a step or its group is, it ends with the revision that reaches this many matches. */
-const matchesPerStepMax = 250_000;
+const matchesPerStepMax = defineLimit('mvcc.step-matches', 250_000, [1, 64]);
 /** The most groups that read inside a revision at once, because their sinks hold what they have received. */
 const groupsInsideRevisionMax = 2;
 /** Watchers that were synced delay a compaction only while they are at most this many revisions behind. */
-const heldRevisionsMax = 100_000;
+const heldRevisionsMax = defineLimit('mvcc.held-revisions', 100_000, [1, 32]);
 
 class HubWatcher extends Subscription implements Watcher {
   readonly hub: WatchHub;
@@ -147,13 +148,13 @@ export class WatchHub {
 
   /** Delivers the changes of the revision that has just ended, as far as that is little work. */
   notify(changes: readonly StoreChange[]): void {
-    if (changes.length > notifiedChangesMax) return this.notifyStored();
+    if (changes.length > notifiedChangesMax.value) return this.notifyStored();
     if (this.hasUnsynced) this.#newChanges += changes.length;
     const group = this.#synced;
     if (group.size === 0) return;
     let offered = 0;
     let matches = 0;
-    for (; offered < changes.length && matches < notifiedMatchesMax; offered++)
+    for (; offered < changes.length && matches < notifiedMatchesMax.value; offered++)
       matches += group.offer(changes[offered]!, this.#readPrevious, false);
     this.#matchCount += matches;
     if (offered < changes.length) {
@@ -161,13 +162,13 @@ export class WatchHub {
       return;
     }
     group.main = this.#source.revision() + 1;
-    group.deliver(watchersPerStepMax);
+    group.deliver(watchersPerStepMax.value);
     if (group.isDelivering) this.#unsync(group.main, 0);
   }
 
   /** Like `notify`, for a revision whose changes are only in the backend. `sync` delivers them. */
   notifyStored(): void {
-    if (this.hasUnsynced) this.#newChanges += notifiedChangesMax;
+    if (this.hasUnsynced) this.#newChanges += notifiedChangesMax.value;
     if (this.#synced.size > 0) this.#unsync(this.#source.revision(), 0);
   }
 
@@ -187,7 +188,7 @@ export class WatchHub {
     // Reads faster while writes continue, because the group would otherwise never reach them.
     const boost = group.wasSynced ? Math.min(2 * newChanges, 10 * costMax) : 0;
     if (!group.isDelivering) this.#read(group, costMax + boost);
-    group.deliver(watchersPerStepMax);
+    group.deliver(watchersPerStepMax.value);
     if (group.size > 0 && group.isSettled) this.#settle(group);
     return this.hasUnsynced;
   }
@@ -231,7 +232,7 @@ export class WatchHub {
       return;
     }
     let group = this.#joinable.get(next);
-    if (group === undefined || group.size >= watchersPerStepMax) {
+    if (group === undefined || group.size >= watchersPerStepMax.value) {
       group = new WatchGroup(next);
       this.#unsynced.add(group);
       this.#joinable.set(next, group);
@@ -262,7 +263,7 @@ export class WatchHub {
   }
 
   #holds(group: WatchGroup): boolean {
-    return group.wasSynced && this.#source.revision() - group.main <= heldRevisionsMax;
+    return group.wasSynced && this.#source.revision() - group.main <= heldRevisionsMax.value;
   }
 
   #isCompacted(group: WatchGroup): boolean {
@@ -275,7 +276,7 @@ export class WatchHub {
     for (const group of this.#unsynced) {
       if (!this.#isCompacted(group)) continue;
       for (const watcher of group.members) {
-        if (count++ === watchersPerStepMax) return;
+        if (count++ === watchersPerStepMax.value) return;
         this.#leave(watcher);
         // A watcher that starts at a later revision than its group has missed nothing.
         if (watcher.next >= compactRevision) this.#join(watcher);
@@ -324,7 +325,8 @@ export class WatchHub {
     const advance = (main: number): boolean => {
       for (; group.main < main; group.sub = 0) {
         const other = this.#joinable.get(++group.main);
-        if (other === undefined || group.wasSynced || group.size + other.size > watchersPerStepMax) continue;
+        if (other === undefined || group.wasSynced || group.size + other.size > watchersPerStepMax.value)
+          continue;
         cost += other.size;
         this.#unlist(other);
         other.moveTo(group);
@@ -333,7 +335,7 @@ export class WatchHub {
     };
     // A step of a very large group still covers several records, so that they are delivered together.
     const matchCost =
-      1 / Math.min(Math.max(matchesPerCost, group.size / matchesPerCost), matchesPerStepMax / costMax);
+      1 / Math.min(Math.max(matchesPerCost, group.size / matchesPerCost), matchesPerStepMax.value / costMax);
     let stopped = false;
     const visit: VisitRecord = (main, sub, record) => {
       if (main === group.main && sub < group.sub) return true;
@@ -356,13 +358,13 @@ export class WatchHub {
       return;
     }
     const synced = this.#synced;
-    if (group.size > watchersPerStepMax && synced.size <= watchersPerStepMax) {
+    if (group.size > watchersPerStepMax.value && synced.size <= watchersPerStepMax.value) {
       synced.moveTo(group);
       this.#synced = group;
       this.#unlist(group);
       return;
     }
-    group.moveTo(synced, watchersPerStepMax);
+    group.moveTo(synced, watchersPerStepMax.value);
     if (group.size === 0) this.#unlist(group);
   }
 }

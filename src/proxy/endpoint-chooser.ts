@@ -1,7 +1,8 @@
+import { defineLimit } from '../base/limits.ts';
 import type { ProxyEndpoint, ProxyRule } from './proxy-rule.ts';
 
 /** The maximum number of clients remembered per rule. Beyond it, the least recently seen is evicted. */
-const clientsMax = 10_000;
+const clientsMax = defineLimit('proxy.affinity-clients', 10_000, [1, 4]);
 
 /**
  * Orders the endpoints that a new connection tries. It uses round robin, but with session affinity the
@@ -45,7 +46,7 @@ export class EndpointChooser {
     if (this.#rule.affinitySeconds === undefined) return;
     this.#clients.delete(client);
     this.#clients.set(client, { endpoint: nameOf(endpoint), seenAtMillis: nowMillis });
-    if (this.#clients.size <= clientsMax) return;
+    if (this.#clients.size <= clientsMax.value) return;
     const [oldest] = this.#clients.keys();
     if (oldest !== undefined) this.#clients.delete(oldest);
   }

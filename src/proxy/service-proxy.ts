@@ -15,6 +15,7 @@
  * - X6: An invalid value affects only its own Service, and a sync that throws is retried.
  */
 
+import { defineLimit } from '../base/limits.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ResourceEventHandler } from '../client/informer.ts';
 import { endpointSlices, nodes, services } from '../client/resources.ts';
@@ -35,7 +36,7 @@ import type { BuiltRules, ProxyTable, ProxyTableChange } from './proxy-table.ts'
 /** The node label that names its zone. */
 const zoneLabel = 'topology.kubernetes.io/zone';
 /** The delay before a sync that threw is retried. */
-const retryMillis = 5_000;
+const retryMillis = defineLimit('proxy.retry-millis', 5_000, [100, 5000]);
 
 export interface ServiceProxyOptions {
   readonly client: ApiClient;
@@ -187,9 +188,12 @@ export class ServiceProxy {
         this.#metrics?.synced(table.length, clock.monotonicMillis() - startMillis, clock.wallMillis());
         if (!this.#dirty) this.#behindSinceMillis = undefined;
       } catch (error) {
-        containment.contain('background-task', error, { task: 'service-proxy', retryMillis });
+        containment.contain('background-task', error, {
+          task: 'service-proxy',
+          retryMillis: retryMillis.value,
+        });
         this.#dirty = true;
-        await clock.sleep(retryMillis, signal);
+        await clock.sleep(retryMillis.value, signal);
       }
     }
   }

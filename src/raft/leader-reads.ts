@@ -19,7 +19,7 @@ export class LeaderReads {
   }
 
   add(context: string, from: MemberId): 'accepted' | 'dropped' {
-    if (this.#postponed.length + this.#readOnly.pending >= readsPendingMax) return 'dropped';
+    if (this.#postponed.length + this.#readOnly.pending >= readsPendingMax.value) return 'dropped';
     const { log, term, config } = this.#state;
     if (!log.matches(log.committed, term)) {
       // The commit index may still lag behind what a previous leader acknowledged.

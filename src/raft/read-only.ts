@@ -1,7 +1,8 @@
+import { defineLimit } from '../base/limits.ts';
 import type { Index, MemberId } from './types.ts';
 
 /** Maximum number of pending reads on a leader. Further reads are dropped, and their callers retry. */
-export const readsPendingMax = 4096;
+export const readsPendingMax = defineLimit('raft.pending-reads', 4096, [1, 4]);
 
 export interface PendingRead {
   readonly context: string;

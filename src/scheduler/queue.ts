@@ -1,5 +1,6 @@
 import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import { Heap } from '../base/heap.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { ClusterEvent, QueuedPod, Verdict } from './framework.ts';
 import type { PodShape, PodView } from './state/pod-view.ts';
 
@@ -11,7 +12,7 @@ const unschedulableMillisMax = 300_000;
  * Maximum number of events retained for an in-flight pod. Beyond it, the pod is requeued as if one of them
  * had made it schedulable.
  */
-const inFlightEventsMax = 1000;
+const inFlightEventsMax = defineLimit('scheduler.in-flight-events', 1000, [1, 4]);
 
 /** The queueing behavior that the profiles define. */
 export interface QueueRules {
@@ -207,7 +208,7 @@ export class SchedulingQueue implements PodQueue {
     for (const [uid, events] of this.#inFlightEvents) {
       if (events === undefined || uid === sourceUid) continue;
       events.push(event);
-      if (events.length > inFlightEventsMax) this.#inFlightEvents.set(uid, undefined);
+      if (events.length > inFlightEventsMax.value) this.#inFlightEvents.set(uid, undefined);
     }
     const nominee = event.type === 'pod-left' && event.wasNominated === true ? event.pod : undefined;
     for (const [shape, { rejectors, requeuesOnAnyEvent, pods }] of this.#unschedulable) {

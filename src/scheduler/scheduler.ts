@@ -24,6 +24,7 @@
 
 import { must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
+import { defineLimit } from '../base/limits.ts';
 import { equalJson } from '../api/formats/json.ts';
 import type { FencingToken } from '../api/meta/fencing-token.ts';
 import { ApiError } from '../api/meta/status.ts';
@@ -80,7 +81,7 @@ export interface SchedulerOptions
 }
 
 /** Maximum number of API requests in flight. Further decisions wait. */
-const requestsOutstandingMax = 64;
+const requestsOutstandingMax = defineLimit('scheduler.outstanding-requests', 64, [1, 4]);
 
 const defaultProfiles: CoreOptions['profiles'] = new Map([['default-scheduler', defaultPolicy]]);
 
@@ -275,7 +276,7 @@ class SchedulingTerm {
     const { clock } = this.#platform;
     let busyMillis = 0;
     while (!this.#signal.aborted) {
-      if (this.#requestsOutstanding >= requestsOutstandingMax) {
+      if (this.#requestsOutstanding >= requestsOutstandingMax.value) {
         await this.#wait(undefined);
         continue;
       }

@@ -22,6 +22,7 @@
  */
 
 import { assert, must } from '../base/assert.ts';
+import { defineLimit } from '../base/limits.ts';
 import type { Disk, DiskFile } from '../platform/disk.ts';
 import { DiskError } from '../platform/errors.ts';
 import { noFaultPoints, type FaultPoints } from '../platform/fault-points.ts';
@@ -90,7 +91,7 @@ export interface OpenedWal {
 export const walPendingBytesMax = 256 * 1024 * 1024;
 
 const segmentBytesDefault = 64_000_000;
-const preallocateBytesDefault = 1024 * 1024;
+const preallocateBytesDefault = defineLimit('wal.preallocate-bytes', 1024 * 1024, [512, 65_536]);
 
 /** The end of the log, where the next frame is written. */
 interface Tail {
@@ -154,7 +155,7 @@ export class Wal {
     this.#tail = tail;
     this.#headerType = options.headerType;
     this.#segmentBytes = options.segmentBytes ?? segmentBytesDefault;
-    this.#preallocateBytes = options.preallocateBytes ?? preallocateBytesDefault;
+    this.#preallocateBytes = options.preallocateBytes ?? preallocateBytesDefault.value;
     this.#faults = options.faults ?? noFaultPoints;
   }
 

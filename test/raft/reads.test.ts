@@ -121,7 +121,8 @@ describe('thesis §6.4: ReadIndex', () => {
       for (const message of network.inFlight.splice(0)) network.deliver(message);
       if (network.node(2).role !== 'leader') network.collect();
     }
-    for (let i = 0; i < readsPendingMax; i++) expect(network.node(2).readIndex(`r${i}`)).toBe('accepted');
+    for (let i = 0; i < readsPendingMax.value; i++)
+      expect(network.node(2).readIndex(`r${i}`)).toBe('accepted');
     expect(network.node(2).readIndex('one more')).toBe('dropped');
     expect(network.node(2).ready().readStates).toEqual([]);
     network.node(2).advance();

@@ -145,8 +145,8 @@ export const componentMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/client/reflector.ts',
-        find: 'client.list({ ...selection, limit: pageSize });',
-        replace: "client.list({ ...selection, limit: pageSize, resourceVersion: '0' });",
+        find: 'client.list({ ...selection, limit: pageSize.value });',
+        replace: "client.list({ ...selection, limit: pageSize.value, resourceVersion: '0' });",
       },
     ],
     witnesses: ['scenarios/stale-statefulset.yaml', `${witnesses}/stale-list.yaml`],

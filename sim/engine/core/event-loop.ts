@@ -1,4 +1,5 @@
 import { assert, AssertionError } from '../../../src/base/assert.ts';
+import { overrideLimits, type LimitValues } from '../../../src/base/limits.ts';
 import type { Timer } from '../../../src/platform/clock.ts';
 import { EventQueue } from './event-queue.ts';
 import { finish, hashString } from './hash.ts';
@@ -100,6 +101,8 @@ export interface EventLoopOptions {
   readonly eventsPerMilliMax?: number;
   /** Throws if simulated code uses the real clock, timers or randomness. Defaults to true. */
   readonly traps?: boolean;
+  /** The limits that are in effect while this loop's events run. */
+  readonly limits?: LimitValues | undefined;
 }
 
 /**
@@ -153,6 +156,7 @@ export class EventLoop {
   readonly #scheduledPerEventMax: number;
   readonly #eventsPerMilliMax: number;
   readonly #traps: boolean;
+  readonly #limits: LimitValues | undefined;
   readonly #tieSeed: number;
   readonly #queue = new EventQueue<LoopEvent>();
   /** The queue size at which cancelled events are removed. Most timeouts are cancelled long before they are due. */
@@ -177,6 +181,7 @@ export class EventLoop {
     this.#scheduledPerEventMax = options.scheduledPerEventMax ?? 100_000;
     this.#eventsPerMilliMax = options.eventsPerMilliMax ?? 1_000_000;
     this.#traps = options.traps ?? true;
+    this.#limits = options.limits;
   }
 
   /** Virtual milliseconds since the start of the simulation. */
@@ -266,6 +271,7 @@ export class EventLoop {
           reason = this.#slice(endMillis, eventsEnd, options.until);
         } catch (error) {
           this.#running = false;
+          overrideLimits(undefined);
           stopListening?.();
           reject(error);
           return;
@@ -278,6 +284,7 @@ export class EventLoop {
         const ended = reason;
         this.#engine.macrotask(() => {
           this.#running = false;
+          overrideLimits(undefined);
           stopListening?.();
           resolve({
             reason: this.#failure === undefined ? ended : 'failed',
@@ -300,6 +307,7 @@ export class EventLoop {
   ): RunResult['reason'] | undefined {
     const drain = this.#engine.drainMicrotasks;
     const restore = this.#traps ? setTraps(() => this.#current?.name ?? 'the world') : undefined;
+    overrideLimits(this.#limits);
     const outerProcesses = trackProcesses(() => this.#current);
     try {
       this.#executing = true;
@@ -318,7 +326,10 @@ export class EventLoop {
     } finally {
       // Between macrotasks, only the microtasks of simulated events may schedule, and none remain after a
       // drain.
-      if (drain !== undefined) this.#executing = false;
+      if (drain !== undefined) {
+        this.#executing = false;
+        overrideLimits(undefined);
+      }
       trackProcesses(outerProcesses);
       restore?.();
     }

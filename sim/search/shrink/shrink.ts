@@ -27,9 +27,9 @@ export interface Shrunk {
 }
 
 /**
- * Returns the smallest failing scenario that it can find. It removes steps and objects by delta debugging
- * (Zeller and Hildebrandt, 2002), then applies each simplification, and repeats until nothing more preserves
- * the failure.
+ * Returns the smallest failing scenario that it can find. It removes limits, steps and objects by delta
+ * debugging (Zeller and Hildebrandt, 2002), then applies each simplification, and repeats until nothing more
+ * preserves the failure.
  *
  * `failing` must fail. The candidates depend only on it, so shrinking is deterministic.
  */
@@ -52,10 +52,17 @@ export async function shrink(
   const applicable = keepsCluster ? simplifications : [...clusterSimplifications, ...simplifications];
   for (;;) {
     const before = smallest;
+    await dropItems(Object.entries(smallest.cluster.limits ?? {}), (rest) => {
+      const { limits: _, ...cluster } = smallest.cluster;
+      return attempt({
+        ...smallest,
+        cluster: { ...cluster, ...(rest.length > 0 && { limits: Object.fromEntries(rest) }) },
+      });
+    });
     for (const list of lists) {
       const isKept = (item: object): boolean =>
         keepsChanges && list === 'timeline' && changes.some((action) => action in item);
-      await dropItems(list, () => smallest, isKept, attempt);
+      await dropItems<object>(smallest[list] ?? [], (rest) => attempt({ ...smallest, [list]: rest }), isKept);
     }
     for (const simplify of applicable) {
       // Repeat a successful simplification, for example to halve the clients again.
@@ -74,19 +81,19 @@ const changes = ['apply', 'patch', 'scale', 'rollout', 'delete', 'join'];
 type ListKey = 'timeline' | 'objects' | 'behaviours';
 
 /** Tries to remove halves of a list, then quarters, and so on down to single items. */
-async function dropItems(
-  key: ListKey,
-  current: () => RawScenario,
-  isKept: (item: object) => boolean,
-  attempt: (candidate: RawScenario) => Promise<boolean>,
+async function dropItems<T>(
+  list: readonly T[],
+  attempt: (rest: readonly T[]) => Promise<boolean>,
+  isKept: (item: T) => boolean = () => false,
 ): Promise<void> {
-  const all = (): readonly object[] => current()[key] ?? [];
-  const items = (): readonly number[] => all().flatMap((item, i) => (isKept(item) ? [] : i));
+  let all = list;
+  const items = (): readonly number[] => all.flatMap((item, i) => (isKept(item) ? [] : i));
   for (let chunk = Math.ceil(items().length / 2); chunk >= 1; chunk = Math.floor(chunk / 2)) {
     for (let from = 0; from < items().length;) {
       const dropped = new Set(items().slice(from, from + chunk));
-      const without = all().filter((_, i) => !dropped.has(i));
-      if (!(await attempt({ ...current(), [key]: without }))) from += chunk;
+      const without = all.filter((_, i) => !dropped.has(i));
+      if (await attempt(without)) all = without;
+      else from += chunk;
     }
   }
 }

@@ -5,6 +5,7 @@ import { RandomStreams, type RandomStream } from '../../engine/core/random-strea
 import type { MembershipWorkload } from '../../scenario/workloads/membership-workload.ts';
 import type { RawCluster, RawScenario } from '../../scenario/raw-scenario.ts';
 import type { RawStep } from '../../scenario/read-timeline.ts';
+import { generateEnvironment } from './environment.ts';
 import { formatMillis, type SwarmContext, type SwarmFault } from './fault.ts';
 import { consensusFaults } from './faults/consensus.ts';
 import { manyRareBranches, standingFaults } from './faults/standing.ts';
@@ -62,6 +63,7 @@ export function generateSwarmScenario(seed: number): RawScenario {
       ...(raft.chance(0.5) && { 'append-bytes': raft.pick([1, 150, 1000]) }),
       ...(raft.chance(0.4) && { 'inflight-appends': raft.pick([1, 2, 8]) }),
       ...focus.settings?.(raft),
+      ...generateEnvironment(streams, { isStoreOnly: true }),
     },
     workload,
     timeline,

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { resourceOf } from '../../api/custom/custom-resource.ts';
 import { withCondition } from '../../api/meta/conditions.ts';
 import type { Condition } from '../../api/meta/conditions.ts';
@@ -23,9 +24,9 @@ import { ownWrites } from '../requests/write-options.ts';
 
 const retryMillis = 200;
 /** Limits concurrency, because a Helm chart can install hundreds of definitions of up to a megabyte each. */
-const statusWritesAtOnceMax = 16;
+const statusWritesAtOnceMax = defineLimit('apiserver.crd-status-writes', 16, [1, 2]);
 /** The interval for checking whether objects with finalizers are gone. */
-const cleanupPollMillis = 500;
+const cleanupPollMillis = defineLimit('apiserver.crd-cleanup-millis', 500, [50, 1000]);
 
 const everything: ListOptions = {
   matches: undefined,
@@ -84,7 +85,7 @@ export class DefinitionController {
   /** Keyed by the name of the definition. */
   readonly #served = new Map<string, Served>();
   readonly #cleanups = new Set<string>();
-  readonly #statusWrites = new Semaphore(statusWritesAtOnceMax);
+  readonly #statusWrites = new Semaphore(statusWritesAtOnceMax.value);
   readonly #announce: () => Promise<void>;
   #isSynced = false;
 
@@ -250,7 +251,7 @@ export class DefinitionController {
         if (await this.#deleteRemaining(name)) {
           if (!isReported && exists()) await setCondition(inProgress);
           isReported = true;
-          await this.#platform.clock.sleep(cleanupPollMillis, signal);
+          await this.#platform.clock.sleep(cleanupPollMillis.value, signal);
           continue;
         }
         await setCondition(completed);

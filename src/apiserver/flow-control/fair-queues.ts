@@ -1,6 +1,7 @@
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
 import { fnv1a64 } from '../../base/hash.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { LoopPacer } from './loop-pacer.ts';
 
@@ -44,7 +45,7 @@ interface Queue {
 /** The assumed duration of a request until it finishes. */
 const estimateMillis = 3;
 /** The maximum number of flows whose hands are cached. */
-const knownFlowsMax = 10_000;
+const knownFlowsMax = defineLimit('apiserver.known-flows', 10_000, [1, 8]);
 
 /**
  * Limits concurrency with seats, and queues requests with shuffle sharding and fair queuing. A flow that
@@ -198,7 +199,7 @@ export class FairQueues {
   #flowOf(name: string): Flow {
     let flow = this.#flows.get(name);
     if (flow === undefined) {
-      if (this.#flows.size >= knownFlowsMax) this.#flows.clear();
+      if (this.#flows.size >= knownFlowsMax.value) this.#flows.clear();
       flow = {
         hand: deal(name, this.#settings).map((card) => this.#queues[card]!),
         waiting: 0,

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Metrics } from '../../base/metrics.ts';
 import { compareStrings } from '../../base/order.ts';
@@ -35,7 +36,7 @@ export interface Admitted {
 }
 
 const group = 'flowcontrol.apiserver.k8s.io';
-const adjustmentMillis = 10_000;
+const adjustmentMillis = defineLimit('apiserver.seat-adjustment-millis', 10_000, [500, 5000]);
 
 export class FlowControl {
   readonly #clock: Clock;
@@ -88,7 +89,7 @@ export class FlowControl {
 
   /** Periodically redistributes seats among the levels, until `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    while (await this.#clock.sleep(adjustmentMillis, signal)) this.#levels.lend();
+    while (await this.#clock.sleep(adjustmentMillis.value, signal)) this.#levels.lend();
   }
 
   /** Resolves with undefined if no flow schema matches, as at startup. The request is then not limited. */

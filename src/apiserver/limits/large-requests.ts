@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { User } from '../authentication/user.ts';
 import { serviceAccountOf } from '../authentication/well-known-users.ts';
@@ -10,7 +11,7 @@ const tenantBytesMax = 24 * 1024 * 1024;
 const totalBytesMax = 64 * 1024 * 1024;
 
 /** A write is large if its body or its stored object has this many bytes. */
-export const largeWriteBytes = 64 * 1024;
+export const largeWriteBytes = defineLimit('apiserver.large-write-bytes', 64 * 1024, [500, 4000]);
 /** A large write can hold a hundred times its bytes while it executes, so few execute at once. */
 const queueSettings = { seats: 4, queues: 64, handSize: 1, queueLengthLimit: 500 };
 

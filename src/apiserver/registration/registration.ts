@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { legacyIpProblems } from '../../api/formats/ip.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
@@ -22,7 +23,7 @@ export interface RegistrationOptions {
   readonly serviceNodePort?: number | undefined;
 }
 
-const intervalMillis = 10_000;
+const intervalMillis = defineLimit('apiserver.registration-millis', 10_000, [1000, 10_000]);
 
 /**
  * Periodically renews this server's identity Lease and reconciles the `kubernetes` service and its endpoints,
@@ -57,7 +58,7 @@ export async function maintainRegistration(
       if (!(error instanceof ApiError || error instanceof EtcdError)) throw error;
       logger.warn('failed to register API server, retrying', { error: error.message });
     }
-    await clock.sleep(intervalMillis, signal);
+    await clock.sleep(intervalMillis.value, signal);
   }
 }
 

@@ -1,6 +1,7 @@
 import { badRequest, expired, timeoutTooLargeResourceVersion } from '../../api/meta/errors.ts';
 import type { Resource } from '../../api/meta/resource.ts';
 import { must } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import { KeyedMutex } from '../admission/keyed-mutex.ts';
 import type { ContinueToken } from '../storage/continue-token.ts';
@@ -13,10 +14,10 @@ import type { WatchCache } from '../watch/watch-cache.ts';
 import type { StepRunner } from '../../platform/step-pacer.ts';
 
 /** The minimum number of objects to read at once when a selector filters the page. */
-const selectivePageMin = 200;
+const selectivePageMin = defineLimit('apiserver.selective-page-objects', 200, [1, 8]);
 
 /** One step matches a selector against about this many stored bytes, which it may have to decode. */
-const stepBytesMax = 256 * 1024;
+const stepBytesMax = defineLimit('apiserver.list-step-bytes', 256 * 1024, [1, 8192]);
 
 type ListRequest = ListOptions & { readonly runStep: StepRunner };
 
@@ -98,7 +99,7 @@ export class Lister {
   ): Promise<ListResult> {
     const { limit, matches } = options;
     const prefix = this.#storage.prefixOf(options.namespace);
-    const pageLimit = limit > 0 && matches !== undefined ? Math.max(limit, selectivePageMin) : limit;
+    const pageLimit = limit > 0 && matches !== undefined ? Math.max(limit, selectivePageMin.value) : limit;
     const objects: EncodedObject[] = [];
     let { revision } = from;
     let start = from.start === undefined ? undefined : prefix + from.start;
@@ -157,7 +158,7 @@ async function fillPage(
   let next = 0;
   const isDone = (): boolean => next === candidates.length || (limit > 0 && page.length === limit);
   const step = (): void => {
-    for (let bytes = 0; bytes < stepBytesMax && !isDone();) {
+    for (let bytes = 0; bytes < stepBytesMax.value && !isDone();) {
       const candidate = candidates[next++]!;
       bytes += candidate.byteLength;
       if (matches?.(candidate.object) ?? true) page.push(candidate);

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import {
   alreadyExists,
   beingDeleted,
@@ -46,7 +47,7 @@ const generateNameAttemptsMax = 8;
 const claimAttemptsMax = 16;
 type Owners = NonNullable<UpdateOptions['owners']>;
 
-const deleteCollectionPage = 500;
+const deleteCollectionPage = defineLimit('apiserver.delete-page-objects', 500, [1, 4]);
 
 /**
  * Implements the API verbs for one resource on top of its storage and watch cache, like the Store of
@@ -273,7 +274,7 @@ export class Registry {
     const listed: EncodedObject[] = [];
     let page: ListResult;
     let { continueToken } = selection;
-    const limit = selection.limit > 0 ? selection.limit : deleteCollectionPage;
+    const limit = selection.limit > 0 ? selection.limit : deleteCollectionPage.value;
     do {
       page = await this.list({ ...selection, limit, continueToken }, options.runStep);
       for (const object of page.objects) {

@@ -1,6 +1,7 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { ApiError, Status } from '../../api/meta/status.ts';
 import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { byteStringOf } from '../../base/protobuf.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { json } from '../serialization/json.ts';
@@ -8,7 +9,7 @@ import type { Serializer } from '../serialization/serializer.ts';
 import type { ApiResponse, MemoryHolder } from './held-memory.ts';
 
 /** Longer bodies are sent in chunks, so that a list is never one huge write. */
-const chunkBytes = 64 * 1024;
+const chunkBytes = defineLimit('apiserver.response-chunk-bytes', 64 * 1024, [256, 8192]);
 
 /** A handler's own headers. The handler chain adds the common ones. */
 type Headers = Readonly<Record<string, string>>;
@@ -78,7 +79,7 @@ export function piecesResponse(contentType: string, pieces: readonly Uint8Array[
   let length = 0;
   for (const piece of pieces) length += piece.length;
   const headers = { 'content-type': contentType };
-  if (length <= chunkBytes) return { status: 200, headers, body: concatBytes(pieces) };
+  if (length <= chunkBytes.value) return { status: 200, headers, body: concatBytes(pieces) };
   // With a Content-Length, the body needs no chunked transfer encoding.
   return {
     status: 200,
@@ -104,7 +105,7 @@ async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
   for (const [index, piece] of pieces.entries()) {
     chunk.push(piece);
     length += piece.length;
-    if (length < chunkBytes && !isLong(piece) && !isLong(pieces[index + 1])) continue;
+    if (length < chunkBytes.value && !isLong(piece) && !isLong(pieces[index + 1])) continue;
     yield concatBytes(chunk);
     chunk = [];
     length = 0;
@@ -117,5 +118,5 @@ async function* chunksOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
  * response can be reused.
  */
 function isLong(piece: Uint8Array | undefined): boolean {
-  return piece !== undefined && piece.length >= chunkBytes / 4;
+  return piece !== undefined && piece.length >= chunkBytes.value / 4;
 }

@@ -2,12 +2,13 @@ import { encodeProtobufMessage } from '../../api/formats/protobuf.ts';
 import { partialMetadata } from '../../api/meta/table.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { encodeUtf8, equalBytes } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import { storedJsonOf, withResourceVersion } from '../storage/stored-value.ts';
 import type { ValueCodec } from '../storage/stored-value.ts';
 
 /** A larger object does not cache its forms again after `shrink`, because the history counts only its value. */
-const recachedBytesMax = 16 * 1024;
+const recachedBytesMax = defineLimit('apiserver.recached-bytes', 16 * 1024, [1, 2048]);
 
 /**
  * One revision of a stored object, with its decoded and encoded forms. Each form is computed on first use and
@@ -103,7 +104,7 @@ export class EncodedObject {
 
   /** Drops the cached forms of a superseded object. */
   shrink(): void {
-    this.#isCaching = this.byteLength <= recachedBytesMax;
+    this.#isCaching = this.byteLength <= recachedBytesMax.value;
     this.#object = undefined;
     this.#json = undefined;
     this.#message = undefined;

@@ -1,4 +1,5 @@
 import { concatBytes } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import type { ListRun } from './encoded-object.ts';
 
@@ -6,8 +7,8 @@ import type { ListRun } from './encoded-object.ts';
  * A run is written in one piece and is invalidated when any of its objects changes. It ends with the object
  * that reaches either limit.
  */
-const runObjectsMax = 64;
-const runBytesMax = 256 * 1024;
+const runObjectsMax = defineLimit('apiserver.list-run-objects', 64, [1, 4]);
+const runBytesMax = defineLimit('apiserver.list-run-bytes', 256 * 1024, [1, 8192]);
 
 /** The field that caches the run. Each encoding has its own runs. */
 type RunField = 'jsonRun' | 'protobufRun';
@@ -52,9 +53,9 @@ function makeRun(
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): ListRun {
   const pieces: Uint8Array[] = [];
-  const end = Math.min(from + runObjectsMax, objects.length);
+  const end = Math.min(from + runObjectsMax.value, objects.length);
   let to = from;
-  for (let length = 0; to < end && length < runBytesMax; to++) {
+  for (let length = 0; to < end && length < runBytesMax.value; to++) {
     if (to > from && objects[to]![cacheField] !== undefined) break;
     for (const piece of encode(objects[to]!)) {
       pieces.push(piece);

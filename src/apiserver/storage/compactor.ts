@@ -1,11 +1,12 @@
 import { encodeUtf8 } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { isCompacted } from './etcd-failure.ts';
 
 /** Superseded revisions are retained for between one and two intervals. */
-const intervalMillisDefault = 300_000;
+const intervalMillisDefault = defineLimit('apiserver.compaction-millis', 300_000, [2000, 15_000]);
 
 /** The key through which servers agree on who compacts. kube-apiserver uses the same key. */
 const compactRevisionKey = 'compact_rev_key';
@@ -22,7 +23,7 @@ export class Compactor {
   /** The key's version as this server last saw it, and the store's revision at that time. */
   #seen = { version: 0, revision: 0 };
 
-  constructor(platform: Platform, etcd: EtcdClient, intervalMillis = intervalMillisDefault) {
+  constructor(platform: Platform, etcd: EtcdClient, intervalMillis = intervalMillisDefault.value) {
     this.#intervalMillis = intervalMillis;
     this.#platform = platform;
     this.#etcd = etcd;

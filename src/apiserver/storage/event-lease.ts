@@ -1,8 +1,9 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { EtcdClient, LeaseId } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** How long events are retained. */
-const eventTtlSecondsDefault = 3_600;
+const eventTtlSecondsDefault = defineLimit('apiserver.event-ttl-seconds', 3_600, [2, 20]);
 /** Events share one lease for this long, because a lease per event would cost as much as the event. */
 const leaseReuseMillis = 60_000;
 
@@ -14,7 +15,7 @@ export class EventLease {
   #current: Promise<LeaseId> | undefined;
   #grantedMillis = 0;
 
-  constructor(etcd: EtcdClient, clock: Clock, ttlSeconds = eventTtlSecondsDefault) {
+  constructor(etcd: EtcdClient, clock: Clock, ttlSeconds = eventTtlSecondsDefault.value) {
     this.#ttlSeconds = ttlSeconds;
     this.#etcd = etcd;
     this.#clock = clock;

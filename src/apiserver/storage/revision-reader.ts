@@ -1,11 +1,12 @@
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { EtcdClient, Key, KeyValue } from '../../etcd/client/client.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** etcd's default limit on operations in one transaction. */
-const keysMax = 128;
+const keysMax = defineLimit('apiserver.revision-read-keys', 128, [1, 4]);
 
 /** The state of a key at the store's `revision`. */
 export interface KeyRevision {
@@ -48,7 +49,7 @@ export class RevisionReader {
 
   async #readAll(): Promise<void> {
     while (this.#waiting.length > 0) {
-      const reads = this.#waiting.splice(0, keysMax);
+      const reads = this.#waiting.splice(0, keysMax.value);
       try {
         await this.#readBatch(reads);
       } catch (error) {

@@ -1,7 +1,8 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { MemoryHolder, Sized } from '../requests/held-memory.ts';
 
 /** A chunk of a watch ends with the event that reaches this size. */
-export const chunkBytesMax = 64 * 1024;
+export const chunkBytesMax = defineLimit('apiserver.watch-chunk-bytes', 64 * 1024, [1, 4096]);
 
 /** The objects or missed changes that a watch sends before live events. They are encoded as the client reads. */
 export interface Backlog {
@@ -28,7 +29,7 @@ export function backlogOf<T extends Sized>(
     take() {
       const frames: Uint8Array[] = [];
       let examinedBytes = 0;
-      while (examinedBytes < chunkBytesMax && unsent.length > 0) {
+      while (examinedBytes < chunkBytesMax.value && unsent.length > 0) {
         const item = unsent.pop()!;
         charged?.release(item);
         examinedBytes += item.byteLength;

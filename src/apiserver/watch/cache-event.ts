@@ -1,12 +1,13 @@
 import type { ApiObject } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Key } from '../../etcd/client/client.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { json } from '../serialization/json.ts';
 import type { Serializer } from '../serialization/serializer.ts';
 
 /** A watch does not leave the JSON of a larger object cached, because the frame is a copy of it. */
-const cachedJsonBytesMax = 64 * 1024;
+const cachedJsonBytesMax = defineLimit('apiserver.cached-json-bytes', 64 * 1024, [1, 2048]);
 
 export type WatchEventType = 'ADDED' | 'MODIFIED' | 'DELETED';
 
@@ -29,7 +30,7 @@ export class SeenEvent {
     let frame = this.#frames?.get(serializer);
     if (frame === undefined) {
       const { type, object } = this;
-      const isLargeJson = serializer === json && this.byteLength > cachedJsonBytesMax;
+      const isLargeJson = serializer === json && this.byteLength > cachedJsonBytesMax.value;
       frame = serializer.frame(type, isLargeJson ? object.uncachedJson : serializer.encodeObject(object));
       this.#frames?.set(serializer, frame);
     }

@@ -1,12 +1,13 @@
 import { Fifo } from '../../base/fifo.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { CacheEvent } from './cache-event.ts';
 
 /** The number of changes in a resource's history. A watch that starts before the oldest one must relist. */
-export const watchCacheEventsMax = 4_096;
+export const watchCacheEventsMax = defineLimit('apiserver.watch-history-events', 4_096, [4, 64]);
 
 /** The limits on the recent changes whose encodings stay cached for watchers. */
-const freshEventsMax = 256;
-const freshBytesMax = 2 * 1024 * 1024;
+const freshEventsMax = defineLimit('apiserver.fresh-events', 256, [1, 4]);
+const freshBytesMax = defineLimit('apiserver.fresh-bytes', 2 * 1024 * 1024, [1, 8192]);
 /** A fresh change also holds a decoded object, its JSON and a frame. */
 const formsPerFreshEvent = 3;
 
@@ -59,8 +60,9 @@ export class EventHistory {
     this.#freshEvents++;
     this.#freshBytes += event.byteLength;
     this.#resize((event.previous?.byteLength ?? 0) + formsPerFreshEvent * event.byteLength);
-    while (this.#freshEvents > freshEventsMax || this.#freshBytes > freshBytesMax) this.#shrinkOldestFresh();
-    if (this.#events.size > watchCacheEventsMax) this.evictOldest();
+    while (this.#freshEvents > freshEventsMax.value || this.#freshBytes > freshBytesMax.value)
+      this.#shrinkOldestFresh();
+    if (this.#events.size > watchCacheEventsMax.value) this.evictOldest();
     this.#budget.trim();
   }
 

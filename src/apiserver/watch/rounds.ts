@@ -1,4 +1,5 @@
 import { concatBytes, emptyBytes } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** The pause after a round, per watcher served. One TLS write takes about a third of this. */
@@ -6,7 +7,7 @@ const pauseMillisEach = 0.1;
 /** The longest that batching may delay an event. */
 const pauseMillisMax = 20;
 /** A round continues in the next event loop iteration after this many bytes, which each watcher may copy. */
-const sliceBytesMax = 4 * 1024 * 1024;
+const sliceBytesMax = defineLimit('apiserver.watch-round-bytes', 4 * 1024 * 1024, [1, 8192]);
 
 /**
  * Batches the writes to a resource's watchers. A write costs more than the few events in it, and widely
@@ -53,7 +54,8 @@ export class Rounds {
 
   #serveFrom(waiting: readonly (() => number)[], from: number): void {
     let next = from;
-    for (let bytes = 0; next < waiting.length && bytes < sliceBytesMax; next++) bytes += waiting[next]!();
+    for (let bytes = 0; next < waiting.length && bytes < sliceBytesMax.value; next++)
+      bytes += waiting[next]!();
     if (next < waiting.length) this.#clock.setTimer(0, () => this.#serveFrom(waiting, next));
   }
 }

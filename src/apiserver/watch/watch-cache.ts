@@ -5,6 +5,7 @@ import { compactBytes } from '../../base/bytes.ts';
 import { assert } from '../../base/assert.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import { OrderedMap } from '../../base/ordered-map.ts';
 import type { Event, Key, Revision, Watch } from '../../etcd/client/client.ts';
@@ -20,7 +21,7 @@ import { EventHistory, type HistoryBudget } from './event-history.ts';
 import { Rounds } from './rounds.ts';
 import type { ObjectStore, Page, PageRequest, Storage } from '../storage/storage.ts';
 
-const listPageObjects = 1_000;
+const listPageObjects = defineLimit('apiserver.cache-page-objects', 1_000, [2, 16]);
 const retryMillis = 200;
 /** Shorter than client timeouts, so that a list can still fall back to the store. */
 const freshnessTimeoutMillis = 2_000;
@@ -239,13 +240,13 @@ export class WatchCache {
   /** Lists all objects at one revision and replaces the cached state. */
   async #fill(): Promise<void> {
     const objects: EncodedObject[] = [];
-    let page = await this.#storage.list(this.#prefix, { limit: listPageObjects });
+    let page = await this.#storage.list(this.#prefix, { limit: listPageObjects.value });
     const { revision } = page;
     objects.push(...page.objects);
     while (page.more) {
       assert(page.lastKey !== undefined, 'a page that is not the last must have a last key');
       const start = `${page.lastKey}\0`;
-      page = await this.#storage.list(this.#prefix, { limit: listPageObjects, revision, start });
+      page = await this.#storage.list(this.#prefix, { limit: listPageObjects.value, revision, start });
       objects.push(...page.objects);
     }
     this.#objects = new OrderedMap();

@@ -1,6 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Deferred } from '../../base/deferred.ts';
 import { deferred } from '../../base/deferred.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { BodyContents, MemoryHolder } from '../requests/held-memory.ts';
 import { chunkBytesMax, type Backlog } from './backlog.ts';
@@ -11,16 +12,16 @@ import type { Rounds } from './rounds.ts';
  * The number of events that a client may fall behind. Beyond it the watch ends, and the client resumes or
  * relists.
  */
-export const watcherQueueMax = 1_000;
+export const watcherQueueMax = defineLimit('apiserver.watcher-queue-events', 1_000, [2, 32]);
 /** The same limit for the stored size of the events' objects. */
 export const watcherQueueBytesMax = 16 * 1024 * 1024;
 
-const bookmarkIntervalMillis = 60_000;
+const bookmarkIntervalMillis = defineLimit('apiserver.bookmark-millis', 60_000, [2000, 15_000]);
 /** The last bookmark goes out this long before the deadline, so that the client resumes close to the end. */
 const lastBookmarkLeadMillis = 2_000;
 
 /** The size of the backlog that is examined in one event loop iteration. */
-const backlogSliceBytes = 1024 * 1024;
+const backlogSliceBytes = defineLimit('apiserver.backlog-slice-bytes', 1024 * 1024, [1, 8192]);
 
 export interface WatcherOptions {
   readonly clock: Clock;
@@ -72,7 +73,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
   /** Queues an event or a frame. Ends the watch if the client is too far behind. */
   push(next: SeenEvent | Uint8Array): void {
     if (this.#ended) return;
-    if (this.#queue.length >= watcherQueueMax || this.#queueBytes >= watcherQueueBytesMax) {
+    if (this.#queue.length >= watcherQueueMax.value || this.#queueBytes >= watcherQueueBytesMax) {
       // Deliver a revision entirely or not at all, because the client resumes after the last revision that it
       // saw. An expiring lease deletes many objects in one revision.
       this.#queue = this.#queue.filter((queued) => !areOfOneRevision(queued, next));
@@ -122,7 +123,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
 
   async #next(): Promise<IteratorResult<Uint8Array>> {
     while (this.#backlog?.isEmpty === false) {
-      if (this.#sliceBytes >= backlogSliceBytes) {
+      if (this.#sliceBytes >= backlogSliceBytes.value) {
         this.#sliceBytes = 0;
         await this.#options.clock.sleep(0);
         continue;
@@ -146,7 +147,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
     for (const next of this.#queue) {
       if (frames.length < this.#heldCount) this.#holder?.release(next);
       frames.push(next instanceof Uint8Array ? next : frameOf(next));
-      if ((bytes += next.byteLength) >= chunkBytesMax) break;
+      if ((bytes += next.byteLength) >= chunkBytesMax.value) break;
     }
     this.#queue = this.#queue.slice(frames.length);
     this.#queueBytes -= bytes;
@@ -179,7 +180,7 @@ export class Watcher implements AsyncIterable<Uint8Array>, BodyContents {
   }
 
   #scheduleBookmarks(bookmark: () => Uint8Array | undefined): void {
-    const timer = this.#options.clock.setTimer(bookmarkIntervalMillis, () => {
+    const timer = this.#options.clock.setTimer(bookmarkIntervalMillis.value, () => {
       this.#timers = this.#timers.filter((one) => one !== timer);
       this.#pushBookmark(bookmark);
       if (!this.#ended) this.#scheduleBookmarks(bookmark);

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { withCondition, type Condition } from '../../api/meta/conditions.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
@@ -30,7 +31,7 @@ import { isRequestError } from '../request-error.ts';
 
 const workers = 5;
 /** kube-controller-manager's `--horizontal-pod-autoscaler-sync-period`. */
-const periodMillis = 15_000;
+const periodMillis = defineLimit('controllers.autoscaler-millis', 15_000, [1000, 5000]);
 /** kube-controller-manager's `--horizontal-pod-autoscaler-tolerance`. */
 const toleranceDefault = '0.1';
 
@@ -87,7 +88,7 @@ class Autoscaler {
   async reconcile(key: ObjectKey): Promise<void> {
     const object = this.#autoscalers.get(key);
     if (object === undefined) return;
-    this.#queue.addAfter(key, periodMillis);
+    this.#queue.addAfter(key, periodMillis.value);
     const { conditions, status } = await this.#evaluate(key, object);
     const now = formatTime(this.#context.platform.clock.wallMillis());
     await writeStatus(this.#context.client.resource(horizontalPodAutoscalers), object, (current) => {

@@ -1,10 +1,11 @@
+import { defineLimit } from '../../base/limits.ts';
 import { defaultBehavior } from '../../api/autoscaling/behavior.ts';
 import type { HorizontalPodAutoscaler, ScalingPolicy, ScalingRules } from '../../api/types/autoscaling.ts';
 
 /** Limits how far and how fast an autoscaler follows its metrics. */
 
 /** kube-controller-manager's `--horizontal-pod-autoscaler-downscale-stabilization`. */
-const downWindowSecondsDefault = 300;
+const downWindowSecondsDefault = defineLimit('controllers.scale-down-seconds', 300, [1, 10]);
 
 /**
  * An autoscaler's recent recommendations and changes, by the local monotonic clock. A new leader starts with
@@ -26,7 +27,10 @@ export interface ScalingLimits {
  */
 export function limitsOf({ spec }: HorizontalPodAutoscaler): ScalingLimits {
   const { scaleUp, scaleDown } = defaultBehavior(spec.behavior ?? {});
-  const windowed = { stabilizationWindowSeconds: downWindowSecondsDefault, ...(scaleDown as ScalingRules) };
+  const windowed = {
+    stabilizationWindowSeconds: downWindowSecondsDefault.value,
+    ...(scaleDown as ScalingRules),
+  };
   return { up: scaleUp as ScalingLimits['up'], down: windowed as ScalingLimits['down'] };
 }
 

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiObject, OwnerReference } from '../../api/types/meta.ts';
@@ -14,7 +15,7 @@ import { OwnedObjects } from './owned-objects.ts';
 
 const workers = 5;
 /** Capacity of the cache of absent owners. Entries stay valid because uids are never reused. */
-const absentMax = 500;
+const absentMax = defineLimit('controllers.absent-owners', 500, [1, 4]);
 
 /**
  * Deletes objects whose owners are gone (background deletion), and processes the orphan and
@@ -187,7 +188,7 @@ class GarbageCollector {
     } catch (error) {
       if (!isApiError(error, 'NotFound')) throw error;
     }
-    if (this.#absent.size >= absentMax) this.#absent.clear();
+    if (this.#absent.size >= absentMax.value) this.#absent.clear();
     this.#absent.add(cacheKey);
     return 'absent';
   }

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { equalJson, type JsonMap } from '../../api/formats/json.ts';
 import {
   addQuantities,
@@ -19,7 +20,7 @@ import { createWorkQueue, runWorkers } from '../reconcile-loop.ts';
 
 const workers = 5;
 /** Interval of the full recount. Otherwise, custom resources are recounted only when one is deleted. */
-const recountMillis = 300_000;
+const recountMillis = defineLimit('controllers.quota-recount-millis', 300_000, [2000, 20_000]);
 /** Delay that coalesces a burst of deletions into one recount. */
 const debounceMillis = 100;
 /** Resources whose usage depends on their content. Others are only counted, so their metadata is enough. */
@@ -96,7 +97,7 @@ async function reconcile(context: ControllerContext, queue: WorkQueue, key: Obje
     if (!isSame) await client.updateStatus({ ...quota, status });
     // An object that was created during the count can hide a deletion. Without a write, no conflict reveals that.
     const isStale = isSame && (await read())?.metadata.resourceVersion !== quota.metadata.resourceVersion;
-    queue.addAfter(key, isStale ? debounceMillis : recountMillis);
+    queue.addAfter(key, isStale ? debounceMillis : recountMillis.value);
   } catch (error) {
     if (!isApiError(error, 'NotFound')) throw error;
   }

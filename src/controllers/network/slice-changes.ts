@@ -1,9 +1,10 @@
+import { defineLimit } from '../../base/limits.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import type { NewObject, OwnerReference } from '../../api/types/meta.ts';
 import type { Endpoint, EndpointSlice } from '../../api/types/service.ts';
 import { controllerOf } from '../ownership.ts';
 
-export const endpointsPerSliceMax = 100;
+export const endpointsPerSliceMax = defineLimit('controllers.slice-endpoints', 100, [1, 3]);
 export const serviceNameLabel = 'kubernetes.io/service-name';
 export const managedByLabel = 'endpointslice.kubernetes.io/managed-by';
 
@@ -79,8 +80,9 @@ export function sliceChanges(
     for (const { endpoints } of own.toSorted(
       (a, b) => Number(b.endpoints.length > 0) - Number(a.endpoints.length > 0),
     ))
-      endpoints.push(...rest.splice(0, endpointsPerSliceMax - endpoints.length));
-    while (rest.length > 0) create.push(newSlice(template, group, rest.splice(0, endpointsPerSliceMax)));
+      endpoints.push(...rest.splice(0, endpointsPerSliceMax.value - endpoints.length));
+    while (rest.length > 0)
+      create.push(newSlice(template, group, rest.splice(0, endpointsPerSliceMax.value)));
   }
   const update: EndpointSlice[] = [];
   const remove = slices.filter((slice) => !isOwned(slice));

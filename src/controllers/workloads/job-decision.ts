@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import { formatTime, parseTime } from '../../api/formats/time.ts';
 import type { Pod } from '../../api/types/pod.ts';
@@ -10,7 +11,7 @@ import { nextConditions, evaluateOutcome } from './job-outcome.ts';
 
 /** Decides a Job's next steps as a pure function of the Job and its pods (job_controller.go). */
 
-const creationsAtOnceMax = 500;
+const creationsAtOnceMax = defineLimit('controllers.job-burst-pods', 500, [1, 3]);
 
 /** The steps of one reconcile, to be applied in field order. */
 export interface JobPlan {
@@ -160,7 +161,7 @@ function podsToCreate(
   const succeeded = totalOf(progress.successes);
   // Without `completions`, no more pods start once one has succeeded.
   const open = completions === undefined ? (succeeded > 0 ? 0 : parallelism) : completions - succeeded;
-  const count = Math.min(creationsAtOnceMax, Math.min(parallelism, open) - present.length);
+  const count = Math.min(creationsAtOnceMax.value, Math.min(parallelism, open) - present.length);
   const runningIndexes = new Set(present.map(indexOf));
   const create: PodToCreate[] = [];
   let dueMillis = Infinity;

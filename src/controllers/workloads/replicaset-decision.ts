@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ReplicationController } from '../../api/types/core.ts';
 import type { Condition } from '../../api/types/meta.ts';
@@ -8,7 +9,7 @@ import { isPodReady, millisUntilAvailable } from '../../api/pods/state.ts';
 import { byDeletionOrder } from './deletion-order.ts';
 
 /** Maximum number of pods created or deleted by one decision. */
-export const burstReplicas = 500;
+export const burstReplicas = defineLimit('controllers.replica-burst-pods', 500, [1, 3]);
 
 /** ReplicationControllers are handled like ReplicaSets. */
 export type ReplicaOwner = ReplicaSet | ReplicationController;
@@ -26,11 +27,11 @@ export function scale(owner: ReplicaOwner, pods: readonly Pod[], nowMillis: numb
   if (owner.metadata.deletionTimestamp !== undefined) return { createCount: 0, deletions: [] };
   const desiredReplicas = owner.spec.replicas ?? 1;
   if (pods.length <= desiredReplicas)
-    return { createCount: Math.min(desiredReplicas - pods.length, burstReplicas), deletions: [] };
+    return { createCount: Math.min(desiredReplicas - pods.length, burstReplicas.value), deletions: [] };
   const ranked = pods.toSorted(byDeletionRank(pods, nowMillis));
   return {
     createCount: 0,
-    deletions: ranked.slice(0, Math.min(pods.length - desiredReplicas, burstReplicas)),
+    deletions: ranked.slice(0, Math.min(pods.length - desiredReplicas, burstReplicas.value)),
   };
 }
 

@@ -71,7 +71,7 @@ export function nextSteps(
     const pod = byOrdinal.get(ordinal);
     if (pod === undefined) create.push(ordinal);
     else if (isPodTerminal(pod) && !isPodTerminating(pod)) remove.push(pod);
-    if (create.length === burstReplicas) return { create, remove };
+    if (create.length === burstReplicas.value) return { create, remove };
     // With OrderedReady, later pods must wait for this one.
     if (isOrdered && (pod === undefined || !isHealthy(pod))) return { create, remove };
   }

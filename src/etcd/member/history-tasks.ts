@@ -1,4 +1,5 @@
 import { type Deferred, deferred } from '../../base/deferred.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { hasUnfinishedCompaction } from '../../mvcc/compaction.ts';
 import type { Revision } from '../../mvcc/types.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -7,7 +8,7 @@ import type { StateMachine } from '../storage/state-machine.ts';
 import type { EtcdServer, StoreRead } from './etcd-server.ts';
 
 /** The number of records processed before yielding to other work. */
-const recordsPerScrub = 2000;
+const recordsPerScrub = defineLimit('etcd.scrub-records', 2000, [1, 32]);
 /** How often scrubbing checks whether a sliced write has ended, before which it must not commit. */
 const blockedScrubMillis = 1;
 
@@ -70,7 +71,7 @@ export class HistoryTasks {
       const state = this.#state();
       pauseMillis = state.store.isWriting ? blockedScrubMillis : 0;
       if (pauseMillis > 0) continue;
-      const more = state.store.scrub(recordsPerScrub);
+      const more = state.store.scrub(recordsPerScrub.value);
       state.commit();
       if (!more) return;
       await state.backend.drained();

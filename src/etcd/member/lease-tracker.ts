@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { FaultPoints } from '../../platform/fault-points.ts';
 import { LeaseExpiry, type LeaseSource } from '../../mvcc/lease-expiry.ts';
@@ -10,8 +11,8 @@ import { SlicePacer } from './slice-pacer.ts';
  * The maximum number of revocations in flight. They share Raft batches and fsyncs, and the next batch follows
  * as soon as they are applied, so that a client's write waits behind at most this many.
  */
-const revocationsPerBatchMax = 500;
-const checkMillis = 500;
+const revocationsPerBatchMax = defineLimit('etcd.revocation-batch', 500, [1, 4]);
+const checkMillis = defineLimit('etcd.lease-check-millis', 500, [20, 500]);
 /** How often the renewal of an expired lease checks whether the lease has been revoked. */
 const revokedPollMillis = 50;
 
@@ -153,7 +154,7 @@ export class LeaseTracker {
 
   #scheduleCheck(): void {
     this.#check?.cancel();
-    this.#check = this.#options.clock.setTimer(checkMillis, () => {
+    this.#check = this.#options.clock.setTimer(checkMillis.value, () => {
       if (!this.#leading) return;
       void this.#revokeExpired();
       void this.#checkpoint();
@@ -175,10 +176,13 @@ export class LeaseTracker {
     try {
       while (this.#expiry.anyExpired(this.#now())) {
         await confirmLeadership();
-        const expired = this.#expiry.expired(this.#now(), revocationsPerBatchMax);
+        const expired = this.#expiry.expired(this.#now(), revocationsPerBatchMax.value);
         const outcomes = await Promise.allSettled(expired.map((id) => revoke(id)));
         // A partial batch was the last one. Without any success, an immediate retry would spin.
-        if (expired.length < revocationsPerBatchMax || outcomes.every(({ status }) => status === 'rejected'))
+        if (
+          expired.length < revocationsPerBatchMax.value ||
+          outcomes.every(({ status }) => status === 'rejected')
+        )
           return;
       }
     } catch {

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { ReadState } from '../../raft/ready.ts';
 import type { Index } from '../../raft/types.ts';
@@ -8,7 +9,7 @@ import type { MemberMetrics } from './member-metrics.ts';
 /** The maximum number of waiting reads. */
 const waitingMax = 10_000;
 /** An unanswered ReadIndex request is repeated with a new context after this time (etcd: 500 ms). */
-const retryMillis = 500;
+const retryMillis = defineLimit('etcd.read-retry-millis', 500, [20, 500]);
 /**
  * How often deadlines are checked. All reads share one timer, because a timer would cost more than a read.
  */
@@ -166,7 +167,7 @@ export class LinearizableReads {
     const now = this.#clock.monotonicMillis();
     this.#queued = this.#expire(this.#queued, now);
     for (const batch of this.#batches()) batch.waiters = this.#expire(batch.waiters, now);
-    if (this.#round !== undefined && now - this.#round.sentMillis >= retryMillis) {
+    if (this.#round !== undefined && now - this.#round.sentMillis >= retryMillis.value) {
       this.abandonRound();
       this.startRound();
     }

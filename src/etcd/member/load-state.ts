@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { loadAuthTables } from '../../mvcc/auth/auth-tables.ts';
 import type { Backend } from '../../mvcc/backend.ts';
 import { loadIndex } from '../../mvcc/index-loader.ts';
@@ -7,7 +8,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { StateMachine } from '../storage/state-machine.ts';
 
 /** The number of ordinary records that are added to the index between two iterations of the event loop. */
-const unitsPerSlice = 5000;
+const unitsPerSlice = defineLimit('etcd.load-slice-units', 5000, [1, 64]);
 
 /**
  * Loads the state in `backend`, which must not change meanwhile. A large store is loaded in slices. A small
@@ -18,8 +19,8 @@ export function loadState(
   backend: Backend,
   memoryQuotaBytes: number,
 ): StateMachine | Promise<StateMachine> {
-  const cacheBytesMax = Math.min(cacheBytesDefault, memoryQuotaBytes / 2);
-  const budget = new Budget(unitsPerSlice);
+  const cacheBytesMax = Math.min(cacheBytesDefault.value, memoryQuotaBytes / 2);
+  const budget = new Budget(unitsPerSlice.value);
   function* load(): Sliced<StateMachine> {
     const loaded = yield* loadIndex(backend, budget);
     return new StateMachine(backend, { loaded, cacheBytesMax }, yield* loadAuthTables(backend, budget));
@@ -28,7 +29,7 @@ export function loadState(
   const resume = async (): Promise<StateMachine> => {
     for (;;) {
       await clock.sleep(0);
-      budget.refill(unitsPerSlice);
+      budget.refill(unitsPerSlice.value);
       const step = loading.next();
       if (step.done === true) return step.value;
     }

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { err, ok, type Result } from '../../base/result.ts';
 import type { LeaseKeys } from '../../mvcc/auth/permission-check.ts';
 import { isSingleKey } from '../../mvcc/key-range.ts';
@@ -21,7 +22,7 @@ import type { Applied, Request, RequestAuth } from './request.ts';
 export type SlicedRequest = Extract<Request, { type: 'put' | 'delete-range' | 'txn' | 'lease-revoke' }>;
 
 /** A transaction with at most this many compares and operations, each of one key, is applied at once. */
-const smallTxnOpsMax = 8;
+const smallTxnOpsMax = defineLimit('etcd.small-txn-operations', 8, [1, 4]);
 
 /** Reports whether applying a request may take longer than a slice. */
 export function needsSlices({ auth }: StateMachine, request: Request): request is SlicedRequest {
@@ -37,7 +38,7 @@ export function needsSlices({ auth }: StateMachine, request: Request): request i
       return !isSmall(request);
     case 'txn': {
       const { compare, success, failure } = request.request;
-      if (compare.length + success.length + failure.length > smallTxnOpsMax) return true;
+      if (compare.length + success.length + failure.length > smallTxnOpsMax.value) return true;
       return !(compare.every(isSingleKey) && success.every(isSmall) && failure.every(isSmall));
     }
     default:

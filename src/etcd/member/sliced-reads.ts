@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Sliced } from '../../mvcc/slices.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -7,7 +8,7 @@ import type { Cancellable, Done, StoreRead } from './etcd-server.ts';
 import { SlicePacer, sliceUnits } from './slice-pacer.ts';
 
 /** The number of reads longer than one slice that run at a time. Each holds its partial result in memory. */
-export const largeReadsMax = 4;
+export const largeReadsMax = defineLimit('etcd.large-reads', 4, [1, 2]);
 /** The number of reads that may wait to start. They hold no results. Further reads are rejected. */
 export const waitingReadsMax = 10_000;
 /** How often the reads of congested calls check whether they may start. */
@@ -56,7 +57,7 @@ export class SlicedReads {
   run<T>(start: StoreRead<T>, done: Done<T>, call?: Cancellable): void {
     const read: Read = { start, done, call };
     if (this.#phase === 'stopped') done.failed(stoppedError());
-    else if (this.#phase === 'serving' && this.#spentUnits < sliceUnits) this.#start(read);
+    else if (this.#phase === 'serving' && this.#spentUnits < sliceUnits.value) this.#start(read);
     else this.#enqueue(this.#deferred, read);
     this.#schedule();
   }
@@ -104,7 +105,7 @@ export class SlicedReads {
     const isPaused = this.#step(running);
     this.#spentUnits += pacer.spentUnits;
     if (!isPaused) return;
-    if (this.#running.length < largeReadsMax && read.call?.isCongested !== true) {
+    if (this.#running.length < largeReadsMax.value && read.call?.isCongested !== true) {
       this.#running.push(running);
       return;
     }
@@ -133,7 +134,7 @@ export class SlicedReads {
   #schedule(): void {
     if (this.#timer !== undefined || this.#phase !== 'serving') return;
     const hasQueued = this.#running.length + this.#waiting.length + this.#deferred.length > 0;
-    if (!hasQueued && this.#spentUnits < sliceUnits) return;
+    if (!hasQueued && this.#spentUnits < sliceUnits.value) return;
     const pauseMillis = this.#running[0]?.pacer.pauseMillis ?? 0;
     this.#timer = this.#platform.clock.setTimer(pauseMillis, () => {
       this.#timer = undefined;
@@ -151,14 +152,15 @@ export class SlicedReads {
     }
     while (
       this.#waiting.length > 0 &&
-      this.#running.length < largeReadsMax &&
-      this.#spentUnits < sliceUnits
+      this.#running.length < largeReadsMax.value &&
+      this.#spentUnits < sliceUnits.value
     ) {
       const read = this.#waiting.shift()!;
       if (read.call?.isCongested === true) this.#postpone(read);
       else this.#start(read);
     }
-    while (this.#deferred.length > 0 && this.#spentUnits < sliceUnits) this.#start(this.#deferred.shift()!);
+    while (this.#deferred.length > 0 && this.#spentUnits < sliceUnits.value)
+      this.#start(this.#deferred.shift()!);
   }
 
   #postpone(read: Read): void {

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Store } from '../../mvcc/store.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { FaultPoints } from '../../platform/fault-points.ts';
@@ -7,16 +8,16 @@ import { MemberWatch, type MemberWatchOwner } from './watch.ts';
 /**
  * Unsynced watches catch up in steps of about this many records or KiB, so that other work can run in between.
  */
-const costPerSyncMax = 1000;
+const costPerSyncMax = defineLimit('etcd.watch-sync-cost', 1000, [2, 32]);
 /**
  * A slice of applied entries ends once it has caused this many responses. It is more than one revision causes
  * at once, so that a response can still carry many revisions.
  */
-export const responsesPerSliceMax = 3500;
+export const responsesPerSliceMax = defineLimit('etcd.watch-slice-responses', 3500, [2, 32]);
 /** Matching this many events to watches costs as much as one response. */
 const matchesPerResponse = 100;
 /** The most progress notifications that are sent in one iteration of the event loop. */
-const progressPerStepMax = 2000;
+const progressPerStepMax = defineLimit('etcd.progress-step-watchers', 2000, [1, 8]);
 /** How long fault injection holds watches back. */
 const holdMillis = 20;
 
@@ -58,7 +59,9 @@ export class MemberWatches {
   /** Whether the entries applied since `startSlice` have caused as much delivery as one iteration may. */
   get isSliceFull(): boolean {
     const { batches, matchCount } = this.#slice;
-    return batches + (this.#store.watchMatchCount - matchCount) / matchesPerResponse >= responsesPerSliceMax;
+    return (
+      batches + (this.#store.watchMatchCount - matchCount) / matchesPerResponse >= responsesPerSliceMax.value
+    );
   }
 
   startSlice(): void {
@@ -107,7 +110,7 @@ export class MemberWatches {
 
   #sendProgress(): void {
     this.#progressRevision = Infinity;
-    const restCount = this.#awaitingProgress.size - progressPerStepMax;
+    const restCount = this.#awaitingProgress.size - progressPerStepMax.value;
     for (const watch of this.#awaitingProgress) {
       // The next step of catching up continues with the rest.
       if (this.#awaitingProgress.size === restCount) return this.#catchUp();
@@ -133,7 +136,7 @@ export class MemberWatches {
     this.#clock.setTimer(0, () => {
       this.#catchingUp = false;
       if (this.#closed !== undefined || this.#isSuspended) return;
-      this.#store.syncWatchers(costPerSyncMax);
+      this.#store.syncWatchers(costPerSyncMax.value);
       this.#progressRevision = 0;
       this.progress();
     });

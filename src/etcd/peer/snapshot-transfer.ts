@@ -1,5 +1,6 @@
 import { must } from '../../base/assert.ts';
 import { crc32c } from '../../base/crc32c.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Backend, BackendView, NamedValue, VisitRecord } from '../../mvcc/backend.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Link, LinkEvents } from '../../platform/links.ts';
@@ -12,13 +13,13 @@ import { peerProtocol, type Hello, type Peer, type Rejection, type TransferMessa
 
 type TransferResponse = { readonly type: 'received' } | Rejection;
 
-const chunkBytes = 1024 * 1024;
+const chunkBytes = defineLimit('etcd.snapshot-chunk-bytes', 1024 * 1024, [64, 4096]);
 /** Limits a chunk of small records or values, whose cost does not depend on their size. */
-const chunkItemsMax = 4096;
+const chunkItemsMax = defineLimit('etcd.snapshot-chunk-items', 4096, [1, 32]);
 /** A named value costs as much to read and store as this many records. */
 const valueItems = 4;
 /** The sender waits while more than this many bytes are buffered. */
-const bufferedBytesMax = 8 * 1024 * 1024;
+const bufferedBytesMax = defineLimit('etcd.snapshot-window-bytes', 8 * 1024 * 1024, [4096, 65_536]);
 const drainPollMillis = 5;
 /** The receiver stops reading while this many parts wait to be stored. */
 const waitingPartsMax = 2;
@@ -63,7 +64,7 @@ export async function sendSnapshot(
     link.send(hello);
     const send = async (part: TransferMessage): Promise<void> => {
       link!.send(part);
-      while (connection.open && link!.bufferedBytes() > bufferedBytesMax)
+      while (connection.open && link!.bufferedBytes() > bufferedBytesMax.value)
         await platform.clock.sleep(drainPollMillis);
     };
     await send({ type: 'begin', message });
@@ -73,7 +74,7 @@ export async function sendSnapshot(
       const chunk: Chunk = readChunk(
         view,
         next,
-        platform.faults.rare('snapshot.tiny-chunks') ? 1 : chunkBytes,
+        platform.faults.rare('snapshot.tiny-chunks') ? 1 : chunkBytes.value,
       );
       count += chunk.records.length / 3;
       for (let i = 2; i < chunk.records.length; i += 3) crc = crc32c(chunk.records[i] as Uint8Array, crc);
@@ -88,7 +89,7 @@ export async function sendSnapshot(
     for (const value of view.values('')) {
       values.push(value);
       bytes += value[1].length;
-      if (bytes < chunkBytes && values.length * valueItems < chunkItemsMax) continue;
+      if (bytes < chunkBytes.value && values.length * valueItems < chunkItemsMax.value) continue;
       await send({ type: 'values', values });
       await platform.clock.sleep(0);
       if (!connection.open) return false;
@@ -124,7 +125,7 @@ function readChunk(view: BackendView, after: Position, bytesMax: number): Chunk 
   const visit: VisitRecord = (main, sub, record) => {
     records.push(main, sub, record.slice());
     bytes += record.length;
-    if (bytes < bytesMax && records.length < 3 * chunkItemsMax) return true;
+    if (bytes < bytesMax && records.length < 3 * chunkItemsMax.value) return true;
     next = { main, sub };
     return false;
   };
@@ -163,7 +164,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
   /** What has been stored since other work last ran. */
   let stored = { items: 0, bytes: 0 };
 
-  const isSliceFull = (): boolean => stored.items >= chunkItemsMax || stored.bytes >= chunkBytes;
+  const isSliceFull = (): boolean => stored.items >= chunkItemsMax.value || stored.bytes >= chunkBytes.value;
 
   /** Lets other work run and the disk catch up, because many parts may have arrived at once. */
   async function endSlice(): Promise<void> {

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Metrics } from '../../base/metrics.ts';
 import { grpcCode } from '../../grpc/status.ts';
 import type { RangeResponse } from '../../mvcc/types.ts';
@@ -28,8 +29,8 @@ const callLabels: Readonly<Record<CallMethod, readonly string[]>> = {
 const watchLabels = ['Watch', 'etcdserverpb.Watch', 'bidi_stream'];
 
 /** The limits on one message of a range's response. */
-const partKvsMax = 2000;
-const partBytesMax = 4 * 1024 * 1024;
+const partKvsMax = defineLimit('etcd.response-part-keys', 2000, [1, 8]);
+const partBytesMax = defineLimit('etcd.response-part-bytes', 4 * 1024 * 1024, [1, 4096]);
 
 function toPlainEvent({ type, kv, prevKv }: Event): Event {
   return prevKv === undefined ? { type, kv } : { type, kv, prevKv };
@@ -61,7 +62,7 @@ export function serveEtcdLink(
   function sendRange(id: number, response: RangeResponse, from: number): void {
     const { kvs } = response;
     let to = from;
-    for (let bytes = 0; to < kvs.length && to - from < partKvsMax && bytes < partBytesMax; to++)
+    for (let bytes = 0; to < kvs.length && to - from < partKvsMax.value && bytes < partBytesMax.value; to++)
       bytes += kvs[to]!.key.length + kvs[to]!.value.length;
     if (to === kvs.length) {
       send({ type: 'result', id, value: from === 0 ? response : { ...response, kvs: kvs.slice(from) } });

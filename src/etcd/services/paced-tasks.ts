@@ -1,8 +1,9 @@
 import { Fifo } from '../../base/fifo.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
 
 /** The total cost of the tasks that run in one iteration of the event loop. An ordinary task costs 1. */
-export const costPerIterationMax = 1000;
+export const costPerIterationMax = defineLimit('etcd.task-slice-cost', 1000, [1, 8]);
 /** Above this total cost of waiting tasks, the oldest ones run at once, which bounds their memory. */
 const waitingCostMaxDefault = 500_000;
 
@@ -38,7 +39,7 @@ export class PacedTasks {
   /** Adds to the cost of the running task. */
   spend(cost: number): void {
     this.#spent += cost;
-    if (this.#spent < costPerIterationMax || this.#isScheduled) return;
+    if (this.#spent < costPerIterationMax.value || this.#isScheduled) return;
     this.#isScheduled = true;
     this.#clock.setTimer(0, () => {
       this.#isScheduled = false;
@@ -48,7 +49,7 @@ export class PacedTasks {
   }
 
   #runDue(): void {
-    while (this.#spent < costPerIterationMax || this.#waitingCost > this.#waitingCostMax) {
+    while (this.#spent < costPerIterationMax.value || this.#waitingCost > this.#waitingCostMax) {
       const task = this.#waiting.shift();
       if (task === undefined) return;
       this.#waitingCost -= task.cost;

@@ -1,6 +1,7 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 
 import { must } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { CallEvents, GrpcMethod, ServerCall } from '../../grpc/service.ts';
 import { stalledMillis } from '../../grpc/unread-responses.ts';
 import type { BackendView } from '../../mvcc/backend.ts';
@@ -11,9 +12,9 @@ import { writeDatabase, type DatabaseSlice } from '../migration/database-writer.
 import { SnapshotResponse } from '../proto/rpc.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
-const blobBytes = 32 * 1024;
+const blobBytes = defineLimit('etcd.download-blob-bytes', 32 * 1024, [512, 8192]);
 /** How much of the store is read, hashed and sent before other work can run. */
-const sliceBytes = 256 * 1024;
+const sliceBytes = defineLimit('etcd.download-slice-bytes', 256 * 1024, [64, 8192]);
 /** Each stream has a view, and LMDB fails all reads once it has 126 of them. */
 export const snapshotStreamsMax = 32;
 
@@ -96,7 +97,10 @@ class SnapshotStream implements CallEvents {
     if (this.#active.size >= snapshotStreamsMax) this.#evictStalled();
     this.#active.add(this);
     this.#view = member.view();
-    return writeDatabase(this.#view, member.platform.faults.rare('snapshot.tiny-chunks') ? 1 : sliceBytes);
+    return writeDatabase(
+      this.#view,
+      member.platform.faults.rare('snapshot.tiny-chunks') ? 1 : sliceBytes.value,
+    );
   }
 
   /**
@@ -116,8 +120,8 @@ class SnapshotStream implements CallEvents {
   #send({ bytes, remainingBytes }: DatabaseSlice): void {
     this.#hash.update(bytes);
     let hasRoom = true;
-    for (let start = 0; start < bytes.length; start += blobBytes) {
-      const blob = bytes.subarray(start, start + blobBytes);
+    for (let start = 0; start < bytes.length; start += blobBytes.value) {
+      const blob = bytes.subarray(start, start + blobBytes.value);
       hasRoom = this.#sendBlob(blob, remainingBytes + bytes.length - start - blob.length);
     }
     if (remainingBytes > 0) {

@@ -1,10 +1,11 @@
 import { emptyBytes } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { varintBytes } from '../../base/protobuf.ts';
 import type { StoreEvent } from '../../mvcc/store-event.ts';
 import { encodeEvents } from '../wire/responses.ts';
 
 /** An encoding above this size is cached for as long as its events exist. */
-const largeEncodingBytes = 16_384;
+const largeEncodingBytes = defineLimit('etcd.large-event-bytes', 16_384, [1, 256]);
 
 /** Caches the encodings of events, because all watchers of one prefix receive the same ones. */
 export class SharedEncoding {
@@ -17,7 +18,7 @@ export class SharedEncoding {
     if (!sameEvents(events, this.#events)) {
       this.#events = events;
       this.#encoded = this.#large.get(events) ?? encodeEvents(events);
-      this.#isShared = this.#encoded.length > largeEncodingBytes;
+      this.#isShared = this.#encoded.length > largeEncodingBytes.value;
       if (this.#isShared) this.#large.set(events, this.#encoded);
     } else if (!this.#isShared) {
       // A small encoding is part of a slab, which every queue of a slow client would copy.

@@ -332,7 +332,7 @@ class WatchStream implements CallEvents {
 
   /** Drops the watches in batches, so that the queue of tasks does not get an entry for each. */
   #dropAll(rest: Iterator<[WatchId, StreamWatch]>): void {
-    const count = Math.min(this.#watches.size, costPerIterationMax);
+    const count = Math.min(this.#watches.size, costPerIterationMax.value);
     if (count === 0) return;
     this.#tasks.run(() => {
       for (let i = 0; i < count; i++) {

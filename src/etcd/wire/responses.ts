@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { ProtoReader, ProtoWriter, putVarint, varintBytes } from '../../base/protobuf.ts';
 import { Slab } from '../../base/slab.ts';
 import type { Message, MessagePieces } from '../../grpc/message.ts';
@@ -118,7 +119,7 @@ export function encodePutResponse(
 }
 
 /** A longer list of encoded kvs is not copied into its response, which then consists of pieces. */
-const copiedRunBytesMax = 16 * 1024;
+const copiedRunBytesMax = defineLimit('etcd.copied-run-bytes', 16 * 1024, [1, 256]);
 
 /** Collects the pieces of a message: what `writer` has written, and long runs between that. */
 class Pieces {
@@ -224,7 +225,7 @@ function writeTxnOp(
 }
 
 function isLong(list: KvList): boolean {
-  return 'runs' in list && list.length > copiedRunBytesMax;
+  return 'runs' in list && list.length > copiedRunBytesMax.value;
 }
 
 function hasLongList(op: ResponseOp<KvList>): boolean {

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
@@ -9,7 +10,7 @@ import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
 const highThreshold = 0.85;
 const lowThreshold = 0.8;
 const ageMillisMin = 120_000;
-const imageCheckMillis = 300_000;
+const imageCheckMillis = defineLimit('kubelet.image-check-millis', 300_000, [2000, 20_000]);
 
 /**
  * Removes images that no container or image volume uses when their disk fills up, least recently used first.
@@ -43,7 +44,7 @@ export class ImageCollector {
         });
         logger.warn('image garbage collection failed, retrying', { problem });
       }
-    } while (await clock.sleep(imageCheckMillis, signal));
+    } while (await clock.sleep(imageCheckMillis.value, signal));
   }
 
   async collect(): Promise<void> {

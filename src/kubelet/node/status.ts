@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { Condition } from '../../api/types/meta.ts';
@@ -66,7 +67,7 @@ export function nodeStatus(
 }
 
 /** The kubelet's nodeStatusMaxImages. */
-const imagesMax = 50;
+const imagesMax = defineLimit('kubelet.reported-images', 50, [1, 4]);
 
 /** Returns the largest images, which the scheduler uses to prefer nodes that already have a pod's image. */
 export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeStatus['images']> {
@@ -74,7 +75,7 @@ export function nodeImages(images: readonly RuntimeImage[]): NonNullable<NodeSta
     .toSorted((a, b) => b.sizeBytes - a.sizeBytes || compareStrings(a.id, b.id))
     .map(({ digests, tags, sizeBytes }) => ({ names: [...digests, ...tags], sizeBytes }))
     .filter(({ names, sizeBytes }) => names.length > 0 && sizeBytes > 0)
-    .slice(0, imagesMax);
+    .slice(0, imagesMax.value);
 }
 
 /**

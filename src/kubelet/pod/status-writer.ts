@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Pod, PodStatus } from '../../api/types/pod.ts';
@@ -11,7 +12,7 @@ import { isTerminal, resizeConditions } from './status.ts';
 import { isStatic } from './static-pods.ts';
 
 /** How long a new pod's Pending status is held back. Most pods are running by then, which saves a write. */
-const startingMillis = 100;
+const startingMillis = defineLimit('kubelet.status-delay-millis', 100, [1, 300]);
 
 /**
  * Writes one pod's status to the API. It writes only the latest status, only if it has changed, and retries
@@ -132,7 +133,7 @@ export class PodStatusWriter {
     if (!this.#isNew || this.#desired === undefined) return;
     this.#isNew = false;
     const { clock } = this.#platform;
-    const untilMillis = clock.monotonicMillis() + startingMillis;
+    const untilMillis = clock.monotonicMillis() + startingMillis.value;
     while (this.#desired.phase === 'Pending' && !this.#final && !signal.aborted) {
       const remainingMillis = untilMillis - clock.monotonicMillis();
       if (remainingMillis <= 0) return;

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { ServiceAccount } from '../../api/types/core.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
@@ -10,7 +11,7 @@ import { problemOf } from '../failures.ts';
  * first.
  */
 const refreshFraction = 0.8;
-const refreshMillisMax = 24 * 3_600_000;
+const refreshMillisMax = defineLimit('kubelet.token-refresh-millis', 24 * 3_600_000, [5000, 20_000]);
 const defaultSeconds = 3600;
 
 interface Token {
@@ -50,7 +51,7 @@ export class PodTokens {
     const ageMillis = clock.monotonicMillis() - (cached?.requestedAtMillis ?? -Infinity);
     if (
       cached !== undefined &&
-      ageMillis < Math.min(cached.lifetimeMillis * refreshFraction, refreshMillisMax)
+      ageMillis < Math.min(cached.lifetimeMillis * refreshFraction, refreshMillisMax.value)
     )
       return cached.text;
     try {

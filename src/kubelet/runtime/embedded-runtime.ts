@@ -1,5 +1,6 @@
 import { must } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
@@ -52,7 +53,7 @@ import { WritableLayers } from './writable-layers.ts';
  * Limits concurrent container starts. They are CPU-bound, so without a limit the first would finish as late
  * as the last.
  */
-const concurrentStartsMax = 8;
+const concurrentStartsMax = defineLimit('kubelet.concurrent-starts', 8, [1, 2]);
 
 /**
  * The built-in container runtime, which needs nothing installed. Each container is a process under its own
@@ -78,7 +79,7 @@ export class EmbeddedRuntime implements Runtime {
   readonly #running = new Map<string, RunningContainer>();
   readonly #listeners = new Set<(podUid: string) => void>();
   readonly #exitHandlers = new Set<Promise<void>>();
-  readonly #starts = new Semaphore(concurrentStartsMax);
+  readonly #starts = new Semaphore(concurrentStartsMax.value);
   /** Undefined if containers have no root file system of their own. */
   readonly #writableLayers: WritableLayers | undefined;
   #isShutDown = false;

@@ -1,4 +1,5 @@
 import { dictionary } from '../../base/dictionary.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { subjectAccessReviews, tokenReviews } from '../../client/resources.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -20,7 +21,7 @@ const monitoringGroup = 'system:monitoring';
 /** How long authorization decisions are cached, as in the upstream kubelet. */
 const allowedMillis = 300_000;
 const deniedMillis = 30_000;
-const cacheSizeMax = 1_000;
+const cacheSizeMax = defineLimit('kubelet.cached-reviews', 1_000, [1, 2]);
 
 const verbs: Readonly<Record<string, string>> = {
   GET: 'get',
@@ -125,7 +126,7 @@ export class KubeletAccess {
       },
     });
     const isAllowed = status?.allowed === true;
-    if (this.#decisions.size >= cacheSizeMax) this.#decisions.clear();
+    if (this.#decisions.size >= cacheSizeMax.value) this.#decisions.clear();
     const untilMillis = nowMillis + (isAllowed ? allowedMillis : deniedMillis);
     this.#decisions.set(key, { isAllowed, untilMillis });
     return isAllowed;

@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import { type LeaseId, noLease } from '../types.ts';
 import type { Rows } from './key-tree.ts';
 import { nodeKeysInitial, nodeKeysMax } from './packed-keys.ts';
@@ -16,7 +17,7 @@ const digestCell = 7;
 const wideCells = 8;
 
 /** Leaves with more older changes than this are not merged, because a merge copies them. */
-const mergedChangesMax = 4096;
+const mergedChangesMax = defineLimit('mvcc.merged-changes', 4096, [1, 16]);
 
 const noCells = new Float64Array(0);
 
@@ -188,7 +189,7 @@ export class HistoryRows implements Rows<HistoryRows> {
   }
 
   append(right: HistoryRows): boolean {
-    if (right.#olderCount + this.#olderCount > mergedChangesMax) return false;
+    if (right.#olderCount + this.#olderCount > mergedChangesMax.value) return false;
     for (let source = 0; source < right.#count; source++) {
       const row = this.#count;
       this.insert(row);

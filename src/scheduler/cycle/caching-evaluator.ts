@@ -1,3 +1,4 @@
+import { defineLimit } from '../../base/limits.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
 import {
@@ -20,7 +21,7 @@ export interface PluginGroup {
 }
 
 /** Maximum number of distinct rejections that one NodeResults interns. */
-const internedMax = 16;
+const internedMax = defineLimit('scheduler.interned-results', 16, [1, 4]);
 
 /** The results of a group of plugins for one kind of pod, in arrays indexed by node slot. */
 export class NodeResults {
@@ -72,7 +73,7 @@ export class NodeResults {
   /** Reuses an equal rejection, so that rejections can be compared and counted by identity. */
   #intern(rejection: PluginRejection): PluginRejection {
     for (const known of this.#interned) if (isSameRejection(known, rejection)) return known;
-    if (this.#interned.length < internedMax) this.#interned.push(rejection);
+    if (this.#interned.length < internedMax.value) this.#interned.push(rejection);
     return rejection;
   }
 

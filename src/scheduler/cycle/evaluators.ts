@@ -1,13 +1,14 @@
 import { must } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { Plugin } from '../framework.ts';
 import type { PodShape } from '../state/pod-view.ts';
 import { CachingEvaluator, NodeResults, type PluginGroup } from './caching-evaluator.ts';
 import { DirectEvaluator, type NodeEvaluator } from './node-evaluator.ts';
 
 /** Capacity of each LRU cache. */
-const cachedMax = 256;
+const cachedMax = defineLimit('scheduler.cached-evaluators', 256, [1, 4]);
 /** Maximum number of keys tracked as seen once. */
-const seenOnceMax = 10_000;
+const seenOnceMax = defineLimit('scheduler.seen-shapes', 10_000, [1, 4]);
 
 /** An LRU cache that creates a value only at the second request, because many pods are one of a kind. */
 class RepeatCache<K, V> {
@@ -21,9 +22,9 @@ class RepeatCache<K, V> {
       this.#values.delete(key);
     } else if (this.#seenOnce.delete(key)) {
       value = create();
-      if (this.#values.size >= cachedMax) this.#values.delete(must(this.#values.keys().next().value));
+      if (this.#values.size >= cachedMax.value) this.#values.delete(must(this.#values.keys().next().value));
     } else {
-      if (this.#seenOnce.size >= seenOnceMax) this.#seenOnce.clear();
+      if (this.#seenOnce.size >= seenOnceMax.value) this.#seenOnce.clear();
       this.#seenOnce.add(key);
       return undefined;
     }

@@ -1,4 +1,5 @@
 import { assert, must } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { Node } from '../../api/types/node.ts';
 import { MutableClusterObjects, type ObjectKinds } from './cluster-objects.ts';
@@ -25,7 +26,7 @@ interface CachedPod {
 /**
  * Maximum number of cached topologies. Few keys are normal, but pods choose them, so the cache needs a bound.
  */
-const topologiesMax = 64;
+const topologiesMax = defineLimit('scheduler.topologies', 64, [1, 2]);
 
 /**
  * The scheduler's view of the nodes and their pods (kube: scheduler cache). A pod is *assumed* on its node as
@@ -216,7 +217,7 @@ export class SchedulerCache {
         let topology = topologies.get(key);
         if (topology === undefined) {
           topology = new Topology(key, nodes);
-          if (topologies.size >= topologiesMax) topologies.clear();
+          if (topologies.size >= topologiesMax.value) topologies.clear();
           topologies.set(key, topology);
         }
         return topology;

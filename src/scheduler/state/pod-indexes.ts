@@ -1,12 +1,13 @@
 import { must } from '../../base/assert.ts';
+import { defineLimit } from '../../base/limits.ts';
 import type { NodeView } from './node-view.ts';
 import type { PodView } from './pod-view.ts';
 import type { PodIndex, PodIndexMaker, NodeSnapshot } from './node-snapshot.ts';
 
 /** Capacity of the LRU cache of indexes. */
-const indexesMax = 512;
+const indexesMax = defineLimit('scheduler.pod-indexes', 512, [1, 4]);
 /** An index that falls further behind than this many moves is rebuilt. */
-const movesMax = 4096;
+const movesMax = defineLimit('scheduler.index-moves', 4096, [1, 8]);
 
 interface Move {
   readonly pod: PodView;
@@ -31,23 +32,23 @@ export class PodIndexes {
   #moveCount = 0;
 
   podMoved(pod: PodView, node: NodeView, by: 1 | -1): void {
-    this.#moves[this.#moveCount++ % movesMax] = { pod, node, by };
+    this.#moves[this.#moveCount++ % movesMax.value] = { pod, node, by };
   }
 
   get<T extends PodIndex>(make: PodIndexMaker<T>, snapshot: NodeSnapshot): T {
     let cached = this.#cache.get(make);
     // Deleting from a Map is slow, and the order matters only once the cache is about to fill.
-    if (this.#cache.size >= indexesMax / 2) this.#cache.delete(make);
-    if (cached === undefined || this.#moveCount - cached.seen > movesMax) {
+    if (this.#cache.size >= indexesMax.value / 2) this.#cache.delete(make);
+    if (cached === undefined || this.#moveCount - cached.seen > movesMax.value) {
       cached = { index: make(snapshot), seen: this.#moveCount };
       for (const node of snapshot.nodes)
         for (const pod of node.pods.values()) cached.index.podMoved(pod, node, 1);
     }
     for (; cached.seen < this.#moveCount; cached.seen++) {
-      const { pod, node, by } = this.#moves[cached.seen % movesMax]!;
+      const { pod, node, by } = this.#moves[cached.seen % movesMax.value]!;
       cached.index.podMoved(pod, node, by);
     }
-    if (this.#cache.size >= indexesMax) this.#cache.delete(must(this.#cache.keys().next().value));
+    if (this.#cache.size >= indexesMax.value) this.#cache.delete(must(this.#cache.keys().next().value));
     this.#cache.set(make, cached);
     // The cast is safe, because the index is keyed by the function that created it.
     return cached.index as T;

@@ -81,7 +81,7 @@ describe('a watch', () => {
 
   it('from too far back ends with 410 Expired', async () => {
     const { metadata } = await h.must('POST', configMaps, configMap('a'));
-    for (let i = 0; i < 2 * watchCacheEventsMax + 2; i++) {
+    for (let i = 0; i < 2 * watchCacheEventsMax.value + 2; i++) {
       h.etcd.store.put({
         key: '/registry/configmaps/default/a',
         value: value(configMap('a', { i: String(i) })),
@@ -126,17 +126,17 @@ describe('a watch', () => {
   it('ends when its client cannot keep up, and never waits for it', async () => {
     const response = await h.respond('GET', `${configMaps}?watch=1`);
     const slow = new WatchClient(response.body as AsyncIterable<Uint8Array>, { paused: true });
-    for (let i = 0; i <= watcherQueueMax; i++) {
+    for (let i = 0; i <= watcherQueueMax.value; i++) {
       h.etcd.store.put({ key: `/registry/configmaps/default/c${i}`, value: value(configMap(`c${i}`)) });
     }
     await settle();
     await slow.read();
-    expect([slow.events.length, slow.ended]).toEqual([watcherQueueMax, true]);
+    expect([slow.events.length, slow.ended]).toEqual([watcherQueueMax.value, true]);
   });
 
   it('that falls behind ends between two revisions, so that its client resumes without a gap', async () => {
     const { id } = await h.etcd.leaseGrant(60);
-    for (let i = 0; i <= watcherQueueMax; i++) {
+    for (let i = 0; i <= watcherQueueMax.value; i++) {
       const key = `/registry/configmaps/default/c${i}`;
       h.etcd.store.put({ key, value: value(configMap(`c${i}`)), lease: id });
     }
@@ -147,7 +147,7 @@ describe('a watch', () => {
     expect([watch.summary(), watch.ended]).toEqual([['ADDED last'], true]);
     const resumed = await h.watch(`${configMaps}?watch=1&resourceVersion=${metadata.resourceVersion}`);
     await settle();
-    expect(resumed.events).toHaveLength(watcherQueueMax + 1);
+    expect(resumed.events).toHaveLength(watcherQueueMax.value + 1);
   });
 
   it('ends at its timeout, after a bookmark if bookmarks are allowed', async () => {

@@ -132,9 +132,11 @@ describe('reconcileSlices', () => {
   });
 
   it('splits at the size limit, and fills existing slices before creating more', () => {
-    const pods = Array.from({ length: endpointsPerSliceMax + 20 }, (_, i) => serving(`p${i}`, `10.0.0.${i}`));
+    const pods = Array.from({ length: endpointsPerSliceMax.value + 20 }, (_, i) =>
+      serving(`p${i}`, `10.0.0.${i}`),
+    );
     const slices = apply([], reconcileSlices(service(), pods, []));
-    expect(slices.map(({ endpoints }) => endpoints?.length)).toEqual([endpointsPerSliceMax, 20]);
+    expect(slices.map(({ endpoints }) => endpoints?.length)).toEqual([endpointsPerSliceMax.value, 20]);
     const changes = reconcileSlices(service(), [...pods, serving('new', '10.0.1.1')], slices);
     expect(writesOf(changes)).toEqual([0, 1, 0]);
     expect(changes.update[0]?.metadata.uid).toBe(slices[1]?.metadata.uid);
@@ -178,9 +180,9 @@ describe('reconcileSlices', () => {
             (endpoints ?? []).map(({ targetRef }) => targetRef?.name),
           );
           expect(written.toSorted()).toEqual(present.map(({ metadata }) => metadata.name).toSorted());
-          expect(slices.every(({ endpoints }) => (endpoints ?? []).length <= endpointsPerSliceMax)).toBe(
-            true,
-          );
+          expect(
+            slices.every(({ endpoints }) => (endpoints ?? []).length <= endpointsPerSliceMax.value),
+          ).toBe(true);
         }
       }),
       { numRuns: 30 },

@@ -60,8 +60,8 @@ describe('scale', () => {
     ['does nothing when the number is right', 3, 3, 0, 0],
     ['deletes excess pods', 1, 3, 0, 2],
     ['deletes all at zero replicas', 0, 2, 0, 2],
-    ['creates at most burstReplicas pods', 2000, 0, burstReplicas, 0],
-    ['deletes at most burstReplicas pods', 0, 700, 0, burstReplicas],
+    ['creates at most burstReplicas pods', 2000, 0, burstReplicas.value, 0],
+    ['deletes at most burstReplicas pods', 0, 700, 0, burstReplicas.value],
   ])('%s', (_name, replicas, count, creations, deletions) => {
     const scaling = scale(replicationController(replicas), many(count), nowMillis);
     expect([scaling.createCount, scaling.deletions.length]).toEqual([creations, deletions]);

@@ -28,7 +28,7 @@ import { StoreCluster } from '../store-cluster.ts';
 
 const count = 6000;
 /** The most leases or users that the slices of one iteration may handle. */
-const perIterationMax = sliceUnits;
+const perIterationMax = sliceUnits.value;
 const ids = Array.from({ length: count }, (_, i) => BigInt(i + 1) as LeaseId);
 const confState = { voters: ['a'], learners: [] };
 const clock = new OsClock();
@@ -254,7 +254,7 @@ describe('a batch of entries', () => {
       keys.map((key) => ({ type: 'put', request: { key, value: emptyBytes } })),
     );
     expect(work - start).toBe(5000);
-    expect(most).toBeLessThanOrEqual(responsesPerSliceMax);
+    expect(most).toBeLessThanOrEqual(responsesPerSliceMax.value);
   });
 
   it('pauses between changes of a large role', async () => {

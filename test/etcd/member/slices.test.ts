@@ -76,7 +76,7 @@ describe('a member with 100,000 keys on LMDB', () => {
     sample();
     expect(work - start).toBeGreaterThanOrEqual(keyCount / 2);
     // A unit pays for four lookups, and the first iteration has two slices.
-    expect(most).toBeLessThanOrEqual(8 * sliceUnits + 100);
+    expect(most).toBeLessThanOrEqual(8 * sliceUnits.value + 100);
     return result;
   }
 
@@ -177,7 +177,7 @@ describe('a member with 100,000 keys on LMDB', () => {
     );
     call.cancel();
     await expect(call.ended).rejects.toThrow('context canceled');
-    expect(work - start).toBeLessThanOrEqual(sliceUnits);
+    expect(work - start).toBeLessThanOrEqual(sliceUnits.value);
   });
 
   it('limits the large reads in progress, and serves a small one before them', async () => {
@@ -186,7 +186,7 @@ describe('a member with 100,000 keys on LMDB', () => {
     const ended: number[] = [];
     const read = (slices: number): Promise<void> =>
       awaitRead(member, function* (_, budget) {
-        budget.spend(sliceUnits);
+        budget.spend(sliceUnits.value);
         if (slices > 1) yield;
         most = Math.max(most, slices > 1 ? ++running : 0);
         for (let i = 2; i < slices; i++) yield;
@@ -194,7 +194,7 @@ describe('a member with 100,000 keys on LMDB', () => {
         ended.push(slices);
       });
     await Promise.all([...Array.from({ length: 10 }, () => read(50)), read(1)]);
-    expect([most, ended[0], ended.length]).toEqual([largeReadsMax, 1, 11]);
+    expect([most, ended[0], ended.length]).toEqual([largeReadsMax.value, 1, 11]);
   });
 
   it('revokes a lease in slices, and renews another one meanwhile', async () => {

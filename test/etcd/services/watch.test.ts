@@ -157,7 +157,7 @@ describe('a watch stream', () => {
     const services = new TestServices();
     const { store } = services.member;
     const calls = [openWatch(services), openWatch(services), openWatch(services)];
-    const ids = Array.from({ length: costPerIterationMax }, (_, i) => i + 1);
+    const ids = Array.from({ length: costPerIterationMax.value }, (_, i) => i + 1);
     /** Waits for a number of watchers, and returns its largest change in one iteration of the event loop. */
     const largestStep = async (from: number, to: number): Promise<number> => {
       let most = Math.abs(store.watcherCount - from);
@@ -169,18 +169,18 @@ describe('a watch stream', () => {
       return most;
     };
     for (const call of calls) for (const id of ids) call.send(create(id, 'a'));
-    expect(await largestStep(0, 3 * ids.length)).toBe(costPerIterationMax);
+    expect(await largestStep(0, 3 * ids.length)).toBe(costPerIterationMax.value);
     for (const call of calls) expect(await received(call)).toEqual(ids.map((id) => `${id} created`));
     for (const id of ids) calls[0]!.send(cancel(id));
     for (const call of calls.slice(1)) call.cancel();
-    expect(await largestStep(3 * ids.length, 0)).toBe(costPerIterationMax);
+    expect(await largestStep(3 * ids.length, 0)).toBe(costPerIterationMax.value);
     expect(await received(calls[0]!)).toEqual(ids.map((id) => `${id} canceled`));
   });
 
   test('drops the waiting requests of a stream that has ended', async () => {
     const services = new TestServices();
     const [gone, next] = [openWatch(services), openWatch(services)];
-    for (let id = 1; id <= 1.5 * costPerIterationMax; id++) gone.send(create(id, 'a'));
+    for (let id = 1; id <= 1.5 * costPerIterationMax.value; id++) gone.send(create(id, 'a'));
     gone.cancel();
     next.send(create(1, 'a'));
     await vi.waitFor(() => expect(next.messages).toHaveLength(1));
@@ -189,8 +189,8 @@ describe('a watch stream', () => {
 });
 
 test('paced tasks run at once, oldest first, rather than exceed the limit of their queue', () => {
-  const tasks = new PacedTasks(new FakeClock(), 2 * costPerIterationMax);
+  const tasks = new PacedTasks(new FakeClock(), 2 * costPerIterationMax.value);
   const ran: number[] = [];
-  for (let i = 0; i < 5; i++) tasks.run(() => void ran.push(i), costPerIterationMax);
+  for (let i = 0; i < 5; i++) tasks.run(() => void ran.push(i), costPerIterationMax.value);
   expect(ran).toEqual([0, 1, 2]);
 });

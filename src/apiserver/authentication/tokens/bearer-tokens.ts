@@ -2,6 +2,7 @@ import { sha256 } from '@noble/hashes/sha2.js';
 
 import { unauthorized } from '../../../api/meta/errors.ts';
 import { encodeUtf8, toHex } from '../../../base/bytes.ts';
+import { defineLimit } from '../../../base/limits.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { HttpServerRequest } from '../../../platform/http.ts';
 import { aggregate } from '../../authorization/authorizer.ts';
@@ -12,7 +13,7 @@ import { InvalidToken } from './token-authenticator.ts';
 import type { TokenAuthenticator, TokenHolder } from './token-authenticator.ts';
 
 /** How long a valid token is cached. It keeps working this long after its bound object is deleted. */
-const cacheTtlMillis = 10_000;
+const cacheTtlMillis = defineLimit('apiserver.token-cache-millis', 10_000, [100, 5000]);
 
 /** Authenticates `Authorization: Bearer TOKEN`. */
 export class BearerTokens implements Authenticator {
@@ -42,7 +43,7 @@ export class BearerTokens implements Authenticator {
     const known = this.#cache.get(key);
     if (known !== undefined) return known;
     const holder = await this.#tryAll(token, audiences);
-    this.#cache.set(key, holder, cacheTtlMillis);
+    this.#cache.set(key, holder, cacheTtlMillis.value);
     return holder;
   }
 

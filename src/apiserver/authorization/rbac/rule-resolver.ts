@@ -3,6 +3,7 @@ import { listOf } from '../../../api/formats/json.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import type { PolicyRule } from '../../../api/types/rbac.ts';
 import { must } from '../../../base/assert.ts';
+import { defineLimit } from '../../../base/limits.ts';
 import { compareStrings } from '../../../base/order.ts';
 import type { User } from '../../authentication/user.ts';
 import { mirrorCache } from '../../watch/cache-mirror.ts';
@@ -41,7 +42,7 @@ export interface Grants {
 }
 
 /** The maximum number of cached pairs of user and namespace. */
-const cachedUsersMax = 10_000;
+const cachedUsersMax = defineLimit('apiserver.rbac-cached-users', 10_000, [1, 16]);
 
 /**
  * Resolves the RBAC rules of users. Bindings are indexed by subject, and a user's rules in a namespace are
@@ -78,7 +79,7 @@ export class RuleResolver {
     if (known !== undefined) return known;
     const grants = this.#resolve(user, namespace);
     if (key.length > keyCharsMax) return grants;
-    if (this.#cache.size >= cachedUsersMax) this.#cache.clear();
+    if (this.#cache.size >= cachedUsersMax.value) this.#cache.clear();
     this.#cache.set(key, grants);
     return grants;
   }

@@ -4,6 +4,7 @@ import { isApiError } from '../../../../api/meta/status.ts';
 import type { ApiObject } from '../../../../api/types/meta.ts';
 import type { PolicyRule } from '../../../../api/types/rbac.ts';
 import { must } from '../../../../base/assert.ts';
+import { defineLimit } from '../../../../base/limits.ts';
 import type { Random } from '../../../../platform/random.ts';
 import type { Registries } from '../../../registry/registries.ts';
 import type { Registry } from '../../../registry/registry.ts';
@@ -14,7 +15,7 @@ import { bootstrapPolicy } from './policy.ts';
 import type { PolicyObject } from './policy.ts';
 
 /** The number of concurrent writes. They share the store's disk syncs. */
-const writesMax = 32;
+const writesMax = defineLimit('apiserver.rbac-bootstrap-writes', 32, [8, 32]);
 
 const protection = 'rbac.authorization.kubernetes.io/autoupdate';
 
@@ -30,8 +31,8 @@ export async function ensureRbacPolicy(registries: Registries, random: Random): 
   });
   const start = random.integer(all.length);
   const rotated = [...all.slice(start), ...all.slice(0, start)];
-  for (let at = 0; at < rotated.length; at += writesMax) {
-    const batch = rotated.slice(at, at + writesMax);
+  for (let at = 0; at < rotated.length; at += writesMax.value) {
+    const batch = rotated.slice(at, at + writesMax.value);
     await Promise.all(batch.map(({ registry, object }) => ensure(registry, object)));
   }
 }

@@ -1,0 +1,24 @@
+import { definedLimits, type Limit } from '../../src/base/limits.ts';
+import { compareStrings } from '../../src/base/order.ts';
+import { objectSchema, type Schema } from './input/schema.ts';
+// oxlint-disable-next-line import/no-unassigned-import -- Loading the components defines their limits.
+import './cluster.ts';
+
+/** The limits of all simulated components, in order of their names. */
+export const limits: readonly Limit[] = definedLimits().toSorted((a, b) => compareStrings(a.name, b.name));
+
+const storeComponents = new Set(['raft', 'wal', 'mvcc', 'grpc', 'etcd']);
+
+/** Reports whether a limit has an effect in a `store:` cluster. */
+export function isStoreLimit(name: string): boolean {
+  return storeComponents.has(name.split('.')[0]!);
+}
+
+export const limitsSchema: Schema = objectSchema(
+  Object.fromEntries(
+    limits.map(({ name, production, searched: [least, most] }) => [
+      name,
+      { type: 'integer', minimum: least, maximum: Math.max(most, production) },
+    ]),
+  ),
+);
