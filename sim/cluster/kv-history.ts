@@ -19,6 +19,11 @@ export type KvOperation =
       readonly compare: readonly KvCompare[];
       readonly success: readonly KvStep[];
       readonly failure: readonly KvStep[];
+      /**
+       * Sends the transaction as one deletion of this range. `success` must delete, in order, every key that can
+       * exist in it. Checkers and exported histories then need no model of range deletions.
+       */
+      readonly deletedRange?: { readonly key: string; readonly rangeEnd: string };
     };
 
 export interface KvReadOptions {

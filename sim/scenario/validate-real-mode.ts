@@ -23,7 +23,14 @@ export function validateRealMode(
   if ((cluster.spares ?? 0) > 0) {
     report(['cluster', 'spares'], ` is not supported on real processes; remove it, ${remedy}`);
   }
-  for (const key of ['append-bytes', 'inflight-appends', 'max-learners', 'strict-reconfig-check', 'reorder-directories', 'limits'] as const) {
+  for (const key of [
+    'append-bytes',
+    'inflight-appends',
+    'max-learners',
+    'strict-reconfig-check',
+    'reorder-directories',
+    'limits',
+  ] as const) {
     if (cluster[key] !== undefined)
       report(['cluster', key], ` is only available in simulation; remove it, ${remedy}`);
   }
@@ -31,6 +38,8 @@ export function validateRealMode(
     if (workload[name] === undefined) continue;
     report(['workload', name], ` is not supported on real processes; remove it, ${remedy}`);
   }
+  if (workload.api?.race !== undefined)
+    report(['workload', 'api', 'race'], ` is only available in simulation; remove it, ${remedy}`);
   for (const [i, final] of (expect.finally ?? []).entries()) {
     for (const name of ['processes-running', 'release', 'cel', 'stays'] as const) {
       if (final[name] === undefined) continue;

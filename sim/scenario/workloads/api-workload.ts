@@ -1,12 +1,14 @@
-import { ApiError, isApiError } from '../../../src/api/meta/status.ts';
+import { isApiError } from '../../../src/api/meta/status.ts';
 import type { ConfigMap } from '../../../src/api/types/core.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { ResourceClient } from '../../../src/client/api-client.ts';
 import { configMaps } from '../../../src/client/resources.ts';
-import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
-import { actorsNamed, type Workload, type WorkloadContext } from './workload.ts';
+import { runAdmission } from './api-admission.ts';
+import { ignoreExpectedErrors } from './api-errors.ts';
+import { runRacers } from './api-racers.ts';
+import { actorsNamed, type Actor, type Workload, type WorkloadContext } from './workload.ts';
 
 /**
  * Clients that use ConfigMaps through the API servers, each starting at a different server. Writers increment
@@ -17,6 +19,8 @@ export interface ApiWorkload {
   readonly readers?: number;
   /** Mean time between two operations of a client. Defaults to 200ms. */
   readonly pause?: string;
+  /** Clients that write one counter at the same instant, optionally through webhooks and an admission policy. */
+  readonly race?: { readonly clients: number; readonly admission?: boolean };
 }
 
 const namespace = 'default';
@@ -32,6 +36,10 @@ export const apiWorkload: Workload = {
       writers: { type: 'integer', minimum: 1, maximum: 100 },
       readers: { type: 'integer', minimum: 0, maximum: 100 },
       pause: durationSchema,
+      race: objectSchema(
+        { clients: { type: 'integer', minimum: 2, maximum: 100 }, admission: { type: 'boolean' } },
+        ['clients'],
+      ),
     },
     ['writers'],
   ),
@@ -40,11 +48,23 @@ export const apiWorkload: Workload = {
     const pauseMillis = durationMillis(pause);
     const groups = ['system:masters'];
     return [
+      ...raceActors(value as ApiWorkload, pauseMillis),
       ...actorsNamed('api-writer', writers, (platform, context) => write(platform, context, pauseMillis)),
       ...actorsNamed('api-reader', readers, (platform, context) => read(platform, context, pauseMillis)),
     ].map((actor) => ({ ...actor, groups }));
   },
 };
+
+function raceActors({ race }: ApiWorkload, pauseMillis: number): readonly Actor[] {
+  if (race === undefined) return [];
+  return [
+    {
+      name: 'api-racers',
+      run: (platform, context) => runRacers(platform, context, race.clients, pauseMillis),
+    },
+    ...(race.admission === true ? [{ name: 'webhook', run: runAdmission }] : []),
+  ];
+}
 
 async function write(platform: Platform, context: WorkloadContext, pauseMillis: number): Promise<void> {
   const { clock, random, hostname: client } = platform;
@@ -127,13 +147,4 @@ function mapNamed(name: string): {
   metadata: { name: string; namespace: string };
 } {
   return { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace } };
-}
-
-/** Runs `act`, ignoring the API and network errors that are expected under faults. */
-async function ignoreExpectedErrors(act: () => Promise<void>): Promise<void> {
-  try {
-    await act();
-  } catch (error) {
-    if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-  }
 }

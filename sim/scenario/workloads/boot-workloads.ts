@@ -73,6 +73,7 @@ function boot({ name, groups = [], run }: Actor, index: number, options: Workloa
       stopped: () => world.now >= durationMillis,
       membership: endpoints.membership,
       apiClient: endpoints.apiClient?.(platform, index),
+      connectApi: endpoints.apiClient?.bind(undefined, platform),
     };
     return run(platform, context);
   });

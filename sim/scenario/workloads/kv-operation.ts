@@ -59,6 +59,14 @@ export async function performKvOperation(etcd: EtcdClient, operation: KvOperatio
       return { type: 'deleted', revision: header.revision, count: deleted };
     }
     case 'txn': {
+      if (operation.deletedRange !== undefined) {
+        const { header, prevKvs } = await etcd.deleteRange({ ...operation.deletedRange, prevKv: true });
+        const results = operation.success.map(({ key }): KvStepResult => ({
+          type: 'deleted',
+          count: prevKvs.filter((kv) => kv.key === key).length,
+        }));
+        return { type: 'txn', revision: header.revision, succeeded: true, results };
+      }
       const { header, succeeded, responses } = await etcd.txn({
         compare: operation.compare.map(compareOf),
         success: operation.success.map(stepOf),

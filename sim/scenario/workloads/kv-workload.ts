@@ -3,6 +3,7 @@ import { prefixEnd } from '../../../src/etcd/client/client.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { durationMillis, durationSchema, objectSchema, type Schema } from '../../cluster/input/schema.ts';
 import type { KvOperation, KvStep } from '../../cluster/kv-history.ts';
+import { deleteSpan, pickSpan, readSpan, writeSpan } from './kv-spans.ts';
 import { LeaseHolder } from './leases.ts';
 import { watchRepeatedly } from './watch-loop.ts';
 import {
@@ -32,6 +33,12 @@ const mixDefault = {
   past: 0,
   /** Puts with a lease that is left to expire, which deletes its keys. */
   lease: 0,
+  /** Ranges over some adjacent keys, at the current or a past revision. */
+  scan: 0,
+  /** Transactions over some adjacent keys. */
+  batch: 0,
+  /** Deletions of some adjacent keys. */
+  'delete-range': 0,
 } as const;
 
 type Kind = keyof typeof mixDefault;
@@ -105,6 +112,8 @@ interface ClientState {
   readonly values: Map<string, string | undefined>;
   newestRevision: number;
   lease: LeaseId | undefined;
+  /** All keys of the workload, once an operation has needed them. */
+  sortedKeys?: readonly string[];
 }
 
 async function runClient(platform: Platform, workload: KvWorkload, context: WorkloadContext): Promise<void> {
@@ -147,6 +156,11 @@ function operationOf(
   state: ClientState,
   session: Session,
 ): KvOperation {
+  const pastRevision = (): number => Math.max(1, state.newestRevision - random.integer(pastRevisionsMax));
+  const span = (): readonly string[] => {
+    state.sortedKeys ??= Array.from({ length: keys }, (_, i) => `${kvPrefix}${i}`).toSorted();
+    return pickSpan(state.sortedKeys, random);
+  };
   switch (kind) {
     case 'get':
       return { type: 'get', key };
@@ -171,10 +185,14 @@ function operationOf(
       return random.integer(2) === 0
         ? { type: 'get', key, serializable: true }
         : { ...rangeOf(0), serializable: true };
-    case 'past': {
-      const revision = Math.max(1, state.newestRevision - random.integer(pastRevisionsMax));
-      return { type: 'get', key, revision };
-    }
+    case 'past':
+      return { type: 'get', key, revision: pastRevision() };
+    case 'scan':
+      return readSpan(span(), pastRevision(), random);
+    case 'batch':
+      return writeSpan(span(), session.newValue(), random);
+    case 'delete-range':
+      return deleteSpan(span());
   }
 }
 

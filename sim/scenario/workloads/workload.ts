@@ -59,6 +59,8 @@ export interface WorkloadContext {
   readonly membership: MembershipControl | undefined;
   /** A Kubernetes API client, if the cluster has API servers. */
   readonly apiClient?: ApiClient | undefined;
+  /** Creates another API client, which starts with the server at index `first`. */
+  readonly connectApi?: ((first: number) => ApiClient) | undefined;
 }
 
 export type StoreConnection = EtcdClient & {
