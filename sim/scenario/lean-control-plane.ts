@@ -39,12 +39,7 @@ export function validateLeanControlPlane(raw: RawScenario, report: Report): void
     );
 }
 
-/** Reports whether a valid scenario could have `control-plane: lean`. */
-export function canBeLean(raw: RawScenario): boolean {
-  return needsOf(raw).next().done === true;
-}
-
-function* needsOf(raw: RawScenario): Generator<Need, void> {
+function* needsOf(raw: RawScenario): Iterable<Need> {
   const { cluster, modes = [], workload = {}, expect } = raw;
   if (modes.includes('real')) yield [['modes'], 'it includes real processes'];
   const { servers = 1 } = cluster;

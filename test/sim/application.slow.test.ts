@@ -127,6 +127,18 @@ describe('the scenarios of an application', () => {
     expect(second).toEqual(['cut', 'cut', 'drain uncordon', 'rollout', 'rollout cut crash restart']);
   });
 
+  it('have a lean control plane unless a server fails or the flag opts out', () => {
+    const leanSeeds = (flags: ScenarioFlags) =>
+      [1, 2, 3, 4, 5].filter(
+        (seed) =>
+          applicationScenario(planOf(web, flags).application, seed).cluster['control-plane'] === 'lean',
+      );
+    expect(leanSeeds({})).toEqual([1, 3, 4]);
+    expect(leanSeeds({ zones: '2' })).toEqual([1, 2, 3, 4]);
+    expect(leanSeeds({ controlPlane: 'full' })).toEqual([]);
+    expect(argumentsText(['a'], { controlPlane: 'full' })).toBe('a --control-plane full');
+  });
+
   it('fail every node once, in an order that depends only on the seed', () => {
     const crashed = (seed: number) =>
       applicationScenario(planOf(web).application, seed).timeline!.flatMap((step) => step['crash'] ?? []);
@@ -228,6 +240,13 @@ describe('the report of sim test', () => {
     expect(report).toMatchObject({ verdict: 'failed', problems: [], services: [{ verdict: 'passed' }] });
     expect(renderTest(report)).toContain('a bug in drydock, not in the application');
     expect(junitText(report)).toContain('failures="0" errors="1"');
+  });
+
+  it('states what lean runs did not test', () => {
+    const runs = [{ seed: 1 }, { seed: 5 }];
+    expect(reportOf(runs).leanRuns).toBe(1);
+    expect(renderTest(reportOf(runs))).toContain('did not test Raft');
+    expect(renderTest(reportOf(runs, { controlPlane: 'full' }))).not.toContain('Raft');
   });
 
   it('warns about a blocked drain', () => {

@@ -5,6 +5,7 @@
 
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
+import type { ControlPlane } from '../../cluster/lean-member.ts';
 
 /** What the user wants to test. It is plain data, for worker threads. */
 export interface ControllerTest {
@@ -14,6 +15,8 @@ export interface ControllerTest {
   readonly changes: readonly Change[];
   readonly behaviours: readonly Behaviour[];
   readonly webhooks?: ControllerWebhooks;
+  /** The control plane of simulated runs. Defaults to `full`. */
+  readonly controlPlane?: ControlPlane;
 }
 
 /** The webhooks that the manifests direct to the controller (webhooks.ts). */

@@ -65,6 +65,7 @@ export function applicationScenario(application: Application, seed: number): Raw
     about: `The application stays available while ${trialText(trial)}.`,
     cluster: {
       servers: serversFor(trial, zonesOf(application)),
+      ...(isLean(application, trial) && { 'control-plane': 'lean' }),
       agents: nodeGroups,
       ...(failover === 'default' && { timing: failover }),
     },
@@ -79,6 +80,11 @@ export function applicationScenario(application: Application, seed: number): Raw
     },
     duration: '1s',
   };
+}
+
+/** Reports whether the trial has a lean control plane. The trials in which a server fails have several servers. */
+export function isLean(application: Application, trial: Trial): boolean {
+  return application.settings.controlPlane === 'lean' && serversFor(trial, zonesOf(application)) === 1;
 }
 
 function serversFor({ kind }: Trial, zones: readonly string[]): NonNullable<RawCluster['servers']> {

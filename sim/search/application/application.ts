@@ -4,6 +4,7 @@
  */
 
 import type { FailoverProfile } from '../../../src/cluster/timing.ts';
+import type { ControlPlane } from '../../cluster/lean-member.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
 import type { ServiceTarget } from '../../checks/availability/service-workload.ts';
 import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
@@ -15,6 +16,8 @@ export type FaultKind = (typeof faultKinds)[number];
 export interface TestSettings {
   readonly faults: readonly FaultKind[];
   readonly failover: FailoverProfile;
+  /** The control plane of the runs in which no server fails. */
+  readonly controlPlane: ControlPlane;
   readonly outageMax: string;
   readonly availabilityMin: string | undefined;
   /** The time that the application may take to start, and to recover from each fault. */

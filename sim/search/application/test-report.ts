@@ -6,7 +6,7 @@ import { durationMillis } from '../../cluster/input/schema.ts';
 import type { Violation } from '../../cluster/observations.ts';
 import type { PodProblem } from '../../cluster/pod-problems.ts';
 import type { SimulationReport } from '../../scenario/report.ts';
-import { downtimes, recoveryName, trialOf, trialText, zonesOf } from './application-scenario.ts';
+import { downtimes, isLean, recoveryName, trialOf, trialText, zonesOf } from './application-scenario.ts';
 import type { FaultKind, TestSettings } from './application.ts';
 import type { TestPlan } from './plan-application.ts';
 
@@ -57,6 +57,8 @@ export interface TestReport {
   readonly seeds: number;
   /** The number of runs of each kind of fault. */
   readonly faults: Readonly<Partial<Record<FaultKind, number>>>;
+  /** The number of runs with a lean control plane, which test neither Raft nor the store's disk. */
+  readonly leanRuns: number;
   readonly cluster: {
     readonly nodes: number;
     readonly zones: readonly string[];
@@ -90,6 +92,7 @@ export class TestSummary {
   readonly #services: ReadonlyMap<string, ServiceTotals>;
   readonly #problems = new Map<string, Problem>();
   readonly #violations = new Map<string, Violation & Origin>();
+  #leanRuns = 0;
 
   constructor(plan: TestPlan, replayOf: (seed: number) => string) {
     const { settings, services } = plan.application;
@@ -116,6 +119,7 @@ export class TestSummary {
     const trial = trialOf(this.#plan.application.settings, seed);
     const origin = { seed, fault: trial.kind, trial: trialText(trial), replay: this.#replayOf(seed) };
     this.#faults[trial.kind] = (this.#faults[trial.kind] ?? 0) + 1;
+    if (isLean(this.#plan.application, trial)) this.#leanRuns++;
     const others = violations.filter(({ checker }) => !boundNames.has(checker));
     for (const violation of others) {
       if (violation.checker === 'scenario' || violation.checker === recoveryName) {
@@ -160,6 +164,7 @@ export class TestSummary {
       verdict: hasFailed ? 'failed' : 'passed',
       seeds: Object.values(this.#faults).reduce((sum, runs) => sum + runs, 0),
       faults: Object.fromEntries(faults.map((kind) => [kind, this.#faults[kind] ?? 0])),
+      leanRuns: this.#leanRuns,
       cluster: {
         nodes: application.nodeGroups.reduce((sum, { count }) => sum + count, 0),
         zones: zonesOf(application),

@@ -49,13 +49,18 @@ export function drydockViolationLines(violation: TestReport['drydockViolations']
 }
 
 /** States the assumptions on which the lengths of outages depend. */
-export function assumptionLines({ cluster }: TestReport): readonly string[] {
+export function assumptionLines({ cluster, leanRuns }: TestReport): readonly string[] {
   const returns = `A lost node returns after ${secondsText(cluster.nodeDowntimeMillis, 1)}.`;
   return [
     cluster.failover === 'fast'
       ? `Timing: --failover fast replaces the pods of a lost node after about 7 s. Kubernetes' defaults take about 6 minutes; use --failover default to see those lengths. ${returns}`
       : `Timing: --failover default replaces the pods of a lost node after about 6 minutes, as Kubernetes does. ${returns}`,
     `Containers take ${startDefault} to start, unless --behaviours describes them.`,
+    ...(leanRuns > 0
+      ? [
+          "Runs in which no server fails did not test Raft or the store's disk; use --control-plane full to include them.",
+        ]
+      : []),
   ];
 }
 

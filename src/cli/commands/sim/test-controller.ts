@@ -25,6 +25,7 @@ import { Search } from '../../../../sim/search/controller-test/search.ts';
 import { isIgnoreRule } from '../../../../sim/scenario/controller-run/state/ignore-rules.ts';
 import { testScenario } from '../../../../sim/search/controller-test/test-scenario.ts';
 import { findWebhooks } from '../../../../sim/scenario/controller-run/webhooks.ts';
+import { leanNotice } from '../../../../sim/scenario/lean-control-plane.ts';
 import { isNativeProgram } from '../../../../sim/live/native/program.ts';
 import type { ObjectCatalog } from '../../../../sim/cluster/manifests/object-catalog.ts';
 import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/application-input.ts';
@@ -80,6 +81,9 @@ export async function testController(
     throw usageError(
       '--print and --save write a scenario for the simulator, which cannot run a native program',
     );
+  if (isNative && options.controlPlane !== undefined)
+    throw usageError('--control-plane configures the simulator, which cannot run a native program');
+  const isLean = options.controlPlane === 'lean';
   const settings = parseSearchSettings(options, isNative);
   const minutes = parseMinutes(options.minutes ?? minutesDefault);
   const jobs = options.jobs === undefined ? undefined : integerOption('--jobs', options.jobs, 1, 1024);
@@ -96,7 +100,7 @@ export async function testController(
   const { faults: _, ...runOptions } = options;
   const search = new Search(test, executor, {
     ...settings,
-    notices,
+    notices: [...notices, ...(isLean ? [leanNotice] : [])],
     isOver: () => performance.now() >= deadline,
     onProgress: progressPrinter(),
     commandsFor(found) {
@@ -194,6 +198,7 @@ function loadTest(
       controller,
       objects,
       ...(webhooks && { webhooks }),
+      ...(options.controlPlane && { controlPlane: options.controlPlane }),
       changes: [...(resources.length > 0 ? [creationOf(resources)] : []), ...changes],
       behaviours: [
         ...(options.behaviours === undefined ? [] : loadBehaviours(options.behaviours, catalog)),

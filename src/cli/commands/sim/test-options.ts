@@ -24,6 +24,7 @@ export interface ScenarioFlags {
   readonly service?: readonly string[];
   readonly faults?: string;
   readonly failover?: TestSettings['failover'];
+  readonly controlPlane?: TestSettings['controlPlane'];
   readonly maxOutage?: string;
   readonly minAvailability?: string;
   readonly wait?: string;
@@ -50,6 +51,7 @@ const scenarioFlags = [
   'service',
   'faults',
   'failover',
+  'controlPlane',
   'maxOutage',
   'minAvailability',
   'wait',
@@ -68,6 +70,7 @@ export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behavio
   const {
     faults,
     failover = 'fast',
+    controlPlane = 'lean',
     maxOutage = outageMaxDefault,
     minAvailability,
     wait = waitDefault,
@@ -93,6 +96,7 @@ export function parseSettings(flags: ScenarioFlags): Omit<TestSettings, 'behavio
   return {
     faults: faults === undefined ? faultKinds : parseFaults(faults),
     failover,
+    controlPlane,
     outageMax: maxOutage,
     availabilityMin,
     wait,

@@ -3,6 +3,7 @@ import { dirname } from 'node:path';
 
 import { Option, type Command } from 'commander';
 
+import { controlPlanes } from '../../../../sim/cluster/lean-member.ts';
 import { faultKinds } from '../../../../sim/search/application/application.ts';
 import { junitText } from '../../../../sim/search/application/junit.ts';
 import { planApplication, type TestPlan } from '../../../../sim/search/application/plan-application.ts';
@@ -62,6 +63,12 @@ export function addTestCommand(sim: Command): void {
         '--failover <profile>',
         'how soon the pods of a lost node are replaced: fast after about 7 s, default after about 6 minutes as in Kubernetes (default: fast)',
       ).choices(['fast', 'default']),
+    )
+    .addOption(
+      new Option(
+        '--control-plane <mode>',
+        'control plane of the runs with one server: lean is faster, because its store has no Raft or disk (default: lean; with --controller: full)',
+      ).choices(controlPlanes),
     )
     .option(
       '--max-outage <time>',
