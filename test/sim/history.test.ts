@@ -123,6 +123,20 @@ describe('history export', () => {
     );
   });
 
+  it('gives Porcupine the options on which a result depends', () => {
+    const recorder = new HistoryRecorder();
+    firstViolation(recorder, [
+      calls('a', { type: 'get', key: 'k', serializable: true }),
+      calls('b', { type: 'range', key: 'k', rangeEnd: 'l', revision: 3, limit: 2, countOnly: true }),
+      calls('c', { type: 'put', key: 'k', value: 'v', lease: 7n }),
+    ]);
+    expect(JSON.parse(porcupineJson(recorder.events))).toMatchObject([
+      { Input: { Serializable: true } },
+      { Input: { Revision: 3, Limit: 2, CountOnly: true } },
+      { Input: { Lease: '7' } },
+    ]);
+  });
+
   it("writes Porcupine's operations", () => {
     const never = Number.MAX_SAFE_INTEGER;
     expect(porcupineJson(record())).toBe(
@@ -132,8 +146,8 @@ describe('history export', () => {
         '{"ClientId":1,"Input":{"Op":"read","Key":"k","Value":null},"Call":1,"Output":{"Value":null,"Revision":1},"Return":3},',
         '{"ClientId":0,"Input":{"Op":"cas","Key":"k","Value":[null,"c"]},"Call":4,"Output":{"Value":[null,"c"],"Succeeded":false,"Revision":2},"Return":5},',
         `{"ClientId":0,"Input":{"Op":"write","Key":"k","Value":"d"},"Call":6,"Output":{"Value":"d","Unknown":true},"Return":${never}},`,
-        '{"ClientId":2,"Input":{"Op":"range","Key":["k","l"],"Value":null},"Call":8,"Output":{"Value":[["k","a \\"b\\""]],"Revision":2},"Return":9},',
-        '{"ClientId":1,"Input":{"Op":"txn","Key":null,"Value":[["w","k","e"]]},"Call":10,"Output":{"Value":[["w","k",null],["r","k",null]],"Succeeded":false,"Revision":3},"Return":11},',
+        '{"ClientId":2,"Input":{"Op":"range","Key":["k","l"],"Value":null},"Call":8,"Output":{"Value":[["k","a \\"b\\""]],"Count":1,"Revision":2},"Return":9},',
+        '{"ClientId":1,"Input":{"Op":"txn","Key":null,"Value":[["w","k","e"]],"Compare":[["k","x"]],"Failure":[["w","k",null],["r","k",null]]},"Call":10,"Output":{"Value":[["w","k",null],["r","k",null]],"Succeeded":false,"Revision":3},"Return":11},',
         `{"ClientId":1,"Input":{"Op":"read","Key":"k","Value":null},"Call":14,"Output":{"Value":null,"Unknown":true},"Return":${never}}`,
         ']',
         '',

@@ -76,7 +76,7 @@ export function valueOf({ type, operation, outcome }: HistoryEvent): Plain {
 }
 
 /** Returns Elle's micro-operation, `["r", key, value]` or `["w", key, value]`. A delete writes null. */
-function microOperation(step: KvStep, result: KvStepResult | undefined): Plain {
+export function microOperation(step: KvStep, result: KvStepResult | undefined): Plain {
   switch (step.type) {
     case 'get':
       return ['r', step.key, result?.type === 'got' ? plainFound(result) : null];
