@@ -32,6 +32,8 @@ import { SimulatedImages } from './containers/simulated-images.ts';
 import { isRequestFailure, JoinCommand } from './credentials/join-command.ts';
 import { SimulatedCertificates } from './credentials/simulated-certificates.ts';
 import { createSimulatedProof } from './credentials/simulated-pki.ts';
+import { observeProxy } from './cluster-observations.ts';
+import type { FactSink } from './observations.ts';
 import { differences } from './differences.ts';
 import type { NodeTemplate } from './node-groups.ts';
 import { releases } from './releases.ts';
@@ -53,12 +55,14 @@ interface AgentHostOptions
   readonly release: Release;
   readonly template: NodeTemplate | undefined;
   readonly containers: ClusterContainers;
+  readonly facts: FactSink | undefined;
 }
 
 /** The host `agent-N`. Unless its template says otherwise, it has already joined the cluster. */
 export class AgentHost {
   readonly host: Host;
   readonly #world: World;
+  readonly #facts: FactSink | undefined;
   readonly #observeClient: ServerObservers['observeClient'];
   readonly #template: NodeTemplate | undefined;
   readonly #kubeletTiming: AgentAdapters['kubeletTiming'];
@@ -77,7 +81,16 @@ export class AgentHost {
   constructor(
     world: World,
     index: number,
-    { release, failover, apiServers, observeClient, template, containers, kubeletTiming }: AgentHostOptions,
+    {
+      release,
+      failover,
+      apiServers,
+      observeClient,
+      template,
+      containers,
+      kubeletTiming,
+      facts,
+    }: AgentHostOptions,
   ) {
     const nodeName = `agent-${index + 1}`;
     const address = agentAddressOf(index, 0);
@@ -89,6 +102,7 @@ export class AgentHost {
       release,
     });
     this.#world = world;
+    this.#facts = facts;
     this.#observeClient = observeClient;
     this.#template = template;
     this.#kubeletTiming = kubeletTiming;
@@ -159,7 +173,7 @@ export class AgentHost {
         }),
       }),
       proxyMode: differences.proxyMode.value,
-      observeProxy: (backend) => host.serviceRules.follow(backend),
+      observeProxy: (backend) => observeProxy(host.serviceRules.follow(backend), this.#facts, host),
       datagrams: differences.datagrams.value,
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
       kubeletTiming: this.#kubeletTiming,

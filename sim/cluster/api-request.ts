@@ -36,6 +36,7 @@ interface RequestTarget {
   readonly namespace: string | undefined;
   /** Undefined for a collection. */
   readonly name: string | undefined;
+  readonly isDryRun?: true;
   /** The options of a delete or an eviction. */
   readonly deletion?: DeletionOptions;
 }
@@ -90,10 +91,11 @@ export function parseTarget({ method, path, body }: HttpRequest): RequestTarget 
   const info = parseRequestInfo(method, path);
   if (!info.isResource || info.verb === undefined) return undefined;
   const { verb, resource, subresource, namespace, name } = info;
-  const target = { verb, resource, subresource, namespace, name };
+  const dryRun = { isDryRun: true } as const;
+  const target = { verb, resource, subresource, namespace, name, ...(info.query.has('dryRun') && dryRun) };
   if (method === 'DELETE') {
     const deletion = body.length === 0 ? deletionIn(info.query) : parseBody(body, 'meta/v1.DeleteOptions');
-    return { ...target, deletion };
+    return { ...target, deletion, ...(String(mapOf(deletion)['dryRun']) === 'All' && dryRun) };
   }
   if (subresource !== 'eviction') return target;
   return { ...target, deletion: mapOf(parseBody(body, 'policy/v1.Eviction')['deleteOptions']) };

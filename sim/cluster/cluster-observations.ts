@@ -2,7 +2,9 @@ import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { Binding } from '../../src/api/types/pod.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from '../../src/client/api-client.ts';
 import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
-import type { ObservationBus } from './observations.ts';
+import type { ProxyBackend } from '../../src/proxy/proxy-backend.ts';
+import type { Host } from '../engine/host.ts';
+import type { FactSink, ObservationBus } from './observations.ts';
 
 /** The component that uses an API client. */
 export interface ClientUser {
@@ -78,6 +80,23 @@ export function observeStoreClient(etcd: EtcdClient, bus: ObservationBus, server
       return etcd.range(request);
     },
   });
+}
+
+/** Wraps the backend of a proxy that is starting to report its changes, without changing its behaviour. */
+export function observeProxy(backend: ProxyBackend, sink: FactSink | undefined, host: Host): ProxyBackend {
+  const { name: node, epoch } = host;
+  const isAlive = (): boolean => host.isUp && host.epoch === epoch;
+  sink?.emit({ type: 'proxy-changed', node, change: 'started', isAlive });
+  return {
+    apply: (change) => {
+      sink?.emit({ type: 'proxy-changed', node, change, isAlive });
+      return backend.apply(change);
+    },
+    close: () => {
+      sink?.emit({ type: 'proxy-changed', node, change: 'stopped', isAlive });
+      return backend.close();
+    },
+  };
 }
 
 type Selection = Pick<

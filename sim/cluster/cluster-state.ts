@@ -124,7 +124,7 @@ export function objectLabel({ kind, metadata: { namespace, name } }: ApiObject):
   return `${kind} ${nameKey(namespace, name)}`;
 }
 
-function groupOf({ apiVersion = '' }: ApiObject): string {
+export function groupOf({ apiVersion = '' }: ApiObject): string {
   return apiVersion.slice(0, Math.max(0, apiVersion.indexOf('/')));
 }
 

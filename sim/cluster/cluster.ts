@@ -39,8 +39,10 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   readonly behaviours?: readonly Behaviour[];
   /** The scenario's controllers, some of which run in containers. */
   readonly guests?: GuestLookup;
-  /** Receives the changes of containers. */
+  /** Receives the changes of containers and proxies. */
   readonly facts?: FactSink;
+  /** Wraps the platform of each server. */
+  readonly observeServer?: (platform: Platform) => Platform;
   /** Defaults to `differences.failover`. */
   readonly timing?: FailoverProfile;
   /** Replaces parts of `timing`. */
@@ -57,6 +59,7 @@ export class Cluster {
   readonly #isStoreOnly: boolean;
   readonly #failover: FailoverProfile;
   readonly #observers: ServerObservers;
+  readonly #observeServer: (platform: Platform) => Platform;
   readonly #policy: PolicySource | undefined;
 
   constructor(world: World, options: ClusterOptions) {
@@ -77,6 +80,7 @@ export class Cluster {
     }
     this.#isStoreOnly = isStoreOnly;
     this.#failover = options.timing ?? differences.failover.value;
+    this.#observeServer = options.observeServer ?? ((platform) => platform);
     this.#policy = options.policy;
     this.#observers = { observeClient, observeStore, onDecision };
     const agent = {
@@ -85,6 +89,7 @@ export class Cluster {
       kubeletTiming: options.kubeletTiming,
       apiServers: apiAddressesFrom(this.servers, 0),
       observeClient,
+      facts: options.facts,
       containers: new ClusterContainers(options.behaviours ?? [], options.facts, options.guests),
     };
     this.#agentHosts = Array.from(
@@ -115,7 +120,7 @@ export class Cluster {
       host.boot(
         this.#isStoreOnly
           ? (platform) => store.runStandalone(host, platform)
-          : asProcess(host, (platform, signal) => runServer(platform, server, signal)),
+          : asProcess(host, (platform, signal) => runServer(this.#observeServer(platform), server, signal)),
       );
     }
     for (const agent of this.#agentHosts) {

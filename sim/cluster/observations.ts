@@ -2,6 +2,8 @@ import type { ApiObject, WatchEvent } from '../../src/api/types/meta.ts';
 import type { ObservedStartup } from '../../src/etcd/member/observer.ts';
 import type { Request, RequestAuth } from '../../src/etcd/member/request.ts';
 import type { Event, KeyRange, LeaseId } from '../../src/mvcc/types.ts';
+import type { HttpRequest } from '../../src/platform/http.ts';
+import type { ProxyTableChange } from '../../src/proxy/proxy-table.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type {
   ConfState,
@@ -275,6 +277,24 @@ export type ClusterFact =
   | { readonly type: 'binding-sent'; readonly host: string; readonly podUid: string; readonly node: string }
   /** The scheduler received an error for a binding, which may still take effect. */
   | { readonly type: 'binding-failed'; readonly podUid: string }
+  /** A request reached an API server. */
+  | { readonly type: 'api-received'; readonly request: HttpRequest }
+  /** An API server sent a JSON response or one event of a watch. `read` parses it. */
+  | {
+      readonly type: 'api-responded';
+      readonly server: string;
+      readonly request: HttpRequest;
+      readonly status: number;
+      readonly read: () => unknown;
+    }
+  /** A node's service proxy started, applied a change of its rules, or stopped. */
+  | {
+      readonly type: 'proxy-changed';
+      readonly node: string;
+      readonly change: 'started' | ProxyTableChange | 'stopped';
+      /** Reports whether the proxy's process still exists. */
+      readonly isAlive: () => boolean;
+    }
   /** An API server listed from the store instead of from its watch cache. */
   | { readonly type: 'store-listed'; readonly server: string }
   /** An informer's cache received this version, from a new list if `relisted` is set. */

@@ -157,7 +157,9 @@ export class RequestTracker implements HttpListener {
     if (transaction === undefined) return undefined;
     let best: Exchange | undefined;
     let bestScore = 0;
-    for (const exchange of transaction.exchanges) {
+    // A dry run is the cause only if no other request can be.
+    const writes = transaction.exchanges.filter(({ request }) => request.isDryRun !== true);
+    for (const exchange of writes.length > 0 ? writes : transaction.exchanges) {
       const fit = fitOf(exchange, event, object, previous);
       if (fit === 0) continue;
       const score =

@@ -5,6 +5,7 @@ import { Cluster } from '../cluster/cluster.ts';
 import { observeLeanStores, observeMembers } from '../cluster/member-observations.ts';
 import type { ObservationBus } from '../cluster/observations.ts';
 import { RequestTracker } from '../cluster/request-tracker.ts';
+import { observeResponses } from '../cluster/response-observations.ts';
 import type { World } from '../engine/world.ts';
 import type { Guests } from '../cluster/guests/guests.ts';
 import { withRaftTrace } from '../checks/history/raft-trace.ts';
@@ -35,6 +36,7 @@ export function createObservedCluster(
     observeLeanStore: observeLeanStores(bus, requests),
     observeClient: (client, user) => observeApiClient(client, bus, user),
     observeStore: (etcd, server) => observeStoreClient(requests.observeStore(etcd, server), bus, server),
+    ...(bus.wants('api-responded') && { observeServer: (platform) => observeResponses(platform, bus) }),
     ...(onDecision !== undefined && { onDecision }),
   });
 }

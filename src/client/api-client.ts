@@ -69,7 +69,13 @@ export interface ResourceClient<T extends ApiObject> {
   patch(
     name: string,
     patch: unknown,
-    options: { type: PatchType; namespace?: string; subresource?: string; fieldManager?: string },
+    options: {
+      type: PatchType;
+      namespace?: string;
+      subresource?: string;
+      fieldManager?: string;
+      dryRun?: 'All';
+    },
   ): Promise<T>;
   delete(
     name: string,
@@ -79,6 +85,7 @@ export interface ResourceClient<T extends ApiObject> {
       uid?: string;
       resourceVersion?: string;
       propagationPolicy?: PropagationPolicy;
+      dryRun?: 'All';
     },
   ): Promise<void>;
   /** Sends a request to a subresource, such as `pods/web/binding`. */

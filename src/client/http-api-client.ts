@@ -164,12 +164,18 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   async patch(
     name: string,
     patch: unknown,
-    options: { type: PatchType; namespace?: string; subresource?: string; fieldManager?: string },
+    options: {
+      type: PatchType;
+      namespace?: string;
+      subresource?: string;
+      fieldManager?: string;
+      dryRun?: 'All';
+    },
   ): Promise<T> {
-    const { type, fieldManager, ...target } = options;
+    const { type, fieldManager, dryRun, ...target } = options;
     return (await this.#exchange(
       'PATCH',
-      this.#path({ ...target, name }, { fieldManager, force: type === 'apply' || undefined }),
+      this.#path({ ...target, name }, { fieldManager, dryRun, force: type === 'apply' || undefined }),
       patch,
       patchContentTypes[type],
     )) as T;
@@ -183,6 +189,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
       uid?: string;
       resourceVersion?: string;
       propagationPolicy?: PropagationPolicy;
+      dryRun?: 'All';
     } = {},
   ): Promise<void> {
     const { namespace, gracePeriodSeconds, uid, resourceVersion, propagationPolicy } = options;
@@ -194,6 +201,7 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
       gracePeriodSeconds,
       preconditions,
       propagationPolicy,
+      dryRun: options.dryRun && [options.dryRun],
     };
     await this.#exchange('DELETE', this.#path({ namespace, name }), body);
   }

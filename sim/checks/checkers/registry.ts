@@ -1,5 +1,6 @@
 import type { Checker } from '../../cluster/observations.ts';
 import { ApiConsistent } from './api-consistent.ts';
+import { ApiResponses } from './api/api-responses.ts';
 import { AtMostOneRunning } from './at-most-one-running.ts';
 import { AuthRules } from './auth-rules.ts';
 import { CachesForward } from './caches-forward.ts';
@@ -7,6 +8,8 @@ import { ClaimsStayBound } from './claims-stay-bound.ts';
 import { ClusterConverges } from './cluster/cluster-converges.ts';
 import { EndpointsMatch } from './cluster/endpoints-match.ts';
 import { NoOrphanContainers } from './cluster/no-orphan-containers.ts';
+import { PodLifecycle } from './cluster/pod-lifecycle.ts';
+import { ProxyRules } from './cluster/proxy-rules.ts';
 import { ValidPlacement } from './cluster/valid-placement.ts';
 import { DurableBeforeAck } from './durable-before-ack.ts';
 import { ElectionSafety } from './election-safety.ts';
@@ -68,6 +71,9 @@ export const checkers = {
   'no-zombie-writes': () => new NoZombieWrites(),
   'caches-forward': () => new CachesForward(),
   'api-consistent': () => new ApiConsistent(),
+  'api-responses': () => new ApiResponses(),
+  'pod-lifecycle': () => new PodLifecycle(),
+  'proxy-rules': () => new ProxyRules(),
   'no-lost-update': () => new NoLostUpdate(),
   'quota-enforced': () => new QuotaEnforced(),
   'claims-stay-bound': () => new ClaimsStayBound(),

@@ -1,5 +1,12 @@
 import type { KvOperation } from '../../cluster/kv-history.ts';
-import { functionOf, keyOf, microOperation, valueOf, type HistoryEvent, type Plain } from './history-event.ts';
+import {
+  functionOf,
+  keyOf,
+  microOperation,
+  valueOf,
+  type HistoryEvent,
+  type Plain,
+} from './history-event.ts';
 
 /** The arguments on which a result depends, other than the key and the value. Unset ones are not written. */
 interface Options {
@@ -60,7 +67,12 @@ function operationOf(call: HistoryEvent, end: HistoryEvent | undefined): Operati
   const known = outcome !== undefined && 'revision' in outcome ? outcome : undefined;
   return {
     ClientId: process,
-    Input: { Op: functionOf(operation), Key: keyOf(operation), Value: valueOf(call), ...optionsOf(operation) },
+    Input: {
+      Op: functionOf(operation),
+      Key: keyOf(operation),
+      Value: valueOf(call),
+      ...optionsOf(operation),
+    },
     Call: call.index,
     Output: {
       Value: end === undefined ? null : valueOf(end),

@@ -6,6 +6,7 @@ import { configMaps } from '../../../src/client/resources.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { runAdmission } from './api-admission.ts';
+import { createContender } from './api-contender.ts';
 import { ignoreExpectedErrors } from './api-errors.ts';
 import { runRacers } from './api-racers.ts';
 import { actorsNamed, type Actor, type Workload, type WorkloadContext } from './workload.ts';
@@ -17,6 +18,8 @@ import { actorsNamed, type Actor, type Workload, type WorkloadContext } from './
 export interface ApiWorkload {
   readonly writers: number;
   readonly readers?: number;
+  /** Clients that use selectors, pages, preconditions, finalizers and dry runs on a few shared names. */
+  readonly contenders?: number;
   /** Mean time between two operations of a client. Defaults to 200ms. */
   readonly pause?: string;
   /** Clients that write one counter at the same instant, optionally through webhooks and an admission policy. */
@@ -35,6 +38,7 @@ export const apiWorkload: Workload = {
     {
       writers: { type: 'integer', minimum: 1, maximum: 100 },
       readers: { type: 'integer', minimum: 0, maximum: 100 },
+      contenders: { type: 'integer', minimum: 0, maximum: 100 },
       pause: durationSchema,
       race: objectSchema(
         { clients: { type: 'integer', minimum: 2, maximum: 100 }, admission: { type: 'boolean' } },
@@ -44,13 +48,16 @@ export const apiWorkload: Workload = {
     ['writers'],
   ),
   actors: (value) => {
-    const { writers, readers = 0, pause = '200ms' } = value as ApiWorkload;
+    const { writers, readers = 0, contenders = 0, pause = '200ms' } = value as ApiWorkload;
     const pauseMillis = durationMillis(pause);
     const groups = ['system:masters'];
     return [
       ...raceActors(value as ApiWorkload, pauseMillis),
       ...actorsNamed('api-writer', writers, (platform, context) => write(platform, context, pauseMillis)),
       ...actorsNamed('api-reader', readers, (platform, context) => read(platform, context, pauseMillis)),
+      ...actorsNamed('api-contender', contenders, (platform, context) =>
+        contend(platform, context, pauseMillis),
+      ),
     ].map((actor) => ({ ...actor, groups }));
   },
 };
@@ -134,6 +141,14 @@ async function read(platform: Platform, context: WorkloadContext, pauseMillis: n
         timer.cancel();
       }
     });
+  }
+}
+
+async function contend(platform: Platform, context: WorkloadContext, pauseMillis: number): Promise<void> {
+  const operate = createContender(platform, clientOf(context));
+  while (!context.stopped()) {
+    await platform.clock.sleep(2 * pauseMillis * platform.random.float());
+    await ignoreExpectedErrors(operate);
   }
 }
 

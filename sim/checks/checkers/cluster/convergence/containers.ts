@@ -163,7 +163,7 @@ function isRealObstacle(message: string, { metadata }: Pod, { state, model }: Sn
 }
 
 /** Returns undefined if restart rules decide. */
-function mustRestart({ spec }: Pod, container: Container, exitCode: number): boolean | undefined {
+export function mustRestart({ spec }: Pod, container: Container, exitCode: number): boolean | undefined {
   if (container.restartPolicyRules !== undefined) return undefined;
   const isInit = spec.initContainers?.includes(container) === true;
   // A sidecar is not restarted once the other containers have finished.

@@ -1,0 +1,161 @@
+import type { ApiObject } from '../../../../src/api/types/meta.ts';
+import type { EndpointSlice, Service, ServicePort } from '../../../../src/api/types/service.ts';
+import type { ResourceRef } from '../../../../src/client/api-client.ts';
+import { endpointSlices, services } from '../../../../src/client/resources.ts';
+import type { ProxyEndpoint, ProxyRule } from '../../../../src/proxy/proxy-rule.ts';
+import { tracksOfKind, type ClusterState } from '../../../cluster/cluster-state.ts';
+import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
+
+/** A proxy must have applied what it has received after this many ticks without faults or further events. */
+const syncTicks = 5;
+
+interface RunningProxy {
+  readonly rules: Map<string, ProxyRule>;
+  /** The revision of each informer, by resource. */
+  readonly revisions: Map<string, number>;
+  readonly isAlive: () => boolean;
+  quietTicks: number;
+}
+
+/** Checks that each proxy's rules are those of the Services and EndpointSlices that it has received. */
+export class ProxyRules implements Checker {
+  readonly name = 'proxy-rules';
+  readonly factTypes: readonly FactType[] = ['proxy-changed', 'cache-moved', 'health-sampled'];
+  exercised = false;
+  readonly #proxies = new Map<string, RunningProxy>();
+
+  observe(observation: Observation, state: ClusterState): Violation | undefined {
+    const { atMillis } = observation;
+    if (observation.type === 'proxy-changed') return this.#changed(observation);
+    if (observation.type === 'cache-moved') {
+      const [, node = '', resource = ''] =
+        /^(\S+) kube-proxy (services|endpointslices)$/.exec(observation.cache) ?? [];
+      const proxy = this.#proxies.get(node);
+      if (proxy === undefined) return undefined;
+      proxy.revisions.set(resource, observation.resourceVersion);
+      proxy.quietTicks = 0;
+    } else if (observation.type === 'health-sampled') {
+      const { fault } = observation.health;
+      for (const [node, proxy] of this.#proxies) {
+        proxy.quietTicks = fault === undefined && proxy.isAlive() ? proxy.quietTicks + 1 : 0;
+        const problem = proxy.quietTicks === syncTicks ? this.#compare(node, proxy, state) : undefined;
+        if (problem !== undefined) return this.#violation(node, problem, atMillis);
+      }
+    }
+    return undefined;
+  }
+
+  finish(): undefined {
+    return undefined;
+  }
+
+  #changed({
+    node,
+    change,
+    isAlive,
+    atMillis,
+  }: Observation & { type: 'proxy-changed' }): Violation | undefined {
+    const proxy = this.#proxies.get(node);
+    if (change === 'started')
+      this.#proxies.set(node, { rules: new Map(), revisions: new Map(), isAlive, quietTicks: 0 });
+    else if (change === 'stopped') this.#proxies.delete(node);
+    else if (proxy !== undefined) {
+      if (proxy.revisions.size < 2)
+        return this.#violation(
+          node,
+          'replaced the rules before it had listed Services and EndpointSlices',
+          atMillis,
+        );
+      for (const key of change.removed) proxy.rules.delete(key);
+      for (const rule of change.set) proxy.rules.set(rule.key, rule);
+      proxy.quietTicks = 0;
+    }
+    return undefined;
+  }
+
+  #compare(node: string, { rules, revisions }: RunningProxy, { history }: ClusterState): string | undefined {
+    const received = <T extends ApiObject>(ref: ResourceRef<T>): readonly T[] | undefined => {
+      const revision = revisions.get(ref.resource);
+      if (revision === undefined || !history.isRetained(ref.kind, revision)) return undefined;
+      return tracksOfKind(history.ofKind(ref.kind), ref).flatMap((track) => {
+        const version = track.findLast((one) => one.revision <= revision);
+        return version === undefined || version.isRemoval ? [] : [version.object];
+      });
+    };
+    const [known, slices] = [received(services), received(endpointSlices)];
+    if (known === undefined || slices === undefined) return undefined;
+    this.exercised = true;
+    const surplus = new Set(rules.keys());
+    for (const service of known) {
+      const { namespace, name } = service.metadata;
+      const { clusterIPs = [], ports = [] } = service.spec;
+      for (const ip of clusterIPs.filter((one) => one !== 'None')) {
+        const own = slices.filter(
+          ({ metadata, addressType }) =>
+            metadata.namespace === namespace &&
+            metadata.labels?.['kubernetes.io/service-name'] === name &&
+            addressType === (ip.includes(':') ? 'IPv6' : 'IPv4'),
+        );
+        for (const port of ports) {
+          const key = `${ip}:${port.port}/${port.protocol ?? 'TCP'}`;
+          surplus.delete(key);
+          const problem = checkRule(rules.get(key), service, port, own, node);
+          if (problem !== undefined)
+            return `${problem} for port ${port.port} of Service ${namespace}/${name}`;
+        }
+      }
+    }
+    return surplus.size === 0
+      ? undefined
+      : `still has rules for ${[...surplus].join(', ')}, which no Service has`;
+  }
+
+  #violation(node: string, problem: string, atMillis: number): Violation {
+    return {
+      checker: this.name,
+      atMillis,
+      message: `the proxy on ${node} ${problem}`,
+      objects: [`Node ${node}`],
+    };
+  }
+}
+
+function checkRule(
+  rule: ProxyRule | undefined,
+  { spec }: Service,
+  { name = '', protocol = 'TCP' }: ServicePort,
+  slices: readonly EndpointSlice[],
+  node: string,
+): string | undefined {
+  if (rule === undefined) return 'has no rule';
+  if ((spec.sessionAffinity === 'ClientIP') !== (rule.affinitySeconds !== undefined))
+    return 'has the wrong session affinity';
+  const all = slices.flatMap(({ ports, endpoints }) => {
+    const port = ports?.find(
+      (one) => (one.name ?? '') === name && (one.protocol ?? 'TCP') === protocol,
+    )?.port;
+    return port === undefined
+      ? []
+      : (endpoints ?? []).map((one) => ({ address: `${one.addresses[0]}:${port}`, ...one }));
+  });
+  const check = (routed: readonly ProxyEndpoint[], policy: string | undefined): string | undefined => {
+    const eligible = all.filter(({ nodeName }) => policy !== 'Local' || nodeName === node);
+    const ready = eligible.filter(({ conditions }) => conditions?.ready !== false);
+    const usable =
+      ready.length > 0
+        ? ready
+        : eligible.filter(({ conditions }) => conditions?.serving && conditions.terminating);
+    const expected = new Set(usable.map(({ address }) => address));
+    const actual = routed.map(({ ip, port }) => `${ip}:${port}`);
+    // Topology hints may narrow the endpoints, but never to none.
+    const isNarrowed = actual.length > 0 && usable.every(({ hints }) => hints !== undefined);
+    return actual.every((one) => expected.has(one)) && (isNarrowed || actual.length === expected.size)
+      ? undefined
+      : `routes to [${actual.join(' ')}] instead of [${[...expected].join(' ')}]`;
+  };
+  const external = rule.externalAccess;
+  return (
+    check(rule.endpoints, spec.internalTrafficPolicy) ??
+    (external && check(external.localEndpoints ?? external.endpoints, spec.externalTrafficPolicy))
+  );
+}
