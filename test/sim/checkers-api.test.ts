@@ -34,15 +34,13 @@ function exchange(line: string, responses, body = {}, ...meanwhile: Fact[]): Fac
   return [
     { type: 'api-received', request },
     ...meanwhile,
-    ...[responses]
-      .flat()
-      .map((one) => ({
-        type: 'api-responded',
-        server: 's',
-        request,
-        status: one.code ?? 200,
-        read: () => one,
-      })),
+    ...[responses].flat().map((one) => ({
+      type: 'api-responded',
+      server: 's',
+      request,
+      status: one.code ?? 200,
+      read: () => one,
+    })),
   ];
 }
 
