@@ -5,7 +5,8 @@ import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
 import { diskError, systemCode } from '../../platform/os/system-errors.ts';
-import { createDirectories, syncEntries } from '../files/output-path.ts';
+import { syncEntries } from '../../platform/os/disk/os-disk.ts';
+import { createDirectories } from '../files/output-path.ts';
 import {
   findExpired,
   formatSnapshotName,

@@ -9,7 +9,7 @@ import { dirname, join, parse } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 
-import { syncEntries } from './output-path.ts';
+import { syncEntries } from '../../platform/os/disk/os-disk.ts';
 
 export interface Retention {
   /** Maximum number of backups, and their maximum age in days. */

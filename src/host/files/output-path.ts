@@ -1,6 +1,6 @@
 /** Prepares the paths of logs and snapshots without blocking, because their volume may not respond. */
 
-import { access, constants, mkdir, open, stat } from 'node:fs/promises';
+import { access, constants, mkdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -16,12 +16,6 @@ export async function createDirectories(path: string, mode?: number): Promise<vo
   await mkdir(path, mode).catch((error: unknown) => {
     if (systemCode(error) !== 'EEXIST') throw error;
   });
-}
-
-/** Makes the entries of a directory durable. */
-export async function syncEntries(directory: string): Promise<void> {
-  const entries = await open(directory);
-  await entries.sync().finally(() => entries.close());
 }
 
 /**

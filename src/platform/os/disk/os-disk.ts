@@ -75,19 +75,22 @@ export class OsDisk implements Disk {
   }
 
   syncDirectory(directory: string): Promise<void> {
-    return attempt('sync directory', directory, async () => {
-      const handle = await open(directory, 'r');
-      try {
-        // Windows rejects this with EPERM.
-        if (process.platform !== 'win32') await handle.sync();
-      } finally {
-        await handle.close();
-      }
-    });
+    return attempt('sync directory', directory, () => syncEntries(directory));
   }
 
   lock(directory: string): Promise<DiskLock> {
     return lockDirectory(directory);
+  }
+}
+
+/** Makes the entries of a directory durable. Rejects with the system's error. */
+export async function syncEntries(directory: string): Promise<void> {
+  const handle = await open(directory, 'r');
+  try {
+    // Windows rejects this with EPERM.
+    if (process.platform !== 'win32') await handle.sync();
+  } finally {
+    await handle.close();
   }
 }
 
