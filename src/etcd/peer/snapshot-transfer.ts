@@ -139,9 +139,9 @@ export interface ReceiveSnapshotOptions {
   /** Called instead of `open` and `received` for a snapshot that this member does not need. */
   readonly skipped: (message: MsgSnap) => void;
   /**
-   * Opens an empty backend for the state at `index`. Returns undefined while another snapshot is in progress.
+   * Opens an empty backend for the snapshot. Returns undefined while another snapshot is in progress.
    */
-  readonly open: (index: number) => Promise<Backend> | undefined;
+  readonly open: (message: MsgSnap) => Promise<Backend> | undefined;
   /** Called when the snapshot is complete and durable. */
   readonly received: (message: MsgSnap, backend: Backend) => void;
   /** Called when the transfer is abandoned after a backend was opened. */
@@ -205,7 +205,7 @@ export function receiveSnapshot(platform: Platform, link: Link, options: Receive
       case 'begin':
         message = part.message;
         if (options.hasApplied(message.snapshot.metadata.index)) return skip(message);
-        backend = await options.open(message.snapshot.metadata.index);
+        backend = await options.open(message);
         if (backend === undefined) reject('this member is already receiving a snapshot');
         return;
       case 'records':

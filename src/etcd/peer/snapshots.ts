@@ -37,7 +37,8 @@ export interface SnapshotsOptions {
 export class Snapshots {
   readonly #options: SnapshotsOptions;
   readonly #sendingTo = new Set<MemberId>();
-  #receiving = false;
+  /** The inbound transfer, with the term of its sender. */
+  #receiving: { readonly link: Link; readonly term: number } | undefined;
   /** The snapshot that has been received and is waiting for Raft to install it. */
   #received: { readonly index: number; readonly backend: Backend } | undefined;
 
@@ -78,21 +79,24 @@ export class Snapshots {
       // A snapshot of an applied index is not stored, because its directory may be the one in use.
       hasApplied: (index) => index <= this.#options.appliedIndex(),
       skipped: this.#options.received,
-      open: (index) => {
+      open: ({ term, snapshot }) => {
         const { installing, platform } = this.#options;
+        // A deposed leader may be slow or unreachable. Ending its transfer lets the new leader's retry succeed.
+        if (this.#receiving !== undefined && this.#receiving.term < term) this.#receiving.link.close();
         // A snapshot that is queued behind a slow disk will still be installed, so its directory must not be
         // reused.
-        if (this.#receiving || installing() || platform.faults.rare('snapshot.refuse')) return undefined;
-        this.#receiving = true;
-        return this.#open(index);
+        if (this.#receiving !== undefined || installing() || platform.faults.rare('snapshot.refuse'))
+          return undefined;
+        this.#receiving = { link, term };
+        return this.#open(snapshot.metadata.index);
       },
       received: (message, backend) => {
-        this.#receiving = false;
+        this.#receiving = undefined;
         this.#received = { index: message.snapshot.metadata.index, backend };
         this.#options.received(message);
       },
       abandoned: () => {
-        this.#receiving = false;
+        this.#receiving = undefined;
       },
       failed: this.#options.failed,
     });

@@ -24,3 +24,25 @@ it.each([
   expect(send).toHaveBeenCalledExactlyOnceWith({ type: 'received' });
   expect(open).toHaveBeenCalledTimes(opened);
 });
+
+it.each([
+  [1, false],
+  [2, false],
+  [3, true],
+])('during a stalled transfer of term 2, accepts a retried one of term %i: %s', async (term, accepted) => {
+  const open = vi.fn(async () => new MemoryBackend());
+  const platform = { faults: noFaultPoints, logger: { warn() {} } };
+  const snapshots = new Snapshots({
+    platform,
+    appliedIndex: () => 0,
+    installing: () => false,
+    open,
+  } as never);
+  const snapshot = { metadata: { ...emptySnapshot.metadata, index: 7, term: 1 }, data: emptyBytes };
+  for (const each of [2, term, term]) {
+    const events = snapshots.receive({ send() {}, close: () => events.closed('closed') } as never);
+    events.message({ type: 'begin', message: { type: 'MsgSnap', from: 'a', to: 'b', term: each, snapshot } });
+    await new Promise(setImmediate);
+  }
+  expect(open).toHaveBeenCalledTimes(accepted ? 2 : 1);
+});
