@@ -341,13 +341,20 @@ describe('the checkers of clients, controllers, the scheduler and DNS', () => {
       checking('autoscaler-rules')(
         stored(objectOf('autoscaling/v2', 'HorizontalPodAutoscaler', 'h', { spec })),
         caughtUp('operator kube-controller-manager horizontalpodautoscalers'),
-        counts.map((replicas) =>
-          stored(objectOf('apps/v1', 'Deployment', 'web', { spec: { replicas } }), 'MODIFIED', request),
-        ),
+        counts.map((count) => {
+          const [replicas, uid = 'web'] = [count].flat();
+          return stored(
+            objectOf('apps/v1', 'Deployment', 'web', { spec: { replicas } }, { uid }),
+            'MODIFIED',
+            request,
+          );
+        }),
       );
     expect(scale(3, 1, 5)).toBeUndefined();
     expect(scale(6, 9)).toContain('bounds are 1 and 8');
     expect(scale(1, 6)).toContain('a step of 4');
+    expect(scale(3, 1, [1, 'recreated'], [6, 'recreated'])).toBeUndefined();
+    expect(scale(3, [1, 'recreated'], [6, 'recreated'])).toContain('a step of 4');
     expect(scale(1, 3, 2)).toContain('stabilization window');
   });
 

@@ -2,6 +2,7 @@ import type { Deployment } from '../../../../src/api/types/apps.ts';
 import type { HorizontalPodAutoscaler } from '../../../../src/api/types/autoscaling.ts';
 import { horizontalPodAutoscalers } from '../../../../src/client/resources.ts';
 import { objectLabel } from '../../../cluster/cluster-state.ts';
+import type { Track } from '../../../cluster/object-history.ts';
 import { isFrom, unlessAny, WorkloadChecker, type Problem, type Write } from './workload-checker.ts';
 
 const account = 'horizontal-pod-autoscaler';
@@ -46,12 +47,10 @@ function checkStep(autoscaler: HorizontalPodAutoscaler, from: number, to: number
   const isUp = to > from;
   const rules = isUp ? behavior?.scaleUp : behavior?.scaleDown;
   if (rules?.selectPolicy === 'Disabled') return 'scaling in that direction is disabled';
-  const track = write.state.history.track<Deployment>(write.object.metadata.uid)!;
   // A policy refers to the count at the start of its period, so earlier steps in the other direction extend it.
-  const steps = track
-    .slice(1)
-    .map(({ object }, i) => object.spec.replicas! - track[i]!.object.spec.replicas!);
-  const start = steps.filter((step) => step > 0 !== isUp).reduce((count, step) => count - step, from);
+  const start = stepsOfTarget(write)
+    .filter((step) => step > 0 !== isUp)
+    .reduce((count, step) => count - step, from);
   const allowed = (rules?.policies ?? (isUp ? defaultUpPolicies : [])).map(({ type, value }) =>
     type === 'Pods' ? value : Math.ceil((Math.abs(start) * value) / 100),
   );
@@ -59,6 +58,15 @@ function checkStep(autoscaler: HorizontalPodAutoscaler, from: number, to: number
   if (allowed.length > 0 && (isUp ? to - start : start - to) > stepMax)
     return `its policies allow a step of ${stepMax}`;
   return isUp ? undefined : checkWindow(autoscaler, from, write);
+}
+
+/** Returns the changes of the replica count. An autoscaler keeps its history when its target is recreated. */
+function stepsOfTarget({ object: target, state }: Write): readonly number[] {
+  return ([...state.history.ofKind(target.kind)] as Track<Deployment>[])
+    .filter((track) => objectLabel(track[0]!.object) === objectLabel(target))
+    .flatMap((track) =>
+      track.slice(1).map(({ object }, i) => object.spec.replicas! - track[i]!.object.spec.replicas!),
+    );
 }
 
 /** The count that an autoscaler has scaled up to is a recommendation, which holds for the stabilization window. */
