@@ -255,10 +255,11 @@ async function whileTimePasses(api, promise) {
 }
 
 /**
- * kube-apiserver also responds with 500 to an unreachable kubelet, a malformed resourceVersion, an unknown
- * component and a binding without a target.
+ * kube-apiserver also responds with 500 to an unreachable kubelet, a node without an address, a malformed
+ * resourceVersion, an unknown component and a binding without a target.
  */
-const expected500 = /connection refused|strconv\.ParseUint|Component not found|target\.name: Required value/;
+const expected500 =
+  /connection refused|has no kubelet address|strconv\.ParseUint|Component not found|target\.name: Required value/;
 
 /** Returns a description of what is wrong with the response, if anything. */
 async function problemOf(api, method, path, headers, body = '', identity = admin) {
