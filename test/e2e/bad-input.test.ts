@@ -168,7 +168,7 @@ describe.concurrent('usage errors', () => {
     ['up --manifest nope.yaml', /--manifest nope\.yaml does not exist: specify a YAML file/],
     [`up --manifest ${tmpdir()}`, /cannot read .*: it is a directory/],
     ['init --servers four', /invalid --servers "four": expected an integer/],
-    ['server --data-dir new --join https://127.0.0.1:1', /--join requires --token: /],
+    ['server --data-dir new --join https://127.0.0.1:1', /--join requires --token or --token-file: /],
     ['agent --data-dir new', /is not an agent data directory .*`drydock token create` prints on a server/],
     ['status --json=yes', /'--json|unknown option/],
     ['sim', /expected either a scenario \(a file, or a name from `drydock sim list`\) or --swarm/],

@@ -4,7 +4,7 @@ import { KnownDifferences, reasons, toCase, type Difference } from './known-diff
 
 // These totals may only be lowered. `opposite` counts the requests that only one of the servers accepts.
 describe.each([
-  ['responses', { cases: 7152, opposite: 997 }],
+  ['responses', { cases: 7142, opposite: 994 }],
   ['histories', { cases: 114, opposite: 0 }],
   ['custom', { cases: 737, opposite: 101 }],
 ] as const)('the known differences of %s', (suite, totals) => {

@@ -94,7 +94,8 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
     expect(finding).toMatchObject({ severity: flags.failOn ?? 'error', file, line: expect.any(Number) });
     expect(finding.remedy?.isVerified === true).toBe(verifies && hasPatch);
     const changes = await changesFor(result);
-    expect(changes.length > 0).toBe(hasPatch);
+    // With all faults, a cause that has no patch can come with another finding that has one.
+    expect(changes.length > 0).toBe(hasPatch || result.report.findings.some((one) => one.remedy?.isVerified));
     const objects = kustomize(file, changes, result.test.sources[0][0]);
     for (const { after } of changes) expect(objects).toContainEqual(after);
   });

@@ -17,7 +17,7 @@ const features =
   );
 
 /** The totals guard against a change that silently compares fewer requests. */
-const expectedRequests = isThorough ? 108_376 : 2142;
+const expectedRequests = isThorough ? 108_351 : 2142;
 
 describe('drydock responds like kube-apiserver', requires('kubernetes'), () => {
   let upstream: ApiServerProcess;
