@@ -3,7 +3,9 @@ import type { ApiObject, NewObject, ObjectMeta } from '../api/types/meta.ts';
 import type { Pod, PodTemplateSpec } from '../api/types/pod.ts';
 import type { ResourceClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
+import { keyOf } from '../client/informer.ts';
 import { pods } from '../client/resources.ts';
+import type { WorkQueue } from '../client/work-queue.ts';
 import type { ControllerContext } from './controller.ts';
 import type { Expectations } from './expectations.ts';
 import { controllerReference } from './ownership.ts';
@@ -39,11 +41,13 @@ export function podFromTemplate(
 export class PodControl {
   readonly #pods: ResourceClient<Pod>;
   readonly #recorder: EventRecorder;
+  readonly #queue: WorkQueue;
   readonly #expectations: Expectations;
 
-  constructor({ client, recorder }: ControllerContext, expectations: Expectations) {
+  constructor({ client, recorder }: ControllerContext, queue: WorkQueue, expectations: Expectations) {
     this.#pods = client.resource(pods);
     this.#recorder = recorder;
+    this.#queue = queue;
     this.#expectations = expectations;
   }
 
@@ -81,6 +85,9 @@ export class PodControl {
       }
       throw cause;
     }
+    // A pod that is created and deleted during a watch gap causes no event, so nothing else may requeue its owner.
+    const waitMillis = this.#expectations.remainingMillis(key);
+    if (waitMillis > 0) this.#queue.addAfter(keyOf(owner), waitMillis);
   }
 
   async delete(owner: ApiObject, victims: readonly Pod[]): Promise<void> {

@@ -51,7 +51,7 @@ class DaemonSetReconciler {
       dependents: podResource,
       selectorOf: ({ spec }) => spec.selector,
     });
-    this.#podControl = new PodControl(context, this.#pods.expectations);
+    this.#podControl = new PodControl(context, queue, this.#pods.expectations);
     const nodes = context.informers.get(nodeResource);
     this.#nodes = nodes.lister;
     const addAll = (): void => {

@@ -50,7 +50,7 @@ class JobReconciler {
       dependents: podResource,
       selectorOf: ({ spec }) => spec.selector,
     });
-    this.#podControl = new PodControl(context, this.#pods.expectations);
+    this.#podControl = new PodControl(context, queue, this.#pods.expectations);
     this.#allPods = enqueueFrom(context.informers.get(podResource), queue, (pod) =>
       this.#mayBeOrphaned(pod) ? [pod.metadata.namespace ?? ''] : [],
     );

@@ -83,7 +83,7 @@ class ReplicasReconciler<O extends ReplicaOwner> {
       dependents: podResource,
       selectorOf: variant.selectorOf,
     });
-    this.#podControl = new PodControl(context, this.#pods.expectations);
+    this.#podControl = new PodControl(context, queue, this.#pods.expectations);
   }
 
   async reconcile(key: ObjectKey): Promise<void> {

@@ -61,7 +61,7 @@ class StatefulSetReconciler {
       dependents: podResource,
       selectorOf: ({ spec }) => spec.selector,
     });
-    this.#podControl = new PodControl(context, this.#pods.expectations);
+    this.#podControl = new PodControl(context, queue, this.#pods.expectations);
     context.informers.get(persistentVolumeClaims).addHandler({
       deleted: ({ metadata }) => {
         for (const set of this.#pods.owners.inNamespace(metadata.namespace ?? ''))
