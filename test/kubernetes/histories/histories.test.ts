@@ -33,7 +33,11 @@ describe(
         '--service-cluster-ip-range=10.96.0.0/16,fd00:10:96::/112',
       ];
       drydock = await ApiServerProcess.start({ flags });
-      upstream = await ApiServerProcess.start({ flavour: 'kubernetes', flags });
+      // kube-apiserver first tries an update on its cached object, and returns those warnings even if it was stale.
+      upstream = await ApiServerProcess.start({
+        flavour: 'kubernetes',
+        flags: [...flags, '--watch-cache=false'],
+      });
     }, 150_000);
 
     afterAll(() => Promise.all([upstream?.close(), drydock?.close()]));
