@@ -279,13 +279,13 @@ export class LeaderElector {
       this.#leases.update({ ...own, spec: { ...own.spec, ...free } });
     try {
       try {
-        this.#observed = await release(lease);
+        this.#observe(await release(lease));
       } catch (error) {
         if (!isApiError(error, 'Conflict')) throw error;
-        // Our last renewal was still in flight when we stopped, and has succeeded since.
+        // Either our last renewal was still in flight when we stopped, or a successor has taken over.
         const { namespace, name, identity } = this.#options;
-        this.#observed = await this.#leases.get(name, namespace);
-        if (isHeldBy(this.#observed, identity)) this.#observed = await release(this.#observed);
+        this.#observe(await this.#leases.get(name, namespace));
+        if (isHeldBy(this.#observed, identity)) this.#observe(await release(this.#observed));
       }
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;

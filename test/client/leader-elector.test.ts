@@ -151,6 +151,27 @@ describe('LeaderElector', () => {
     expect(candidates[0]!.elector.isLeader).toBe(false);
   });
 
+  it('waits a full lease duration for a successor that it first sees while releasing', async () => {
+    const { clock, server, history, candidates } = setup(['a']);
+    const { run, stop } = candidates[0]!;
+    void run().then(run);
+    await clock.advance(3_000);
+    const lease = server.get<Lease>(path)!;
+    server.intercept = () =>
+      history.includes('a stopped') ? undefined : failure(503, 'ServiceUnavailable', 'no leader');
+    server.put('/apis/coordination.k8s.io/v1/leases', {
+      ...lease,
+      spec: { ...lease.spec, holderIdentity: 'successor' },
+    });
+    // The renew deadline passes at 12 s, so the successor's lease lasts until 27 s.
+    await clock.advance(23_000);
+    expect(history).toEqual(['a leads', 'a stopped']);
+    await clock.advance(6_000);
+    expect(history).toEqual(['a leads', 'a stopped', 'a leads']);
+    stop.abort();
+    await clock.advance(1);
+  });
+
   it('never has two leaders, and has one again after the faults end', async () => {
     const fault = fc.record({
       port: fc.integer({ min: 0, max: 2 }),
