@@ -1,5 +1,5 @@
 import { cleanupFinalizer } from '../../src/api/custom/definition-status.ts';
-import { equalJson, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
+import { equalJson, isMap, listOf, mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { fencingTokenHeader } from '../../src/api/meta/fencing-token.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
@@ -320,12 +320,28 @@ function tieBreakOf(exchange: Exchange, txn: TxnRequest, { type, prevKv }: Event
         !equalJson(value, mapOf(mapOf(object)[part])[field] ?? 0),
     ),
   );
+  const unapplied = request.verb === 'patch' && type === 'put' ? countUnapplied(body, object) : 0;
   return (
     (hasSameFence(http, txn) ? 8 : 0) +
     (isMeant ? 4 : 0) +
-    0.4 / (1 + differences.length) -
+    0.4 / (1 + differences.length + unapplied) -
     (failedAtMillis === undefined ? 0 : 0.001)
   );
+}
+
+/** Counts the values of a merge patch that `stored` lacks. An item of a list is compared with its closest match. */
+function countUnapplied(patch: unknown, stored: unknown): number {
+  let count = 0;
+  if (Array.isArray(patch)) {
+    for (const item of patch)
+      count += Math.min(...[undefined, ...listOf(stored)].map((other) => countUnapplied(item, other)));
+  } else if (isMap(patch)) {
+    if (patch['$patch'] === 'delete') return 0;
+    for (const [field, value] of Object.entries(patch))
+      if (!field.startsWith('$') && field !== 'resourceVersion')
+        count += countUnapplied(value, mapOf(stored)[field]);
+  } else if (patch !== (stored ?? null)) count = 1;
+  return count;
 }
 
 function hasSameFence({ headers }: HttpRequest, { compare }: TxnRequest): boolean {

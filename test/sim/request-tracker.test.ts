@@ -148,3 +148,40 @@ it('attributes twin creations that commit out of order to their user, and not to
   const [commitFirst, commitSecond] = [create('job', 'a'), create('job', 'b')];
   expect([commitSecond(), commitFirst()]).toEqual(['job', 'job']);
 });
+
+it.each([
+  ['a value', { phase: 'Running' }, { phase: 'Failed' }],
+  ['a removed field', { reason: null }, { phase: null }],
+  [
+    'an item of a merged list',
+    {
+      conditions: [
+        { type: 'Ready', status: 'True' },
+        { type: 'Gone', $patch: 'delete' },
+      ],
+    },
+    { conditions: [{ type: 'Ready', status: 'False' }] },
+  ],
+])('attributes a change to a delayed patch if a concurrent one differs in %s', (_, delayed, concurrent) => {
+  const { tracker, etcd } = createTracker();
+  for (const [host, status] of Object.entries({ concurrent, delayed })) {
+    const path = '/api/v1/namespaces/default/pods/a/status';
+    const http = { method: 'PATCH', path, headers: {}, body: encoded({ status }) };
+    tracker.sent(host, undefined, http);
+    tracker.received('server', http);
+  }
+  const conditions = [
+    { type: 'Other', status: 'False' },
+    { type: 'Ready', status: 'True' },
+  ];
+  const pod = { metadata, status: { phase: 'Running', conditions } };
+  const kv = { key: '/registry/pods/default/a', value: encoded(pod) };
+  void etcd.txn({ compare: [], success: [{ type: 'put', request: kv }] } as never);
+  const cause = tracker.causeOf(
+    { type: 'put', kv } as never,
+    pod as never,
+    { metadata } as never,
+    () => undefined,
+  );
+  expect(cause?.host).toBe('delayed');
+});
