@@ -24,7 +24,8 @@ import { DirectoryInUseError } from '../../platform/locked-directory.ts';
 import { defaultDataDirectory, type HostRole } from '../data-directory.ts';
 import { requireStopped } from '../server/server-files.ts';
 import { tryBind } from '../ports.ts';
-import { bundledRuntime, hostToolPath } from '../runtime/node-runtime.ts';
+import { bundledRuntime, hostToolPath, readRunningIsolation } from '../runtime/node-runtime.ts';
+import { checkOciRuntime } from '../runtime/oci-check.ts';
 import { parseServerUrl } from '../../cluster/join/discovery.ts';
 import { machineName } from '../machine-address.ts';
 import type { CheckStatus, Finding } from './finding.ts';
@@ -116,7 +117,7 @@ function checkKernel(): readonly Finding[] {
     finding(
       'containerd',
       socket === undefined ? 'lacking' : 'good',
-      socket ?? 'not found',
+      socket === undefined ? 'not found' : `${socket}; the version of its runc was not checked`,
       "containerd is optional: pods will run in drydock's embedded runtime",
     ),
   ];
@@ -133,13 +134,19 @@ async function checkIsolation(): Promise<readonly Finding[]> {
       rejections,
       problems,
     } = await chooseIsolation(platform, { directory, toolPath, bundledRuntime });
+    const running = readRunningIsolation(defaultDataDirectory('agent'));
+    const runtime = checkOciRuntime(running ?? found.description);
     return [
       finding(
         'isolation',
         found.level === 'oci' ? 'good' : 'lacking',
-        `${found.level}: ${found.description}`,
+        `${found.level}: ${found.level === 'oci' ? (running ?? found.description) : found.description}`,
         rejections.join('; '),
       ),
+      ...(runtime === undefined ? [] : [runtime]),
+      ...(problems.preferredRuntime === undefined
+        ? []
+        : [finding('preferred OCI runtime', 'lacking', 'does not work', problems.preferredRuntime)]),
       finding(
         'seccomp',
         found.supportsSeccomp ? 'good' : 'lacking',

@@ -10,9 +10,13 @@ import { isolationLevels, requiresRoot } from '../../kubelet/runtime/isolation/i
 import { LoopbackNetwork } from '../../kubelet/runtime/loopback-network.ts';
 import type { Runtime } from '../../kubelet/runtime/runtime.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
-import { ProcessError } from '../../platform/errors.ts';
+import { DiskError, ProcessError } from '../../platform/errors.ts';
+import { isProcessAlive } from '../../platform/os/process/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { writeFileAtomically } from '../files/atomic-file.ts';
+import { readTextIfExists } from '../files/config-file.ts';
 import { packageVersion } from '../program.ts';
+import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
 import { architecture } from '../machine.ts';
@@ -76,7 +80,7 @@ export async function openNodeRuntime(
     const choose = options.onlyStops === true ? isolationForStopping : chooseIsolation;
     const { isolation, rejections, problems } = await choose(platform, {
       directory: join(directory, 'isolation'),
-      toolPath: programPath,
+      toolPath: hostToolPath(),
       bundledRuntime,
       ...(level !== undefined && { level }),
     });
@@ -89,6 +93,7 @@ export async function openNodeRuntime(
       const severity = feature === 'limits' && !requiresRoot(isolation.level) ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
+    if (options.onlyStops !== true) reportIsolation(platform, directory, isolation.description);
     const images = await openImages(platform, directory, programPath, options.registries);
     return {
       runtime: await EmbeddedRuntime.open(platform, {
@@ -110,6 +115,28 @@ export async function openNodeRuntime(
   } catch (error) {
     throw error instanceof ProcessError ? new UserError(error.message, { cause: error }) : error;
   }
+}
+
+/** Names the agent's process and its isolation, for `drydock check`, whose own PATH may lead to another runtime. */
+const isolationReport = 'isolation/report';
+
+function reportIsolation({ logger }: Platform, directory: string, description: string): void {
+  const finding = checkOciRuntime(description);
+  if (finding === undefined) return;
+  const { found, remedy } = finding;
+  if (remedy !== undefined) logger.warn('the OCI runtime is vulnerable', { problem: found, remedy });
+  try {
+    writeFileAtomically(join(directory, isolationReport), `${process.pid}\n${description}\n`);
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    logger.warn('failed to record the OCI runtime', { problem: error.message });
+  }
+}
+
+/** Describes the isolation of the agent in `directory`, if that agent is running and uses an OCI runtime. */
+export function readRunningIsolation(directory: string): string | undefined {
+  const [pid, description] = readTextIfExists(join(directory, isolationReport))?.split('\n') ?? [];
+  return Number(pid) > 0 && isProcessAlive(Number(pid), '') ? description : undefined;
 }
 
 /** Opens the image store in an agent's data directory. */

@@ -12,7 +12,9 @@ import type { NamespaceIsolationOptions } from './namespace-isolation.ts';
 import { ProcessIsolation } from './process-isolation.ts';
 
 /** The features that do not work at the chosen level, with the cause of each. */
-export type IsolationProblems = Partial<Record<'limits' | 'layers' | 'exec' | 'seccomp', string>>;
+export type IsolationProblems = Partial<
+  Record<'limits' | 'layers' | 'exec' | 'seccomp' | 'preferredRuntime', string>
+>;
 
 export interface IsolationChoice {
   readonly isolation: Isolation;
@@ -26,7 +28,7 @@ export interface IsolationRequest {
   readonly directory: string;
   /** The PATH of the host's tools. */
   readonly toolPath: string;
-  /** The path of the release's runc, which is used if the host has none that works. It need not exist. */
+  /** The path of the release's runc. It need not exist. */
   readonly bundledRuntime?: string;
   /** Defaults to the strongest level that works. */
   readonly level?: IsolationLevel;
@@ -124,7 +126,14 @@ async function probeOciPrograms(
   const failures: string[] = [];
   for (const [i, { path }] of host.programs.entries()) {
     try {
-      return await probeLevel(platform, request, { ...host, programs: host.programs.slice(i) }, 'oci');
+      const probed = await probeLevel(
+        platform,
+        request,
+        { ...host, programs: host.programs.slice(i) },
+        'oci',
+      );
+      if (failures.length > 0) probed.problems.preferredRuntime = failures.join('; ');
+      return probed;
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
       failures.push(`${path}: ${error.message}`);

@@ -79,7 +79,9 @@ export class NamespaceIsolation implements Isolation {
     const users = hasUserNamespace ? 'one user' : 'users and capabilities';
     this.supportsSeccomp = (level === 'oci' ? seccomp : seccomp?.perlCalls) !== undefined;
     const calls = this.supportsSeccomp ? 'seccomp' : 'no seccomp';
-    const runtime = level === 'oci' ? `run through ${programs[0]?.name} ${programs[0]?.version} and ` : '';
+    const program = level === 'oci' ? programs[0] : undefined;
+    // `checkOciRuntime` reads this part.
+    const runtime = program ? `run through ${program.name} ${program.version} (${program.path}) and ` : '';
     this.description = `containers ${runtime}have their own files, processes and host name, ${users}, ${calls}, ${limits}`;
   }
 

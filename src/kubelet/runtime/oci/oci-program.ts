@@ -3,6 +3,7 @@
 import { fnv1a64 } from '../../../base/hash.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { runScript } from '../isolation/host-access.ts';
+import { compareRuntimeVersions } from './oci-versions.ts';
 
 export interface OciProgram {
   /** `runc` or `crun`. It is also the RuntimeClass handler that selects the program. */
@@ -29,8 +30,8 @@ const findScript = `for path in "$(command -v runc)" "$1" "$(command -v crun)"; 
 done`;
 
 /**
- * Lists the candidates, the best first. The host's runc precedes `bundledPath`, because it gets security updates.
- * crun is last, because its older versions do not resize terminals.
+ * Lists the candidates, the best first. The newer of the host's runc and `bundledPath` is first. Of equal versions
+ * it is the host's, which may have backported fixes. crun is last, because its older versions do not resize terminals.
  */
 export async function findOciPrograms(
   { processes }: Platform,
@@ -38,13 +39,16 @@ export async function findOciPrograms(
   bundledPath = '',
 ): Promise<readonly OciProgram[]> {
   const { stdout } = await runScript(processes, toolPath, findScript, bundledPath);
-  return stdout
+  const programs = stdout
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => {
       const [path = '', version = '', canKeep] = line.split('\t');
       return { name: path.slice(path.lastIndexOf('/') + 1), path, version, canKeep: canKeep === 'true' };
     });
+  const runcs = programs.filter(({ name }) => name === 'runc');
+  const others = programs.filter(({ name }) => name !== 'runc');
+  return [...runcs.toSorted((a, b) => compareRuntimeVersions(b.version, a.version)), ...others];
 }
 
 /** `agentPath` is a path of the agent, which distinguishes the agents of one host. */
