@@ -136,6 +136,7 @@ export const requirements = {
     description: 'a static /bin/busybox',
     remedy: installHostTools,
   },
+  dnsmasq: { probe: () => areOnPath('dnsmasq'), description: 'dnsmasq', remedy: installHostTools },
   setcap: { probe: () => areOnPath('setcap'), description: 'setcap', remedy: installHostTools },
   compressors: {
     probe: () => areOnPath('gzip', 'zstd', 'xz', 'bzip2'),
@@ -203,9 +204,15 @@ export const requirements = {
     remedy: 'run .ci/fetch-prometheus',
   },
   'node-versions': {
-    probe: () => areCached('node-20', 'node-24', 'node-26'),
+    probe: () => areCached('node/20', 'node/24', 'node/26'),
     description: 'Node.js 20, 24 and 26',
     remedy: 'run .ci/fetch-node',
+  },
+  archive: {
+    after: ['node-versions'],
+    probe: () => areCached('runc/bin/LICENSE'),
+    description: "conda-forge's runc, for the release archive",
+    remedy: 'run .ci/fetch-runc',
   },
   minio: { probe: () => areCached('minio'), description: 'MinIO', remedy: 'run .ci/fetch-minio' },
   gymnasium: {

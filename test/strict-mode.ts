@@ -25,6 +25,7 @@ export function strictModeExemptions(isRoot: boolean): Partial<Record<Requiremen
       'network-tools': packages,
       oci: packages,
       busybox: packages,
+      dnsmasq: packages,
       setcap: packages,
       compressors: packages,
       h2load: packages,

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { buildRelease } from '../../src/tools/release/archive.js';
+import { currentArchive } from '../package/release-archive.ts';
 import { installPackage } from '../package/install.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
@@ -57,10 +57,9 @@ describe('the manual', { timeout }, () => {
 
   it(
     'builds, operates and restores a cluster on three hosts',
-    requires('systemd-hosts', 'kubectl'),
+    requires('systemd-hosts', 'archive', 'kubectl'),
     async () => {
-      const release = join(directory, 'release');
-      buildRelease(release, { gzipLevel: 1 });
+      const release = await currentArchive();
       await using hosts = await TestHosts.create(3, { init: 'systemd' });
       const [h1, , h3] = hosts.all;
       const hostNamed = (name) => hosts.all.find((host) => host.name === name);

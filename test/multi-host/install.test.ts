@@ -1,12 +1,10 @@
 /** The release archive and its install script, on a host with systemd and without Node.js. */
-import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { realpathSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
-import { buildRelease } from '../../src/tools/release/archive.js';
+import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
@@ -15,8 +13,7 @@ const polling = { timeout: 120_000, interval: 500 };
 const hideNode = `mount --bind /dev/null ${realpathSync(process.execPath)}`;
 const program = '/usr/local/lib/drydock';
 
-describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeout }, () => {
-  let release;
+describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubectl'), timeout }, () => {
   let hosts;
   let h1;
   let h2;
@@ -41,8 +38,7 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
   const isUntouched = `[ -z "$(ls -d /usr/local/*/drydock* /etc/systemd/system/drydock* /var/lib/drydock/* /var/lib/kubelet /dev/shm/drydock*)" ]`;
 
   beforeAll(async () => {
-    release = mkdtempSync(join(tmpdir(), 'drydock-release-'));
-    buildRelease(release, { gzipLevel: 1 });
+    const release = await currentArchive();
     hosts = await TestHosts.create(2, { init: 'systemd' });
     [h1, h2] = hosts.all;
     for (const host of hosts.all) {
@@ -53,7 +49,6 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
 
   afterAll(async () => {
     await hosts?.close();
-    rmSync(release, { recursive: true, force: true });
   }, timeout);
 
   /** Packs a small directory as if it were a release. */
@@ -102,6 +97,16 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
       ),
       'install the package libatomic1',
     ],
+    [
+      'a server whose store does not load',
+      `${fake(`echo 'echo GLIBC_2.34 not found; exit 1' >bin/node; chmod +x bin/node; echo 'echo 1' >bin/drydock`)} server`,
+      'a server needs glibc 2.34 or later: GLIBC_2.34 not found',
+    ],
+    [
+      'several archives without a list',
+      `mkdir two; cp install.sh two; touch two/drydock-{1,2}-linux-${process.arch}.tar.gz; sh two/install.sh`,
+      'found several archives',
+    ],
     ['a foreign archive', fake('rm SHA256SUMS'), 'is not a drydock release'],
     ['an invalid flag', 'sh install.sh server --tls-san https://api', 'invalid --tls-san'],
   ])('rejects %s, and changes nothing', async (_, script, message) => {
@@ -118,6 +123,8 @@ describe('the install script', { ...requires('systemd-hosts', 'kubectl'), timeou
 
     it('starts a server and an agent, and keeps secrets from other users', async () => {
       const proxy = "HTTPS_PROXY='http://user:pa\"s$s@proxy.test:3128'";
+      // The script must take the archive that SHA256SUMS names.
+      await succeed(h1, `touch drydock-{0.0.1,99.0.0}-linux-${process.arch}.tar.gz`);
       const output = await succeed(h1, `${proxy} sh install.sh server --agent --failover fast`);
       const [join] = /sh install.sh agent --server .*/.exec(output);
       const token = await succeed(h1, 'cat /var/lib/drydock/server/agent-token');

@@ -20,7 +20,7 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
     26: { TZ: 'America/Denver', LC_ALL: 'de_DE.UTF-8' },
   };
   const sim = (major: keyof typeof machines, ...args: string[]) =>
-    promisify(execFile)(join(toolCache, `node-${major}`), [scriptPath('drydock'), 'sim', ...args], {
+    promisify(execFile)(join(toolCache, `node/${major}/bin/node`), [scriptPath('drydock'), 'sim', ...args], {
       cwd,
       env: machines[major],
     });

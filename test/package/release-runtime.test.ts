@@ -1,13 +1,15 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { buildRelease } from '../../src/tools/release/archive.js';
 import { runCommand } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
+import { toolCache } from '../tools.ts';
+import { currentArchive, shippedPrograms } from './release-archive.ts';
 
 /** Hides the machine's OCI runtimes and perl, and makes the tmpfs of cgroup v1 read-only, as systemd does. */
 const onBareHost = `set -e
@@ -17,20 +19,55 @@ done
 [ -e /sys/fs/cgroup/cgroup.controllers ] || mount -o remount,bind,ro /sys/fs/cgroup
 exec bin/drydock check`;
 
-it(
-  "runs containers with the release's own runc on a host that has none",
-  { ...requires('oci'), timeout: 300_000 },
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'drydock-release-runtime-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    const { archive } = buildRelease(directory, { gzipLevel: 1 });
-    execFileSync('tar', ['-xf', archive, '--strip-components=1', '-C', directory]);
-    expect(readFileSync(join(directory, 'LICENSE.runc'), 'utf8')).toContain('TERMS AND CONDITIONS FOR USE');
+describe('the release archive', { ...requires('archive'), timeout: 300_000 }, () => {
+  let directory;
 
+  beforeAll(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'drydock-release-runtime-'));
+    const unpack = 'tar -xf "$0"/*.tar.gz --strip-components=1';
+    execFileSync('sh', ['-c', unpack, await currentArchive()], { cwd: directory });
+    mkdirSync(join(directory, 'old'));
+    writeFileSync(join(directory, 'old/runc'), '#!/bin/sh\necho runc version 1.1.5\n', { mode: 0o755 });
+    writeFileSync(join(directory, 'old/LICENSE'), 'a licence');
+  }, 300_000);
+
+  afterAll(() => rmSync(directory, { recursive: true }));
+
+  it('runs containers with its own runc on a host that has none', requires('oci'), async () => {
+    expect(readFileSync(join(directory, 'LICENSE.runc'), 'utf8')).toContain('TERMS AND CONDITIONS FOR USE');
     const { stdout } = await runCommand('unshare', ['--mount', 'sh', '-c', onBareHost], directory);
     expect(stdout).toContain('isolation: oci: containers run through runc');
+    expect(stdout).toMatch(/OCI runtime: runc \S+ \(.*\/libexec\/runc\) has /);
     expect(stdout).toContain('seccomp: pod profiles are enforced');
     expect(stdout).toContain('limits: works');
     expect(stdout).not.toContain('pod limits will not be enforced');
-  },
-);
+  });
+
+  it("has a runc that loads no library from the build machine's directories", () => {
+    const librariesOf = (path) => execFileSync('ldd', [path], { encoding: 'utf8' });
+    expect(librariesOf(shippedPrograms.runc)).toContain('/runc/lib/');
+    expect(librariesOf(join(directory, 'libexec/runc'))).not.toContain('/runc/lib/');
+  });
+
+  it('has the given Node.js, and only the native modules that it loads', () => {
+    const script = `require('lmdb'); require('msgpackr');
+      JSON.stringify([process.version, ...Object.keys(require.cache).filter((path) => path.endsWith('.node'))])`;
+    const [version, ...loaded] = JSON.parse(execFileSync('bin/node', ['-p', script], { cwd: directory }));
+    const modules = join(directory, 'node_modules');
+    const shipped = readdirSync(modules, { recursive: true }).filter((path) => path.endsWith('.node'));
+    expect(version).toMatch(/^v24\./);
+    expect(loaded).toHaveLength(2);
+    expect(shipped.map((path) => join(modules, path)).toSorted()).toEqual(loaded.toSorted());
+  });
+
+  it.each([
+    ['an unmaintained Node.js', () => ({ node: join(toolCache, 'node/20/bin/node') }), 'ended on 2026-04-30'],
+    ['a runc with a severe escape', () => ({ runc: join(directory, 'old/runc') }), '31133 (high severity)'],
+    ['another program as Node.js', () => ({ node: '/bin/true' }), 'it is not Node.js for Linux'],
+    ['another program as runc', () => ({ runc: '/bin/true' }), '--version prints'],
+    ['a directory as runc', () => ({ runc: directory }), 'it is not a file'],
+  ])('is not built with %s', (_, programs, message) => {
+    const options = { ...shippedPrograms, ...programs(), strict: true };
+    expect(() => buildRelease(join(directory, 'refused'), options)).toThrow(message);
+  });
+});

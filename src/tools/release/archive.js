@@ -4,17 +4,20 @@
  * this machine's architecture.
  */
 
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, delimiter, dirname, join, resolve } from 'node:path';
+import { basename, join } from 'node:path';
+
+import { describeEscapes, findEscapes } from '../../kubelet/runtime/oci/oci-versions.ts';
+import { endOfLifeWarning } from './node-support.js';
+import { copyNode, copyRunc } from './programs.js';
+import { ReleaseError } from './release-error.js';
 
 const root = join(import.meta.dirname, '../../..');
 const program = 'dist/program/cli/drydock.js';
 const checksumFile = 'SHA256SUMS';
-/** The shared libraries that every distribution with glibc has. */
-const systemLibrary = /^(linux-vdso|ld-linux.*|ld64|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+))\.so/;
 
 /**
  * Replaces the first line of the program. It is both a shell script, which starts the archive's Node.js with the name
@@ -23,27 +26,25 @@ const systemLibrary = /^(linux-vdso|ld-linux.*|ld64|lib(c|m|dl|rt|pthread|gcc_s|
 const launcher = `#!/bin/sh
 ':' //; self=$(readlink -f -- "$0"); exec "\${self%/${program}}/bin/node" -- "$0" "$@"`;
 
-/** A problem that the person who builds the release can correct. */
-export class ReleaseError extends Error {}
-
 /**
- * Writes the release of the current build into `output`, and returns the paths of the archive and the script.
+ * Writes the release of the current build into `output`. `node` and `runc` are the programs to include.
  *
  * @param {string} output
- * @param {{ gzipLevel?: number }} options
+ * @param {{ gzipLevel?: number, node?: string, runc?: string, strict?: boolean }} options
  */
-export function buildRelease(output, { gzipLevel = 6 } = {}) {
+export function buildRelease(output, { gzipLevel = 6, node, runc, strict = false } = {}) {
   const { version, files } = readJson('package.json');
   const name = `drydock-${version}-linux-${process.arch}`;
   const [archive, script] = [join(output, `${name}.tar.gz`), join(output, 'install.sh')];
   const scratch = fs.mkdtempSync(join(tmpdir(), 'drydock-release-'));
   try {
     const tree = join(scratch, name);
-    copyNode(tree);
-    copyRunc(tree);
+    const { version: nodeVersion, abi } = copyNode(tree, node);
+    const versions = { node: nodeVersion, runc: copyRunc(tree, runc) };
+    const warnings = checkVersions(versions, strict);
     for (const path of ['package.json', 'LICENSE', 'README.md', ...files.flatMap(expandPattern)])
       fs.cpSync(join(root, path), join(tree, path), { recursive: true });
-    copyDependencies(tree);
+    copyDependencies(tree, abi);
     const source = fs.readFileSync(join(tree, program), 'utf8');
     fs.writeFileSync(
       join(tree, program),
@@ -62,7 +63,7 @@ export function buildRelease(output, { gzipLevel = 6 } = {}) {
     execFileSync('tar', ['--create', ...normalized, compress, '--file', archive, '-C', scratch, name]);
     fs.copyFileSync(join(tree, 'install.sh'), script);
     writeChecksums(output, [basename(archive), basename(script)]);
-    return { archive, script };
+    return { archive, script, versions, warnings };
   } finally {
     fs.rmSync(scratch, { recursive: true, force: true });
   }
@@ -86,82 +87,29 @@ function expandPattern(pattern) {
 }
 
 /**
- * Copies the Node.js that runs this script, and its licence.
+ * Returns the warnings about the versions of the included programs. With `strict`, throws the serious ones.
  *
- * @param {string} tree
+ * @param {{ node: string, runc: string }} versions
+ * @param {boolean} strict
  */
-function copyNode(tree) {
-  const remedy = 'run `npm run release` with an official Linux build of Node.js from nodejs.org';
-  const node = process.execPath;
-  if (process.platform !== 'linux') throw new ReleaseError(`cannot include ${node}: ${remedy}`);
-  // Official builds need libatomic from version 25. The install script names it if a host lacks it.
-  const foreign = foreignLibraries(node).filter((name) => name !== 'libatomic.so.1');
-  if (foreign.length > 0)
-    throw new ReleaseError(`cannot include ${node}, because it needs ${foreign.join(', ')}: ${remedy}`);
-  const licence = [
-    '../LICENSE',
-    '../share/doc/node/LICENSE',
-    '../share/doc/nodejs/LICENSE',
-    '../share/doc/nodejs/copyright',
-  ]
-    .map((path) => join(dirname(node), path))
-    .find((path) => fs.existsSync(path));
-  if (licence === undefined) throw new ReleaseError(`found no licence of ${node}: ${remedy}`);
-  fs.cpSync(node, join(tree, 'bin/node'));
-  fs.cpSync(licence, join(tree, 'LICENSE.node'), { dereference: true });
+function checkVersions({ node, runc }, strict) {
+  const endOfLife = endOfLifeWarning(node, new Date());
+  const escapes = findEscapes('runc', runc);
+  const warnings = endOfLife === undefined ? [] : [endOfLife];
+  if (escapes.length > 0)
+    warnings.push(`runc ${runc} has ${describeEscapes(escapes)}: pass a fixed version with --runc PATH`);
+  if (strict && (endOfLife !== undefined || escapes.some(({ isSevere }) => isSevere)))
+    throw new ReleaseError(['--strict does not allow this archive:', ...warnings].join('\n  '));
+  return warnings;
 }
 
 /**
- * Copies the first runc on the PATH, and its licence. A distribution's build also needs libseccomp, which hosts
- * have because systemd and apt depend on it.
+ * Copies the installed runtime dependencies, with their licences and the native modules that Node.js will load.
  *
  * @param {string} tree
+ * @param {string} abi
  */
-function copyRunc(tree) {
-  const found = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin']
-    .map((directory) => join(directory, 'runc'))
-    .find((path) => fs.existsSync(path));
-  if (found === undefined) throw new ReleaseError('found no runc to include: install the package runc');
-  const runc = fs.realpathSync(found);
-  const foreign = foreignLibraries(runc).filter((name) => name !== 'libseccomp.so.2');
-  if (foreign.length > 0)
-    throw new ReleaseError(
-      `cannot include ${runc}, because it needs ${foreign.join(', ')}: put a static build first on the PATH`,
-    );
-  const read = (/** @type {string[]} */ ...paths) =>
-    paths
-      .map((path) => resolve(dirname(runc), path))
-      .filter((path) => fs.existsSync(path))
-      .map((path) => fs.readFileSync(path, 'utf8'));
-  const [licence] = read('LICENSE', '../share/licenses/runc/LICENSE', '../share/doc/runc/copyright');
-  if (licence === undefined)
-    throw new ReleaseError(`found no licence of ${runc}: put its LICENSE file in the same directory`);
-  // Debian's copyright files only refer to the text of common licences.
-  const referenced = new Set(licence.match(/\/usr\/share\/common-licenses\/[\w.-]*\w/g));
-  fs.cpSync(runc, join(tree, 'libexec/runc'));
-  fs.writeFileSync(
-    join(tree, 'LICENSE.runc'),
-    [licence, ...read('NOTICE', '../share/doc/runc/NOTICE', ...referenced)].join('\n'),
-  );
-}
-
-/**
- * Returns the shared libraries that a program needs besides those of every distribution.
- *
- * @param {string} path
- */
-function foreignLibraries(path) {
-  const libraries =
-    (spawnSync('ldd', [path], { encoding: 'utf8' }).stdout ?? '').match(/^\s*\S+\.so\S*/gm) ?? [];
-  return libraries.map((each) => basename(each.trim())).filter((each) => !systemLibrary.test(each));
-}
-
-/**
- * Copies the installed runtime dependencies, with their licences and their native modules.
- *
- * @param {string} tree
- */
-function copyDependencies(tree) {
+function copyDependencies(tree, abi) {
   for (const [path, { dev, optional }] of Object.entries(readJson('package-lock.json').packages)) {
     if (path === '' || dev === true) continue;
     const source = join(root, path);
@@ -172,9 +120,22 @@ function copyDependencies(tree) {
     }
     // Nested packages have their own entries in the lock file.
     const filter = (/** @type {string} */ file) =>
-      file !== join(source, 'node_modules') && !/\.(musl\.node|map)$/.test(file);
+      file !== join(source, 'node_modules') && !file.endsWith('.map') && !isUnusedNativeModule(file, abi);
     fs.cpSync(source, join(tree, path), { recursive: true, dereference: true, filter });
   }
+}
+
+/**
+ * Packages have prebuilt modules for each C library and for several versions of Node.js. Their loader prefers the one
+ * for its own version to the portable one.
+ *
+ * @param {string} file
+ * @param {string} abi
+ */
+function isUnusedNativeModule(file, abi) {
+  if (!/\.(musl|glibc)\.node$/.test(file)) return false;
+  const candidates = [`abi${abi}`, 'napi'].map((tag) => join(file, `../node.${tag}.glibc.node`));
+  return file !== candidates.find((path) => fs.existsSync(path));
 }
 
 /**

@@ -51,10 +51,22 @@ wrong_architecture() {
 
 damaged() { fail "$source is damaged ($1): copy it to this host again"; }
 
-# Sets $source to the only archive for this host in the script's directory.
+# Prints the checksum of an archive from the list next to it, or nothing.
+listed_checksum() {
+  name=${1##*/} awk '{ sub(/\r$/, ""); sub(/^[*]/, "", $2) } $2 == ENVIRON["name"] { print $1 }' \
+    "$(dirname -- "$1")/SHA256SUMS" 2>/dev/null || :
+}
+
+# Sets $source to the archive for this host in the script's directory: the only one, or the one that SHA256SUMS names.
 find_archive() {
   set -- "$here"/drydock-*-linux-"$(host_architecture)".tar.gz
-  [ $# = 1 ] || fail "found several archives in $here: choose one with --archive FILE"
+  if [ $# -gt 1 ]; then
+    for archive; do
+      shift
+      [ -z "$(listed_checksum "$archive")" ] || set -- "$@" "$archive"
+    done
+  fi
+  [ $# = 1 ] || fail "found several archives in $here, and SHA256SUMS does not name exactly one: choose one with --archive FILE"
   source=$1
   [ ! -e "$source" ] || return 0
   set -- "$here"/drydock-*-linux-*.tar.gz
@@ -72,9 +84,8 @@ stage() {
   else
     [ -f "$source" ] || fail "$source does not exist"
     # The archive has checksums of its contents, so the list next to it is optional.
-    sums=$(dirname -- "$source")/SHA256SUMS
-    expected=$(name=${source##*/} awk '$2 == ENVIRON["name"] { print $1 }' "$sums" 2>/dev/null) || expected=
-    [ -z "$expected" ] || [ "$expected  -" = "$(sha256sum <"$source")" ] || damaged "its checksum differs from $sums"
+    expected=$(listed_checksum "$source")
+    [ -z "$expected" ] || [ "$expected  -" = "$(sha256sum <"$source")" ] || damaged "its checksum differs from SHA256SUMS"
     if ! output=$(LC_ALL=C tar -xzf - -C "$staged" --strip-components 1 --no-same-owner <"$source" 2>&1); then
       case $output in *'No space left'*) fail "failed to unpack $source: the disk of $target is full" ;; esac
       damaged 'it cannot be unpacked'
@@ -87,6 +98,14 @@ stage() {
   *libatomic.so*) fail "the Node.js in $source needs libatomic: install the package libatomic1 or libatomic" ;;
   *) fail "the Node.js in $source does not run on this host, which needs glibc 2.28 or later and libstdc++: $version" ;;
   esac
+  # The store's native module needs a newer C library than Node.js does. An agent does not load it.
+  if ! output=$(cd "$staged" && bin/node -e 'try { require("lmdb") } catch (error) { console.log(error.message); process.exit(1) }' 2>&1); then
+    problem="the store in $source does not load on this host, and a server needs glibc 2.34 or later: $output"
+    [ "$role" != server ] && [ ! -e "$units/drydock-server.service" ] || fail "$problem"
+    echo "install.sh: warning: $problem" >&2
+  fi
+  [ ! -e "$staged/libexec/runc" ] || output=$("$staged/libexec/runc" --version 2>&1) ||
+    echo "install.sh: warning: the runc in $source does not run on this host, so pods need the host's own: $output" >&2
 }
 
 # Exchanges two directories atomically, with RENAME_EXCHANGE of renameat2(2). mv has that since coreutils 9.5.

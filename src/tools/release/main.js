@@ -1,26 +1,32 @@
-/** `npm run release [-- DIRECTORY]` writes the release into DIRECTORY, by default dist/release. */
+/** The command `npm run release`. */
 
 import { readdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-import { buildRelease, ReleaseError } from './archive.js';
-import { endOfLifeWarning } from './node-support.js';
+import { Command } from 'commander';
 
-const [directory] = process.argv.slice(2);
+import { buildRelease } from './archive.js';
+import { ReleaseError } from './release-error.js';
+
 // npm runs a script in the package's directory, and sets INIT_CWD to the caller's.
-const output =
-  directory === undefined ? resolve('dist/release') : resolve(process.env['INIT_CWD'] ?? '.', directory);
+const callerPath = (/** @type {string} */ path) => resolve(process.env['INIT_CWD'] ?? '.', path);
+
+const command = new Command('npm run release --')
+  .description('build the release archive, its install script and their checksums')
+  .argument('[directory]', 'output directory (default: dist/release)', callerPath)
+  .option('--node <path>', 'Node.js to include (default: the one that runs this command)', callerPath)
+  .option('--runc <path>', 'runc to include (default: the first on the PATH)', callerPath)
+  .option('--strict', 'refuse an unmaintained Node.js, and a runc with a known escape of high severity')
+  .parse();
+
+const [directory] = command.processedArgs;
+const output = directory ?? resolve('dist/release');
 try {
-  if (directory?.startsWith('-') === true) throw new ReleaseError('usage: npm run release [-- DIRECTORY]');
   if (directory === undefined) rmSync(output, { recursive: true, force: true });
-  buildRelease(output);
-  console.log(
-    readdirSync(output)
-      .map((name) => join(output, name))
-      .join('\n'),
-  );
-  const warning = endOfLifeWarning(process.versions.node, new Date());
-  if (warning !== undefined) console.error(warning);
+  const { versions, warnings } = buildRelease(output, command.opts());
+  for (const name of readdirSync(output)) console.log(join(output, name));
+  console.error(`The archive contains Node.js ${versions.node} and runc ${versions.runc}.`);
+  for (const warning of warnings) console.error(`warning: ${warning}`);
 } catch (error) {
   if (!(error instanceof ReleaseError)) throw error;
   console.error(error.message);

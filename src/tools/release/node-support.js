@@ -9,8 +9,8 @@ export function endOfLifeWarning(version, now) {
   const end = endOfLife(major);
   if (now <= new Date(end)) return undefined;
   return (
-    `warning: the archive contains Node.js ${major}, whose security fixes, including those for TLS, ended on ${end}: ` +
-    'for production hosts, run `npm run release` with a maintained LTS version'
+    `the security fixes of Node.js ${major}, including those for TLS, ended on ${end}: ` +
+    'for production hosts, pass a maintained LTS version with --node PATH'
   );
 }
 

@@ -1,0 +1,2 @@
+/** A problem that the person who builds the release can correct. */
+export class ReleaseError extends Error {}
