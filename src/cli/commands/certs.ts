@@ -8,12 +8,14 @@ import { defaultDataDirectory } from '../../host/machine-address.ts';
 import { readAgentConfig } from '../../host/agent/open-agent.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { issueServerCertificates } from '../../host/server/server-files.ts';
-import { findCertificates, renewAgentCertificates } from '../../host/admin/host-certificates.ts';
+import {
+  certificateProblem,
+  expiryWarningDays,
+  findCertificates,
+  renewAgentCertificates,
+} from '../../host/admin/host-certificates.ts';
 import { addRevocationCommands } from './certs-revoke.ts';
 import { addRotateCaCommand } from './certs-rotate-ca.ts';
-
-/** Automatic renewal happens much earlier, so a certificate this close to expiry is not being renewed. */
-const expiryWarningDays = 14;
 
 interface CertsOptions {
   readonly serverDir?: string;
@@ -34,7 +36,7 @@ export function addCertsCommand(program: Command): void {
     certs
       .command('check')
       .description(
-        `list the certificates; exit with status 1 if one expires within ${expiryWarningDays} days`,
+        `list the certificates; exit with status 1 if one is not valid yet or expires within ${expiryWarningDays} days`,
       )
       .option('--json', 'print JSON'),
   ).action((options: CertsOptions & { readonly json?: boolean }) => {
@@ -48,15 +50,16 @@ export function addCertsCommand(program: Command): void {
         ? `${JSON.stringify(certificates, null, 2)}\n`
         : `${textTable(
             ['CERTIFICATE', 'SUBJECT', 'EXPIRES', 'DAYS'],
-            certificates.map(({ file, of, ends, days }) => [file, of, ends, days]),
+            certificates.map(({ file, of, ends, days, ageSeconds }) => [
+              file,
+              of,
+              ends,
+              ageSeconds < 0 ? 'not valid yet' : days,
+            ]),
           )}\n`,
     );
-    const expiring = certificates.find(({ days }) => days < expiryWarningDays);
-    if (expiring !== undefined) {
-      throw new UserError(
-        `${expiring.file} expires in ${expiring.days} days: renew it with \`drydock certs rotate\``,
-      );
-    }
+    const problem = certificateProblem(certificates);
+    if (problem !== undefined) throw new UserError(`${problem.found}: ${problem.remedy}`);
   });
 
   withDirectoryOptions(

@@ -4,11 +4,10 @@ import type { Command } from 'commander';
 
 import { UserError } from '../../base/user-error.ts';
 import { queryBackups } from '../../host/admin/backup-status.ts';
+import { findClusterProblems } from '../../host/admin/cluster-problems.ts';
 import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
 import {
-  queryServers,
-  queryThroughKubeconfig,
   queryWorkloads,
   findServers,
   type ClusterLocation,
@@ -22,22 +21,21 @@ export function addStatusCommand(program: Command): void {
     program.command('status'),
     `administrator kubeconfig of the cluster ${localKubeconfigHelp}`,
   )
-    .description('show the status of a cluster: servers, store leader, nodes, rollouts and blocked pods')
+    .description(
+      'show the status of a cluster: servers, nodes, rollouts, blocked pods and problems; exit with status 1 if a problem is more than a warning',
+    )
     .option('--data-dir <dir>', 'data directory of `drydock up` (default: .drydock)')
     .option('--leader-pid', 'print only the PID of the server that is the store leader')
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
-      const { platform, locations, admin, lostQuorum } = await findServers(options);
-      const direct = await queryServers(platform, locations);
-      // Servers that share a host, as under `drydock up`, have ports that the list of members does not reveal.
-      const shareHost = new Set(locations.map(({ apiListen }) => apiListen.host)).size < locations.length;
-      const isUnreachable = shareHost || direct.every(({ role }) => role === 'silent');
-      const indirect = admin !== undefined && isUnreachable ? await queryThroughKubeconfig(admin) : undefined;
-      const servers = indirect?.servers ?? direct;
-      if (servers.every(({ role }) => role === 'silent'))
-        throw new UserError(noResponseMessage(dataDir, servers));
+      const cluster = await findServers(options);
+      const { platform, servers, locations, admin, lostQuorum } = cluster;
+      const isSilent = servers.every(({ role }) => role === 'silent');
+      const failure =
+        cluster.failure ?? (isSilent ? new UserError(noResponseMessage(dataDir, servers)) : undefined);
       if (options.leaderPid === true) {
+        if (failure !== undefined) throw failure;
         const leader = servers.find(({ role }) => role === 'leader');
         if (leader?.pid === undefined)
           throw new UserError(
@@ -46,20 +44,23 @@ export function addStatusCommand(program: Command): void {
         process.stdout.write(`${leader.pid}\n`);
         return;
       }
-      const reached = indirect === undefined ? locations.map(({ apiListen }) => apiListen) : [admin!.server];
-      const [work, snapshots] = await Promise.all([
-        indirect === undefined && lostQuorum === undefined
-          ? queryWorkloads(platform, locations)
-          : indirect?.work,
+      const reached = isSilent ? [] : locations.map(({ apiListen }) => apiListen);
+      const [work, snapshots, problems] = await Promise.all([
+        isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations),
         admin && queryBackups(platform, reached),
+        findClusterProblems(cluster),
       ]);
+      // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
+      if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))
+        throw failure;
       const status: ClusterStatus = {
         servers,
         ...(work !== undefined && { work }),
         ...(lostQuorum !== undefined && { lostQuorum }),
         ...(snapshots !== undefined && { snapshots }),
+        problems,
       };
-      if (lostQuorum !== undefined) process.exitCode = 1;
+      if (failure !== undefined || problems.some(({ verdict }) => verdict === 'failed')) process.exitCode = 1;
       process.stdout.write(
         `${options.json === true ? JSON.stringify(status, null, 2) : statusText(status)}\n`,
       );

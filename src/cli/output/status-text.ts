@@ -5,9 +5,20 @@ import type { ClusterStatus } from '../../host/admin/cluster-status.ts';
 
 /** Maximum number of rows or names in a list. The rest are only counted. */
 const rowsMax = 10;
+const problemsMax = 20;
 
 /** Formats the output of `drydock status`. */
-export function statusText({ servers, work, lostQuorum, snapshots = [] }: ClusterStatus): string {
+export function statusText(status: ClusterStatus): string {
+  const { problems } = status;
+  const lines = problems.slice(0, problemsMax).map(({ verdict, what, host, found, remedy }) => {
+    const subject = host === undefined ? what : `${what} (${host})`;
+    return `${verdict === 'failed' ? 'FAILED ' : 'WARNING'}  ${subject}: ${found}\n         Remedy: ${remedy}`;
+  });
+  if (problems.length > problemsMax) lines.push(`… and ${problems.length - problemsMax} more: use --json`);
+  return lines.length === 0 ? summaryText(status) : `${summaryText(status)}\n\n${lines.join('\n')}`;
+}
+
+function summaryText({ servers, work, lostQuorum, snapshots = [] }: ClusterStatus): string {
   const members = textTable(
     ['SERVER', 'PID', 'API', 'STORE', 'TERM', 'REVISION', 'LAG'],
     servers.map(({ name, pid, address, role, term, revision, lag }) => [

@@ -13,7 +13,7 @@ export async function startMeasuredMember(
   metrics: Metrics,
 ): Promise<Member> {
   const member = await Member.start(
-    { ...platform, disk: measureDisk(platform.disk, platform.clock, metrics) },
+    { ...platform, disk: measureDisk(platform, metrics) },
     { ...options, observer: countLeaderChanges(metrics, options.observer) },
   );
   addMemberMetrics(metrics, member);

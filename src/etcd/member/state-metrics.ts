@@ -77,6 +77,11 @@ export function addMemberMetrics(
     () => flag(member.alarms().some(({ alarm }) => alarm === 'nospace')),
   );
   gauge(
+    'drydock_store_corrupt_alarm',
+    '1 if the CORRUPT alarm is raised, so that requests for keys are rejected. 0 if not.',
+    () => flag(member.alarms().some(({ alarm }) => alarm === 'corrupt')),
+  );
+  gauge(
     'etcd_mvcc_db_total_size_in_bytes',
     'Total size of the underlying database physically allocated in bytes.',
     () => member.dbSizeBytes,

@@ -1,11 +1,19 @@
-import type { Clock } from '../../platform/clock.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { Counter, exponentialBounds, type Metrics } from '../../base/metrics.ts';
+import type { Platform } from '../../platform/platform.ts';
+import { SlowSyncs } from './slow-syncs.ts';
 
 const millisPerSecond = 1000;
 
 /** Wraps a disk to record the WAL metrics: the latency of writes and fsyncs, and the bytes written. */
-export function measureDisk(disk: Disk, clock: Clock, metrics: Metrics): Disk {
+export function measureDisk(platform: Platform, metrics: Metrics): Disk {
+  const { disk, clock } = platform;
+  const slowSyncs = new SlowSyncs(platform);
+  metrics.gauge(
+    'drydock_store_slow_fsync_seconds',
+    'Duration of the latest fsync of the last five minutes that took over a second, even if unfinished. 0 if none.',
+    () => slowSyncs.recentMillis / millisPerSecond,
+  );
   const seconds = metrics.histogram(
     'etcd_disk_wal_fsync_duration_seconds',
     'The latency distributions of fsync called by WAL.',
@@ -35,9 +43,12 @@ export function measureDisk(disk: Disk, clock: Clock, metrics: Metrics): Disk {
     },
     truncate: (length) => file.truncate(length),
     sync: async () => {
-      const start = clock.monotonicMillis();
-      await file.sync();
-      seconds.observe((clock.monotonicMillis() - start) / millisPerSecond);
+      const finish = slowSyncs.start(file.path);
+      try {
+        await file.sync();
+      } finally {
+        seconds.observe(finish() / millisPerSecond);
+      }
     },
     close: () => file.close(),
   });

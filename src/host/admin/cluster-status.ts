@@ -40,6 +40,9 @@ import { queryMembership, type LostQuorum } from './backup-status.ts';
 import { defaultDataDirectory } from '../machine-address.ts';
 import { readServerConfig } from '../server/open-server.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
+import { loadKubeconfig } from '../files/kubeconfig-file.ts';
+import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
+import type { Finding } from './finding.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
 const tunnelsMillisMax = 3_000;
@@ -56,6 +59,7 @@ export interface ClusterStatus {
   readonly lostQuorum?: LostQuorum;
   /** Absent for the cluster of `drydock up`. */
   readonly snapshots?: readonly BackupStatus[];
+  readonly problems: readonly Finding[];
 }
 
 /** Summary of the nodes and workloads. The field names appear in `drydock status --json`. */
@@ -89,9 +93,13 @@ interface ServerLocation {
 }
 
 /** The servers of a cluster, and a Platform with credentials for them. */
-interface Servers {
+export interface Servers {
   readonly platform: Platform;
+  readonly servers: readonly ServerStatus[];
+  /** Where this host can query servers. */
   readonly locations: readonly ServerLocation[];
+  /** Why the members could not be listed. The servers are then those of the kubeconfig. */
+  readonly failure?: Error;
   /** The connection of the kubeconfig, unless the cluster is that of `drydock up`. */
   readonly admin?: Administrator;
   readonly lostQuorum?: LostQuorum;
@@ -105,35 +113,64 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
   const selection = selectKubeconfig(options, options);
   if (selection === undefined || selection.localCluster !== undefined)
     return findLocalServers(resolve(selection?.localCluster ?? '.drydock'));
+  const admin = connectCommand(selection, 'drydock');
+  const platform = admin.serverPlatform;
+  try {
+    return { platform, admin, ...(await findMembers(admin)) };
+  } catch (failure) {
+    if (!(failure instanceof UserError || failure instanceof NetworkError)) throw failure;
+    const { server, otherServers } = loadKubeconfig(selection);
+    const found = await Promise.all(
+      [server, ...otherServers].map((url) => identifyServer(platform, addressOfUrl(url))),
+    );
+    // The holder of the virtual IP has two addresses.
+    const locations = [...new Map(found.map((location) => [location.name, location])).values()];
+    return { platform, admin, locations, servers: await queryServers(platform, locations), failure };
+  }
+}
+
+async function findMembers(
+  admin: Administrator,
+): Promise<Pick<Servers, 'servers' | 'locations' | 'lostQuorum'>> {
   const serverDirectory = defaultDataDirectory('server');
   const localServer = readServerConfig(serverDirectory);
-  const admin = connectCommand(selection, 'drydock');
-  const { members, lostQuorum } = await queryMembership(admin);
+  const { members, ...quorum } = await queryMembership(admin);
   const locations = members.map(({ name, peerUrl }) => {
     const { host } = addressOf(peerUrl) ?? admin.server;
     const directory = name === localServer?.name ? serverDirectory : undefined;
     return { name, apiListen: { host, port: admin.server.port }, directory };
   });
+  const servers = await queryServers(admin.serverPlatform, locations);
+  // Servers that share a host, as under `drydock up`, have ports that the list of members does not reveal.
+  const shareHost = new Set(locations.map(({ apiListen }) => apiListen.host)).size < locations.length;
+  const isDirect = !shareHost && servers.some(({ role }) => role !== 'silent');
   return {
-    platform: admin.serverPlatform,
-    locations,
-    admin,
-    ...(lostQuorum !== undefined && { lostQuorum }),
+    ...(isDirect ? { servers, locations } : await queryThroughKubeconfig(admin, shareHost)),
+    ...quorum,
   };
 }
 
 /**
- * Returns the status as the kubeconfig's server sees it, for a client that cannot reach the servers' own
+ * Returns the servers as the kubeconfig's server sees them, for a client that cannot reach the servers' own
  * addresses, as behind a load balancer or a forwarded port.
  */
-export async function queryThroughKubeconfig(admin: Administrator): Promise<ClusterStatus> {
+async function queryThroughKubeconfig(
+  admin: Administrator,
+  shareHost: boolean,
+): Promise<Pick<Servers, 'servers' | 'locations'>> {
   const members = (await requestJson(admin, 'GET', '/debug/store/members')) as readonly StoreMember[];
-  const entry = { name: '', apiListen: admin.server, directory: undefined };
-  const work = await queryWorkloads(admin.serverPlatform, [entry]);
-  return {
-    servers: members.map((member) => ({ ...member, pid: undefined })),
-    ...(work !== undefined && { work }),
-  };
+  const isDirect = shareHost && members.some(({ address }) => address === formatAddress(admin.server));
+  const locations = isDirect
+    ? members.map(({ name, address }) => {
+        return { name, apiListen: addressOfUrl(new URL(`https://${address}`)), directory: undefined };
+      })
+    : [await identifyServer(admin.serverPlatform, admin.server)];
+  return { servers: members.map((member) => ({ ...member, pid: undefined })), locations };
+}
+
+async function identifyServer(platform: Platform, apiListen: Address): Promise<ServerLocation> {
+  const status = await fetchMemberStatus(platform, apiListen);
+  return { name: status?.name ?? formatAddress(apiListen), apiListen, directory: undefined };
 }
 
 async function findLocalServers(dataDirectory: string): Promise<Servers> {
@@ -155,10 +192,10 @@ async function findLocalServers(dataDirectory: string): Promise<Servers> {
     if (config === undefined) throw new UserError(`${file} does not exist: ${remedy}`);
     return { name: config.name, apiListen: config.apiListen, directory };
   });
-  return { platform, locations };
+  return { platform, locations, servers: await queryServers(platform, locations) };
 }
 
-export async function queryServers(
+async function queryServers(
   platform: Platform,
   locations: readonly ServerLocation[],
 ): Promise<readonly ServerStatus[]> {

@@ -4,19 +4,26 @@ import { join } from 'node:path';
 
 import { tlsFiles } from '../../platform/os/net/tls.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { validityOf, type Validity } from './validity.ts';
 
-/** Registers the remaining lifetime of every certificate below `pkiDirectory`. The files are read on each scrape. */
+/** Registers the age and remaining lifetime of every certificate below `pkiDirectory`. Each scrape reads the files. */
 export function addCertificateMetrics({ metrics }: Platform, pkiDirectory: string): void {
-  metrics?.labelled(
+  const add = (name: string, help: string, field: keyof Validity): void =>
+    metrics?.labelled(name, help, 'gauge', ['file'], () =>
+      listCertificates(pkiDirectory).flatMap((file) => {
+        const validity = readValidity(join(pkiDirectory, file));
+        return validity === undefined ? [] : [[[file], validity[field]] as const];
+      }),
+    );
+  add(
     'drydock_certificate_expiration_seconds',
     'Remaining lifetime of a certificate in the pki directory. It is negative once the certificate has expired.',
-    'gauge',
-    ['file'],
-    () =>
-      listCertificates(pkiDirectory).flatMap((file) => {
-        const seconds = remainingSeconds(join(pkiDirectory, file));
-        return seconds === undefined ? [] : [[[file], seconds] as const];
-      }),
+    'remainingSeconds',
+  );
+  add(
+    'drydock_certificate_age_seconds',
+    'Time since a certificate in the pki directory became valid. It is negative if it is not valid yet.',
+    'ageSeconds',
   );
 }
 
@@ -27,7 +34,7 @@ export function addNodeCertificateMetrics(platform: Platform, pkiDirectory: stri
     platform.metrics?.gauge(
       `kubelet_certificate_manager_${kind}_ttl_seconds`,
       `Remaining lifetime of the kubelet's ${kind} certificate.`,
-      () => remainingSeconds(join(pkiDirectory, file)),
+      () => readValidity(join(pkiDirectory, file))?.remainingSeconds,
     );
   }
 }
@@ -43,9 +50,9 @@ function listCertificates(directory: string): readonly string[] {
 }
 
 /** Returns undefined for a missing or corrupt file, which must not fail the scrape. */
-function remainingSeconds(path: string): number | undefined {
+function readValidity(path: string): Validity | undefined {
   try {
-    return Math.floor((Date.parse(new X509Certificate(readFileSync(path)).validTo) - Date.now()) / 1000);
+    return validityOf(new X509Certificate(readFileSync(path)));
   } catch {
     return undefined;
   }

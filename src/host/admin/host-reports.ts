@@ -1,0 +1,118 @@
+/** Reads the clock and the metrics of a server or an agent, through paths that earlier releases serve too. */
+
+import { textOf } from '../../api/formats/json.ts';
+import { decodeUtf8, emptyBytes, readAllBytes } from '../../base/bytes.ts';
+import { parseObject } from '../../cluster/revocation/revocation-list.ts';
+import { NetworkError } from '../../platform/errors.ts';
+import type { Http, HttpRequestOptions } from '../../platform/http.ts';
+import type { Address } from '../../platform/network.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+
+const responseBytesMax = 16 * 1024 * 1024;
+const failureLengthMax = 300;
+/** The Date header has whole seconds. */
+const dateResolutionMillis = 1000;
+
+/** The bounds of how far a clock is ahead of this host's. A slow response widens them, but does not move them. */
+export interface ClockOffset {
+  readonly minMillis: number;
+  readonly maxMillis: number;
+}
+
+export interface HostReport {
+  readonly role: 'server' | 'node';
+  readonly host: string;
+  readonly clock?: ClockOffset | undefined;
+  /** In the Prometheus text format. */
+  readonly metrics?: string;
+  /** Why the metrics are unavailable. */
+  readonly failure?: string;
+}
+
+interface Page {
+  /** 0 after a network error. */
+  readonly status: number;
+  /** The body, or the cause of the failure. */
+  readonly text: string;
+  readonly clock?: ClockOffset;
+}
+
+/** Reports whether a TLS error is about the validity period of a certificate. */
+export function isValidityFailure(message: string): boolean {
+  return /certificate (is not yet valid|has expired)/.test(message);
+}
+
+export async function queryServerReport(
+  http: Http,
+  host: string,
+  server: Address,
+  signal: AbortSignal,
+): Promise<HostReport> {
+  const page = await fetchPage(http, server, '/metrics', { tls: 'mutual', signal });
+  // A wrong clock can make the certificate invalid. That request has no credentials, and only its date is used.
+  const [client, tls] =
+    page.status === 0 && isValidityFailure(page.text)
+      ? [createOsPlatform({ hostname: host }).network.http, { ca: '', serverName: '', isUnchecked: true }]
+      : [http, 'mutual' as const];
+  const clock = await measureClock(
+    async () => (await fetchPage(client, server, '/version', { tls, signal })).clock,
+  );
+  return { role: 'server', host, clock, ...resultOf(page) };
+}
+
+/** Queries a kubelet through the proxy of `server`, which also reaches the kubelets that need a tunnel. */
+export async function queryNodeReport(
+  http: Http,
+  host: string,
+  server: Address,
+  signal: AbortSignal,
+): Promise<HostReport> {
+  const get = (path: string): Promise<Page> =>
+    fetchPage(http, server, `/api/v1/nodes/${host}/proxy${path}`, { tls: 'mutual', signal });
+  const clock = await measureClock(async () => {
+    const page = await get('/healthz');
+    // An error of the proxy has the server's date.
+    return page.status === 200 ? page.clock : undefined;
+  });
+  return { role: 'node', host, clock, ...resultOf(await get('/metrics')) };
+}
+
+function resultOf({ status, text }: Page): Pick<HostReport, 'metrics' | 'failure'> {
+  return status === 200 ? { metrics: text } : { failure: text };
+}
+
+/** Node.js caches the Date header, so the first response of a process that was blocked can have an old date. */
+async function measureClock(read: () => Promise<ClockOffset | undefined>): Promise<ClockOffset | undefined> {
+  const first = await read();
+  if (first === undefined || first.maxMillis >= 0) return first;
+  const second = await read();
+  return second && (second.maxMillis > first.maxMillis ? second : first);
+}
+
+async function fetchPage(
+  http: Http,
+  server: Address,
+  path: string,
+  options: HttpRequestOptions & { readonly signal: AbortSignal },
+): Promise<Page> {
+  try {
+    const sentMillis = Date.now();
+    const request = { method: 'GET', path, headers: {}, body: emptyBytes };
+    const { status, headers, body } = await http.request(server, request, options);
+    const dateMillis = Date.parse(headers['date'] ?? '');
+    const clock = {
+      minMillis: dateMillis - Date.now(),
+      maxMillis: dateMillis + dateResolutionMillis - sentMillis,
+    };
+    const bytes = await readAllBytes(body, responseBytesMax);
+    const text = status === 200 ? decodeUtf8(bytes) : `status ${status}: ${errorMessageOf(bytes)}`;
+    return { status, text, ...(!Number.isNaN(dateMillis) && { clock }) };
+  } catch (error) {
+    if (!(error instanceof NetworkError)) throw error;
+    return { status: 0, text: options.signal.aborted ? 'no response in time' : error.message };
+  }
+}
+
+function errorMessageOf(body: Uint8Array): string {
+  return (textOf(parseObject(body)['message']) || decodeUtf8(body).trim()).slice(0, failureLengthMax);
+}
