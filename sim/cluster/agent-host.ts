@@ -238,11 +238,12 @@ export class AgentHost {
     const { host } = this;
     const certificates = this.#certificates;
     const { nodeName, kubeletListen, podNetwork } = this.#settings;
-    const node = { nodeName, address: kubeletListen.host, podCidr: undefined, podNetwork };
+    const node = { nodeName, podCidr: undefined, podNetwork };
     const { apiServers, podCidr } = await joinAsAgent(cluster, token, node, {
       certificates,
       hasClientCertificate: () => Promise.resolve(certificates.has('client')),
       platformWith: (kind) => this.#platformWith(kind),
+      chooseAddress: () => Promise.resolve(kubeletListen.host),
       discardCertificates: () => certificates.discard(),
       agentId: () => host.name,
       observeClient: (client) => this.#withTemplate(client),

@@ -1,4 +1,5 @@
 import { assert, must } from '../base/assert.ts';
+import { UserError } from '../base/user-error.ts';
 import { formatIpv4, parseCidr, parseIpv4 } from '../base/ipv4.ts';
 
 /**
@@ -9,6 +10,11 @@ import { formatIpv4, parseCidr, parseIpv4 } from '../base/ipv4.ts';
  * @example mapServiceAddress('127.96.0.10', '127.96.0.0/16', '127.97.0.0/16') === '127.97.0.10'
  */
 export function mapServiceAddress(clusterIP: string, serviceCidr: string, localCidr: string): string {
+  if (serviceCidr.includes(':')) {
+    throw new UserError(
+      `the userspace proxy does not support the IPv6 service CIDR ${serviceCidr}: run the agent as root, with nftables installed and without --proxy userspace`,
+    );
+  }
   const from = must(
     parseCidr(serviceCidr),
     () => `invalid serviceCidr "${serviceCidr}": expected an IPv4 CIDR`,

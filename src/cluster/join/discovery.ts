@@ -18,6 +18,8 @@ import { certificateBlocks } from '../../base/pem.ts';
 const path = '/api/v1/namespaces/kube-public/configmaps/cluster-info';
 /** How long to retry. A server that has just started has not published cluster-info yet. */
 const discoveryTimeoutMillis = 20_000;
+/** How long to retry if the certificate lacks the address. A server may be about to adopt another's `--tls-san`. */
+const missingNameTimeoutMillis = 3000;
 const retryMillis = 250;
 
 /** The key of cluster-info that lists the pins of the CAs that rotations have replaced. */
@@ -138,6 +140,7 @@ async function fetchClusterInfo(
 ): Promise<JsonMap> {
   const request = { method: 'GET', path, headers: { accept: 'application/json' }, body: new Uint8Array(0) };
   const deadlineMillis = platform.clock.monotonicMillis() + discoveryTimeoutMillis;
+  const nameDeadlineMillis = platform.clock.monotonicMillis() + missingNameTimeoutMillis;
   for (;;) {
     let problem: string;
     try {
@@ -153,9 +156,10 @@ async function fetchClusterInfo(
       if (!(error instanceof NetworkError)) throw error;
       problem = error.message;
     }
-    if (platform.clock.monotonicMillis() > deadlineMillis) {
-      const remedy = problem.includes('altnames')
-        ? `start a server with --tls-san ${server.host}, or use the address of a server`
+    const lacksName = problem.includes('altnames');
+    if (platform.clock.monotonicMillis() > (lacksName ? nameDeadlineMillis : deadlineMillis)) {
+      const remedy = lacksName
+        ? `the server advertises another address. If the other hosts cannot reach that one, restart the server with --advertise-address ${server.host}; for a DNS name, a load balancer or NAT, start a server with --tls-san ${server.host}`
         : `check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`;
       throw new UserError(`failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): ${remedy}`);
     }

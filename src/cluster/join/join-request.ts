@@ -2,12 +2,13 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { mapOf, textOf } from '../../api/formats/json.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
 import { UserError } from '../../base/user-error.ts';
 import { httpsUrl } from '../address.ts';
 import { readsEncryptedHeader } from '../encryption/encryption-status.ts';
 import { enforcesRevocationsHeader } from '../revocation/revocation-api.ts';
 import { bearerHeader, tokenRejectedError, type DiscoveredCluster } from './discovery.ts';
-import { joinPath, type JoinResponse, type JoinRequest } from './join-service.ts';
+import { joinPath, type JoinResponse, type JoinRequest, type PeersResponse } from './join-service.ts';
 import type { JoinToken } from './join-token.ts';
 
 /** How long to retry. Servers join one at a time, and only while all voters are up. */
@@ -20,10 +21,32 @@ const retryMillis = 100;
  * @throws UserError
  */
 export async function requestJoin(
-  { platform, server }: DiscoveredCluster,
+  cluster: DiscoveredCluster,
   token: JoinToken,
   joinRequest: JoinRequest,
 ): Promise<JoinResponse> {
+  return (await post(cluster, token, joinRequest, [200])) as JoinResponse;
+}
+
+/**
+ * Returns the peer addresses of the running voters, and changes nothing. Returns undefined if the server is of an
+ * earlier release, which rejects the request as invalid.
+ *
+ * @throws UserError
+ */
+export async function requestPeers(
+  cluster: DiscoveredCluster,
+  token: JoinToken,
+): Promise<readonly Address[] | undefined> {
+  return ((await post(cluster, token, { listPeers: true }, [200, 400])) as Partial<PeersResponse>).peers;
+}
+
+async function post(
+  { platform, server }: DiscoveredCluster,
+  token: JoinToken,
+  body: unknown,
+  acceptedStatuses: readonly number[],
+): Promise<unknown> {
   const request = {
     method: 'POST',
     path: joinPath,
@@ -33,7 +56,7 @@ export async function requestJoin(
       [readsEncryptedHeader]: 'true',
       [enforcesRevocationsHeader]: 'true',
     },
-    body: encodeUtf8(JSON.stringify(joinRequest)),
+    body: encodeUtf8(JSON.stringify(body)),
   };
   const deadlineMillis = platform.clock.monotonicMillis() + joinTimeoutMillis;
   let loggedProblem = '';
@@ -45,7 +68,7 @@ export async function requestJoin(
         timeoutMillis: 10_000,
       });
       const text = decodeUtf8(await readAll(response));
-      if (response.status === 200) return JSON.parse(text) as JoinResponse;
+      if (acceptedStatuses.includes(response.status)) return JSON.parse(text);
       if (response.status === 401) throw tokenRejectedError(server, token);
       if (response.status === 403) {
         throw new UserError(

@@ -1,4 +1,4 @@
-import { equalJson, mapOf, textOf } from '../../api/formats/json.ts';
+import { equalJson, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { percentDecoded } from '../../base/percent.ts';
 import { isRequestError } from '../../controllers/request-error.ts';
@@ -8,7 +8,7 @@ import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { Credential, Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { httpsUrl } from '../address.ts';
+import { formatAddress, httpsUrl } from '../address.ts';
 import type { RemovalReport } from '../revocation/revocation-api.ts';
 import { serverNameOf, type StoreMembership } from '../server/store.ts';
 import {
@@ -20,6 +20,7 @@ import {
   type SharedSettings,
 } from '../settings.ts';
 import { learnerSilenceMillisMax, LearnerSlot } from './learner-slot.ts';
+import { probePort } from './port-probe.ts';
 import type { RootKeys } from '../ca-rotation/root-keys.ts';
 
 /**
@@ -45,6 +46,13 @@ export interface JoinRequest {
   readonly peerAddress: Address;
   /** The host's own settings that cluster-info does not publish. Servers of earlier releases omit the field. */
   readonly settings?: { readonly admission?: unknown };
+  /** Set if the host sends `nonce` on its peer port and on `apiPort`, so that the cluster can test its address. */
+  readonly probe?: { readonly nonce: string; readonly apiPort: number };
+}
+
+/** The response to the request `{ listPeers: true }`: the addresses that a joining server must be able to reach. */
+export interface PeersResponse {
+  readonly peers: readonly Address[];
 }
 
 /** Servers of earlier releases omit `ca`, which the joining server has from cluster-info. */
@@ -101,8 +109,11 @@ export function joinService(
     body,
     identity,
   }: HttpServerRequest): Promise<HttpResponse | undefined> => {
-    if (path === joinPath && method === 'POST' && readClusterKeys !== undefined)
-      return handleJoin(options, slot, readClusterKeys, readJoinRequest(body));
+    if (path === joinPath && method === 'POST' && readClusterKeys !== undefined) {
+      const fields = parseBody(body);
+      if (fields['listPeers'] === true) return jsonResponse(200, await listPeers(options));
+      return handleJoin(options, slot, readClusterKeys, readJoinRequest(fields));
+    }
     if (path === membersPath && method === 'GET') {
       const members = await administration.members();
       return jsonResponse(200, members.map(toListedMember));
@@ -139,8 +150,34 @@ export function joinService(
   };
 }
 
+/** Omits the voters that are down, which the joining server would otherwise blame on its network. */
+async function listPeers({ platform, settings, administration }: JoinServiceOptions): Promise<PeersResponse> {
+  const voters = (await administration.members()).filter(({ learner }) => !learner).flatMap(toServerMember);
+  const running = await Promise.all(
+    voters.map(async ({ name, peerAddress }) =>
+      name === settings.name || (await probePort(platform, peerAddress)) === undefined ? [peerAddress] : [],
+    ),
+  );
+  return { peers: running.flat() };
+}
+
+async function findUnreachablePort(
+  platform: Platform,
+  { peerAddress, probe }: JoinRequest,
+): Promise<string | undefined> {
+  if (probe === undefined) return undefined;
+  const problems = await Promise.all(
+    [peerAddress, { ...peerAddress, port: probe.apiPort }].map(async (address) => {
+      const problem = await probePort(platform, address, probe.nonce);
+      if (problem === undefined) return [];
+      return `it cannot reach this host at ${formatAddress(address)} (${problem}): open TCP ports ${peerAddress.port} and ${probe.apiPort} in this host's firewall, or specify another address with --advertise-address`;
+    }),
+  );
+  return problems.flat()[0];
+}
+
 async function handleJoin(
-  { settings, administration, revocations, admitsServer }: JoinServiceOptions,
+  { platform, settings, administration, revocations, admitsServer }: JoinServiceOptions,
   slot: LearnerSlot,
   readClusterKeys: NonNullable<JoinServiceAdapters['readClusterKeys']>,
   request: JoinRequest | undefined,
@@ -157,11 +194,14 @@ async function handleJoin(
   );
   // A member that was added but never started has no name. It may request again, even from another address.
   if (known !== undefined && known.name !== '') {
+    const flag = serverNameOf(known) === name ? '--name' : '--advertise-address';
     return errorResponse(
       409,
-      `the cluster already has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another --name, or, if that server is permanently lost, run \`drydock server remove ${serverNameOf(known)}\` first`,
+      `the cluster already has a server ${serverNameOf(known)} at ${known.peerUrls.join(', ')}: choose another ${flag}, or, if that server is permanently lost, run \`drydock server remove ${serverNameOf(known)}\` first`,
     );
   }
+  const unreachable = await findUnreachablePort(platform, request);
+  if (unreachable !== undefined) return errorResponse(409, unreachable);
   if (known === undefined || serverNameOf(known) !== name || !known.peerUrls.includes(peerUrl)) {
     if (known !== undefined) await administration.remove(known.id);
     const learner = await slot.tryFree();
@@ -205,21 +245,28 @@ function rotationInProgress(): HttpResponse {
   return errorResponse(503, 'a CA rotation is in progress; see `drydock certs rotate-ca --status`');
 }
 
-function readJoinRequest(body: Uint8Array): JoinRequest | undefined {
-  let value: unknown;
+function parseBody(body: Uint8Array): JsonMap {
   try {
-    value = JSON.parse(decodeUtf8(body));
+    return mapOf(JSON.parse(decodeUtf8(body)));
   } catch {
-    return undefined;
+    return {};
   }
-  const { name, peerAddress, settings } = mapOf(value);
+}
+
+function isPort(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value > 0 && value <= 65_535;
+}
+
+function readJoinRequest({ name, peerAddress, settings, probe }: JsonMap): JoinRequest | undefined {
+  const { nonce, apiPort } = mapOf(probe);
   const { host, port } = mapOf(peerAddress);
-  if (!/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(textOf(name)) || textOf(host) === '') return undefined;
-  if (typeof port !== 'number' || !(port > 0 && port <= 65_535)) return undefined;
+  if (!/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/.test(textOf(name))) return undefined;
+  if (!/^[\w.:-]+$/.test(textOf(host)) || !isPort(port)) return undefined;
   return {
     name: textOf(name),
     peerAddress: { host: textOf(host), port },
     ...(settings !== undefined && { settings: mapOf(settings) }),
+    ...(isPort(apiPort) && { probe: { nonce: textOf(nonce), apiPort } }),
   };
 }
 

@@ -16,7 +16,9 @@ import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts
 import { joinAsAgent } from '../../cluster/join/agent-join.ts';
 import { completeToken } from '../pki/shared-secret.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
-import { machineAddress, machineName } from '../machine-address.ts';
+import { nodes } from '../../client/resources.ts';
+import { chooseAgentAddress, rejectTakenAddress } from '../join-address.ts';
+import { machineName } from '../machine-address.ts';
 import { isDue, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { agentModesOf, deploymentModeOf } from '../files/deployment-settings.ts';
 import { discoveryAdapters } from '../pki/ca-pin.ts';
@@ -94,8 +96,7 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
     );
   }
   const nodeName = options.name ?? machineName();
-  const host = options.advertiseAddress ?? (await machineAddress());
-  const kubeletListen = { host, port: options.kubeletPort ?? options.port ?? 10_250 };
+  const port = options.kubeletPort ?? options.port ?? 10_250;
   const url = parseServerUrl('--server', options.server);
   const token = await completeToken(options.token, url);
   const cluster = await discoverCluster(url, token, discoveryAdapters);
@@ -107,12 +108,11 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
   // The directory may have belonged to another cluster.
   removeDurably(join(directory, revocationsFile));
   const podNetwork = process.getuid?.() === 0 ? 'cluster' : 'loopback';
-  const { apiServers, podCidr } = await joinAsAgent(
+  const { apiServers, podCidr, address } = await joinAsAgent(
     cluster,
     token,
     {
       nodeName,
-      address: host,
       podCidr: podNetwork === 'loopback' ? loopbackPodCidr : undefined,
       podNetwork,
       nodeMetadata: options.nodeMetadata,
@@ -125,18 +125,23 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
           nodeName,
           certificate === 'proxy' ? join(pkiDirectory, proxyComponent) : pkiDirectory,
         ),
+      async chooseAddress(servers, client) {
+        const host = await chooseAgentAddress(cluster, servers, options.advertiseAddress);
+        rejectTakenAddress((await client.resource(nodes).list()).items, nodeName, { host, port });
+        return host;
+      },
       discardCertificates: () => removeTreeSync(pkiDirectory),
       agentId: () => ensureAgentId(directory),
     },
   );
   const config: AgentConfig = {
     nodeName,
-    mode: deploymentModeOf(host),
+    mode: deploymentModeOf(address),
     registration: 'claimed',
     podNetwork,
     apiServers,
     ...(!hasAddress(apiServers, server) && { fallbackServer: server }),
-    kubeletListen,
+    kubeletListen: { host: address, port },
     podCidr,
     serviceCidr,
     network,

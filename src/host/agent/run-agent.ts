@@ -19,7 +19,7 @@ import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
 import { findBlockingFirewalls } from '../firewall/find-firewalls.ts';
-import { detectAddress } from '../machine-address.ts';
+import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
 import { describeMachine, memoryDirectoryFor } from '../machine.ts';
@@ -128,7 +128,12 @@ export async function runAgent(
   };
   const servers = (): readonly Address[] => new KnownServers(readAgentConfig(directory) ?? first).all;
   const addresses: AddressAdapters = {
-    detectAddress: async (current) => options.advertiseAddress ?? (await detectAddress(current, servers)),
+    async detectAddress(current) {
+      if (options.advertiseAddress !== undefined) return options.advertiseAddress;
+      // While its interface was down, the node may have moved to one that reaches the servers only through NAT.
+      const { host } = first.kubeletListen;
+      return host !== current && (await isOwnAddress(host)) ? host : await detectAddress(current, servers);
+    },
     saveAddress: (host) => updateAgentConfig(directory, first, { kubeletListen: { host, port } }),
   };
   if (first.podNetwork === 'cluster' && !hasExternalCni(first.network)) {

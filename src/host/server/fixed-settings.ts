@@ -60,13 +60,28 @@ export function rejectConflictingFlags(directory: string, stored: ServerConfig, 
   }
 }
 
+const ipv4Cidrs = { serviceCidr: serviceCidrDefault, clusterCidr: '10.244.0.0/16' };
+const ipv6Cidrs = { serviceCidr: 'fd00:10:96::/112', clusterCidr: 'fd00:10:244::/56' };
+
+/** Returns the CIDRs of a new cluster. The defaults have the IP family of the other settings, or else of `address`. */
+export function cidrsOf(
+  { serviceCidr, clusterCidr, clusterDns }: FixedOptions,
+  address: string,
+): typeof ipv4Cidrs {
+  // Without root, pods and Services use IPv4 loopback addresses on any host.
+  const model = serviceCidr ?? clusterCidr ?? clusterDns ?? (process.getuid?.() === 0 ? address : '');
+  const defaults = model.includes(':') ? ipv6Cidrs : ipv4Cidrs;
+  return {
+    serviceCidr: serviceCidr ?? defaults.serviceCidr,
+    clusterCidr: clusterCidr ?? defaults.clusterCidr,
+  };
+}
+
 /** Every node assigns itself the DNS address of a new cluster, so that address must not belong to another host. */
-export function checkDnsAddress({
-  clusterDns,
-  disableCoredns,
-  serviceCidr = serviceCidrDefault,
-}: FixedOptions): void {
+export function checkDnsAddress(options: FixedOptions): void {
+  const { clusterDns, disableCoredns } = options;
   if (clusterDns === undefined) return;
+  const { serviceCidr } = cidrsOf(options, clusterDns);
   const range = new AddressRange(serviceCidr);
   if (clusterDns === range.first)
     throw usageError(

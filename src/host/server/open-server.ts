@@ -5,16 +5,18 @@ import { randomBytes } from 'node:crypto';
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { type ServerConfig } from '../supervisor/cluster-plan.ts';
-import { serverUser, serviceCidrDefault, type ServerMember } from '../../cluster/settings.ts';
+import { serverUser, type ServerMember } from '../../cluster/settings.ts';
 import { serverConfigSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
 import { customNetworkOf } from '../../cluster/cluster-network.ts';
 import { httpsUrl } from '../../cluster/address.ts';
 import { discoverCluster, parseServerUrl } from '../../cluster/join/discovery.ts';
-import { requestJoin } from '../../cluster/join/join-request.ts';
+import { requestJoin, requestPeers } from '../../cluster/join/join-request.ts';
+import { whileServingNonce } from '../../cluster/join/port-probe.ts';
+import { chooseServerAddress } from '../join-address.ts';
 import { finishReplacement, rejectInterruptedRestore } from '../../cluster/backup/replace-data.ts';
-import { machineAddress, machineName } from '../machine-address.ts';
+import { isPrimaryAddress, isRoutable, machineAddress, machineName } from '../machine-address.ts';
 import { moveServer, peerHintsOf } from './move-server.ts';
 import { bootstrapCluster, saveJoinedServer, serverConfigFile } from './server-files.ts';
 import { deploymentModeOf } from '../files/deployment-settings.ts';
@@ -29,6 +31,7 @@ import { ConsoleLogger } from '../../platform/os/console-logger.ts';
 import { checkNodeNetwork, type NodeNetworkOptions } from '../agent/node-network-check.ts';
 import {
   checkDnsAddress,
+  cidrsOf,
   rejectConflictingFlags,
   rejectOtherClusterSettings,
   type FixedOptions,
@@ -52,6 +55,7 @@ export function readServerConfig(directory: string): ServerConfig | undefined {
 export interface ServerOptions extends FixedOptions, Pick<ServerConfig, 'admission'> {
   readonly advertiseAddress?: string;
   readonly bindAddress?: string;
+  readonly virtualIp?: string | undefined;
   readonly join?: string;
   readonly token?: string;
   /** The settings of the server's agent, if it runs one. */
@@ -59,8 +63,6 @@ export interface ServerOptions extends FixedOptions, Pick<ServerConfig, 'admissi
   /** With absolute paths. It replaces the stored policy. */
   readonly policy?: string;
 }
-
-const clusterCidrDefault = '10.244.0.0/16';
 
 /**
  * Returns the stored configuration of the server in `directory` (H2 in cluster/join/join-service.ts). Without
@@ -100,16 +102,14 @@ export async function openServer(
     );
   }
   await rejectInterruptedRestore(stopped);
+  if (options.join !== undefined) return { config: await joinCluster(directory, options), isNew: true };
   const { self, local } = await localIdentity(directory, options);
-  if (options.join !== undefined)
-    return { config: await joinCluster(directory, options, self, local), isNew: true };
   saveChosenToken(directory, options.token);
   const config: ServerConfig = {
     ...local,
     clusterToken: randomBytes(16).toString('hex'),
     members: [self],
-    serviceCidr: options.serviceCidr ?? serviceCidrDefault,
-    clusterCidr: options.clusterCidr ?? clusterCidrDefault,
+    ...cidrsOf(options, self.peerAddress.host),
     failover: options.failover ?? 'default',
     network: customNetworkOf(options),
     admission: admissionOf(options),
@@ -155,7 +155,7 @@ export async function localIdentity(
 ): Promise<{ readonly self: ServerMember; readonly local: LocalConfig }> {
   const { policy } = options;
   const name = options.name ?? machineName();
-  const host = options.advertiseAddress ?? (await machineAddress());
+  const host = (await configuredAddress(options)) ?? (await machineAddress(options.virtualIp));
   const { port = 6443, peerPort = 2380 } = options;
   const self: ServerMember = { name, peerAddress: { host, port: peerPort }, user: serverUser(name) };
   const local = {
@@ -170,23 +170,34 @@ export async function localIdentity(
   return { self, local };
 }
 
-async function joinCluster(
-  directory: string,
-  options: ServerOptions,
-  self: ServerMember,
-  local: LocalConfig,
-): Promise<ServerConfig> {
+/** A server that listens on one address can be reached only there. */
+async function configuredAddress({
+  advertiseAddress,
+  bindAddress,
+}: ServerOptions): Promise<string | undefined> {
+  if (advertiseAddress !== undefined || bindAddress === undefined) return advertiseAddress;
+  return isRoutable(bindAddress) && (await isPrimaryAddress(bindAddress)) ? bindAddress : undefined;
+}
+
+async function joinCluster(directory: string, options: ServerOptions): Promise<ServerConfig> {
   const server = parseServerUrl('--join', options.join!);
   const token = await completeToken(must(options.token, 'the settings require a token to join'), server);
   const discovered = await discoverCluster(server, token, discoveryAdapters);
   rejectOtherClusterSettings(discovered, options);
   if (options.node !== undefined) checkNodeNetwork(discovered.network, options.node);
   const { logger } = discovered.platform;
-  logger.info('joining cluster', { server: httpsUrl(discovered.server), name: self.name });
-  const { cluster, ...keys } = await requestJoin(discovered, token, {
-    ...self,
-    settings: { admission: options.admission },
-  });
+  const peers = await requestPeers(discovered, token);
+  if (peers === undefined)
+    logger.warn('cannot test the peer ports, because the server has an earlier release');
+  const address = await chooseServerAddress(peers ?? [server], await configuredAddress(options));
+  const { self, local } = await localIdentity(directory, { ...options, advertiseAddress: address });
+  logger.info('joining cluster', { server: httpsUrl(server), name: self.name, address });
+  const probe = { nonce: randomBytes(16).toString('hex'), apiPort: local.apiListen.port };
+  const request = { ...self, settings: { admission: options.admission }, probe };
+  const listen = [self.peerAddress.port, probe.apiPort].map((port) => ({ host: must(local.bindHost), port }));
+  const { cluster, ...keys } = await whileServingNonce(discovered.platform, listen, probe.nonce, () =>
+    requestJoin(discovered, token, request),
+  );
   logger.info('added to the cluster as a learner', {
     servers: cluster.members.map(({ name }) => name).join(' '),
   });

@@ -31,7 +31,7 @@ const settings = {
   }),
   'advertise-address': optional(
     hostAddress,
-    "IP address at which API servers reach this node (default: the host's primary address; if the host loses it, the agent follows to the new one)",
+    'IP address at which API servers reach this node (default: the address from which it reaches the servers; if the host loses it, the agent follows to the new one)',
     { isFirstStartOnly, aliases: ['node-ip'] },
   ),
   port: optional(port, 'same as --kubelet-port'),

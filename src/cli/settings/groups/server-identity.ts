@@ -1,7 +1,7 @@
 import { AddressRange } from '../../../apiserver/services/address-range.ts';
 import { parseServerUrl } from '../../../cluster/join/discovery.ts';
 import { holds } from '../../../host/data-directory.ts';
-import { machineAddress } from '../../../host/machine-address.ts';
+import { isPrimaryAddress, isRoutable, machineAddress } from '../../../host/machine-address.ts';
 import { usageError } from '../../../host/options.ts';
 import { hostAddress, loadIdentity, serverUrl, tokenFile } from '../identity.ts';
 import { group, optional, optionalToggle, toggle } from '../setting.ts';
@@ -44,7 +44,7 @@ export const serverIdentitySettings = {
   }),
   'advertise-address': optional(
     hostAddress,
-    "IP address at which other hosts reach this server; a new value moves the server (default: the host's primary address)",
+    'IP address at which other hosts reach this server; a new value moves the server (default: the address from which it reaches the cluster, or on the first server that of the default route)',
     { isFirstStartOnly, aliases: ['node-ip'] },
   ),
   'bind-address': optional(hostAddress, 'IP address to listen on (default: all addresses)'),
@@ -55,14 +55,18 @@ export const serverIdentitySettings = {
   'peer-port': optional(port, 'port for traffic between store members (default: 2380)', { isFirstStartOnly }),
   'service-cidr': optional(
     cidr,
-    'CIDR of Service addresses; the first server sets it (default: 10.96.0.0/16)',
+    'CIDR of Service addresses; the first server sets it (default: 10.96.0.0/16, or with IPv6 fd00:10:96::/112)',
     {
       isFirstStartOnly,
     },
   ),
-  'cluster-cidr': optional(cidr, 'CIDR of pod addresses; the first server sets it (default: 10.244.0.0/16)', {
-    isFirstStartOnly,
-  }),
+  'cluster-cidr': optional(
+    cidr,
+    'CIDR of pod addresses; the first server sets it (default: 10.244.0.0/16, or with IPv6 fd00:10:244::/56)',
+    {
+      isFirstStartOnly,
+    },
+  ),
   failover: optional(
     choice('profile', ['default', 'fast']),
     'failure detection timing: with default, pods leave a dead host after about six minutes, as in Kubernetes; with fast, within 20 s; the first server sets it',
@@ -78,6 +82,10 @@ export const serverIdentity = group('Cluster', serverIdentitySettings, async (va
   const identity = loadIdentity('server', values, context);
   const joins = url !== undefined && !isNamed;
   if (!holds('server', identity.dataDir)) {
+    const named = isNamed ? parseServerUrl('--join', url).host : 'localhost';
+    // The other hosts will use this address, which need not be that of the default route.
+    if (named !== 'localhost' && isRoutable(named))
+      return { ...others, ...identity, advertiseAddress: named };
     if (joins && clusterInit)
       throw usageError(`--cluster-init cannot be used with --${flag}: remove one of them`);
     if (joins && identity.token === undefined) {
@@ -96,5 +104,6 @@ async function isThisServer(
   const { host, port: urlPort } = parseServerUrl('--join', url);
   if (urlPort !== ownPort) return false;
   if (advertiseAddress !== undefined) return host === advertiseAddress;
+  if (await isPrimaryAddress(host)) return true;
   return ['localhost', '127.0.0.1', await machineAddress().catch(() => undefined)].includes(host);
 }
