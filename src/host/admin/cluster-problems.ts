@@ -10,6 +10,7 @@ import { inParallel } from '../../base/parallel.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import * as resources from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { checkOciRuntime } from '../runtime/oci-check.ts';
 import { clockRemedy, findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
 import type { Finding } from './finding.ts';
@@ -138,6 +139,8 @@ function nodeProblems(node: Node): readonly Finding[] {
     if (bad === undefined || status !== 'True' || ready?.status === 'Unknown') return [];
     return [{ what: 'node', host, found: `${type}: ${message ?? reason ?? status}`, ...bad }];
   });
+  const runtime = checkOciRuntime(node.metadata.annotations?.['drydock.dev/isolation'] ?? '');
+  if (runtime?.verdict === 'lacking') problems.push({ ...runtime, host });
   if (!isNodeReady(node)) {
     problems.push({
       what: 'node',
