@@ -28,6 +28,29 @@ jobs:
       - run: npm ci
       - run: npm test
 
+  # The commands that do not need Linux, from the installed package.
+  other-systems:
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 15
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-latest, windows-latest]
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+          cache: npm
+      - run: npm ci && npm pack && npm install -g ./drydock-*.tgz
+      - run: drydock sim leader-crash --seed 7 --twice
+      - run: drydock sim test examples/outages/no-budget/fixed.yaml --faults drain
+      - run: drydock policy new mine
+      - run: drydock bench compare --policies kube-default,./mine.ts --seeds 1..2 --out results
+
   # The scripts in .ci/ install Debian's packages, and test hosts need namespaces, cgroups and loop devices.
   system:
     runs-on: ubuntu-24.04

@@ -96,7 +96,15 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
       'sim',
     ]);
     expect([list('sim'), list('sim/runner')]).toEqual([['runner'], ['go-overlay']]);
-    expect(list('dist')).toEqual(['THIRD-PARTY-NOTICES.txt', 'cni', 'commit', 'console', 'program', 'view']);
+    expect(list('dist')).toEqual([
+      'THIRD-PARTY-NOTICES.txt',
+      'cni',
+      'commit',
+      'console',
+      'program',
+      'sbom.cdx.json',
+      'view',
+    ]);
     expect(list('dist/program')).toEqual(['cli']);
   });
 
@@ -110,6 +118,18 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     const read = (path: string) => readFileSync(join(installation, path), 'utf8');
     expect(read('dist/THIRD-PARTY-NOTICES.txt')).toMatch(/^commander \S+ \(MIT\)\n\n.*\n\nCopyright/m);
     expect(JSON.parse(read('package.json')).private).toBe(true);
+  });
+
+  it('lists bundled libraries and dependencies in a CycloneDX file, with the versions of the lock file', () => {
+    const { bomFormat, components } = JSON.parse(
+      readFileSync(join(installation, 'dist/sbom.cdx.json'), 'utf8'),
+    );
+    const { packages } = JSON.parse(readFileSync(join(checkout, 'package-lock.json'), 'utf8'));
+    expect(bomFormat).toBe('CycloneDX');
+    for (const library of ['%40peculiar/x509', 'jose', 'ws', 'yaml', 'lmdb']) {
+      const locked = packages[`node_modules/${decodeURIComponent(library)}`];
+      expect(components.map(({ purl }) => purl)).toContain(`pkg:npm/${library}@${locked.version}`);
+    }
   });
 
   it('prints its version and commit', async () => {

@@ -60,6 +60,15 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
     expect(shipped.map((path) => join(modules, path)).toSorted()).toEqual(loaded.toSorted());
   });
 
+  it('lists its programs and all its libraries in a CycloneDX file', () => {
+    const { components } = JSON.parse(readFileSync(join(directory, 'dist/sbom.cdx.json'), 'utf8'));
+    const versions = Object.fromEntries(components.map(({ name, version }) => [name, version]));
+    for (const [name, path] of Object.entries(shippedPrograms))
+      expect(execFileSync(path, ['--version'], { encoding: 'utf8' })).toContain(`${versions[name]}\n`);
+    const installed = readdirSync(join(directory, 'node_modules')).filter((name) => !name.startsWith('@'));
+    expect(Object.keys(versions)).toEqual(expect.arrayContaining(['jose', ...installed]));
+  });
+
   it.each([
     ['an unmaintained Node.js', () => ({ node: join(toolCache, 'node/20/bin/node') }), 'ended on 2026-04-30'],
     ['a runc with a severe escape', () => ({ runc: join(directory, 'old/runc') }), '31133 (high severity)'],

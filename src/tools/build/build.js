@@ -8,11 +8,12 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { chmodSync, writeFileSync } from 'node:fs';
+import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { recordCommit } from './commit.js';
-import { thirdPartyNotices } from './notices.js';
+import { packageDirectories, thirdPartyNotices } from './notices.js';
+import { packageComponent, sbomFile, writeSbom } from './sbom.js';
 import { runIfStale } from './stamp.js';
 
 process.chdir(join(import.meta.dirname, '../../..'));
@@ -36,7 +37,12 @@ async function buildPackage() {
   const modules = bundles.flatMap(({ output }) =>
     output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : [])),
   );
-  writeFileSync('dist/THIRD-PARTY-NOTICES.txt', thirdPartyNotices(modules));
+  const bundled = packageDirectories(modules);
+  writeFileSync('dist/THIRD-PARTY-NOTICES.txt', thirdPartyNotices(bundled));
+  // Direct dependencies are pinned. npm chooses the versions of theirs when it installs the package.
+  const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const pinned = Object.keys(dependencies).map((name) => join('node_modules', name));
+  writeSbom('.', [...bundled, ...pinned].map(packageComponent));
   chmodSync('dist/program/cli/drydock.js', 0o755);
 }
 
@@ -55,6 +61,7 @@ const packageOutputs = [
   'dist/console',
   'dist/view',
   'dist/THIRD-PARTY-NOTICES.txt',
+  sbomFile,
 ];
 await runIfStale('dist/.package-stamp', inputs, packageOutputs, buildPackage);
 recordCommit('dist/commit');

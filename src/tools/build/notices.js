@@ -2,15 +2,24 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, sep } from 'node:path';
 
 /**
- * Returns the licence notices of the npm packages that the given bundled modules belong to.
+ * Returns the directories of the npm packages that the given bundled modules belong to.
  *
  * @param {readonly string[]} modulePaths
  */
-export function thirdPartyNotices(modulePaths) {
+export function packageDirectories(modulePaths) {
   const directories = modulePaths
     .filter(isAbsolute)
     .flatMap((path) => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path.replaceAll(sep, '/')) ?? []);
-  const notices = new Set([...new Set(directories)].map(packageNotice));
+  return [...new Set(directories)];
+}
+
+/**
+ * Returns the licence notices of the npm packages in `directories`.
+ *
+ * @param {readonly string[]} directories
+ */
+export function thirdPartyNotices(directories) {
+  const notices = new Set(directories.map(packageNotice));
   const heading = 'The scripts in this directory include the following third-party software.\n';
   return [heading, ...[...notices].toSorted()].join(`\n${'-'.repeat(80)}\n\n`);
 }

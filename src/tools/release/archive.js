@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
 import { describeEscapes, findEscapes } from '../../kubelet/runtime/oci/oci-versions.ts';
+import { packageComponent, programComponents, sbomFile, writeSbom } from '../build/sbom.js';
 import { endOfLifeWarning } from './node-support.js';
 import { copyNode, copyRunc } from './programs.js';
 import { ReleaseError } from './release-error.js';
@@ -44,7 +45,8 @@ export function buildRelease(output, { gzipLevel = 6, node, runc, strict = false
     const warnings = checkVersions(versions, strict);
     for (const path of ['package.json', 'LICENSE', 'README.md', ...files.flatMap(expandPattern)])
       fs.cpSync(join(root, path), join(tree, path), { recursive: true });
-    copyDependencies(tree, abi);
+    const dependencies = copyDependencies(tree, abi).map(packageComponent);
+    writeSbom(tree, [...readJson(sbomFile).components, ...dependencies, ...programComponents(versions)]);
     const source = fs.readFileSync(join(tree, program), 'utf8');
     fs.writeFileSync(
       join(tree, program),
@@ -105,11 +107,13 @@ function checkVersions({ node, runc }, strict) {
 
 /**
  * Copies the installed runtime dependencies, with their licences and the native modules that Node.js will load.
+ * Returns their directories.
  *
  * @param {string} tree
  * @param {string} abi
  */
 function copyDependencies(tree, abi) {
+  const copied = [];
   for (const [path, { dev, optional }] of Object.entries(readJson('package-lock.json').packages)) {
     if (path === '' || dev === true) continue;
     const source = join(root, path);
@@ -122,7 +126,9 @@ function copyDependencies(tree, abi) {
     const filter = (/** @type {string} */ file) =>
       file !== join(source, 'node_modules') && !file.endsWith('.map') && !isUnusedNativeModule(file, abi);
     fs.cpSync(source, join(tree, path), { recursive: true, dereference: true, filter });
+    copied.push(source);
   }
+  return copied;
 }
 
 /**
