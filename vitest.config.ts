@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 
+import { DurationReporter } from './test/duration-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
 
 const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
@@ -22,7 +23,7 @@ export default defineConfig({
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
     ],
     setupFiles: ['test/seed.ts'],
-    reporters: ['default', new SkipReporter()],
+    reporters: ['default', new DurationReporter(), new SkipReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
     pool: 'forks',

@@ -1,8 +1,8 @@
 # Sourced by the scripts that install test tools. Changes to the root of the repository.
 set -uo pipefail
 cd "$(dirname "$0")/.." || exit 1
-# The directory that test/tools.ts searches.
-tool_cache="$PWD/node_modules/.cache/drydock"
+# The directory that test/tools.ts searches. It is outside node_modules, which `npm ci` erases.
+tool_cache="$PWD/.cache/tools"
 
 log() { echo "${0##*/}: $1"; }
 

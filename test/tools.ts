@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 
 /** The directory that the scripts in .ci/ install programs into. */
-export const toolCache = resolve(import.meta.dirname, '../node_modules/.cache/drydock');
+export const toolCache = resolve(import.meta.dirname, '../.cache/tools');
 
 /** Recorded Kubernetes responses and published traces, which are not part of the repository. */
 export const referenceData = resolve(

@@ -16,7 +16,7 @@ import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { findTool } from '../tools.ts';
+import { findTool, toolCache } from '../tools.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const execute = promisify(execFile);
@@ -115,7 +115,7 @@ describe(
       hosts = await TestHosts.create(3);
       [h1, h2, h3] = hosts.all;
       cluster = new TestCluster(h1);
-      const root = join(source, 'node_modules/.cache/drydock/workloads/postgres');
+      const root = join(toolCache, 'workloads/postgres');
       await Promise.all([
         execute(drydock, [
           'image',

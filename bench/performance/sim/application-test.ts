@@ -8,7 +8,7 @@ import { measureCommand, program, type Usage } from './command-usage.ts';
 import { soundApplication } from './sound-application.ts';
 
 const baseline = '7896a48c11e1c8d45e92e4a240137060ea0b0905';
-const baselineProgram = `node_modules/.cache/drydock/release-${baseline}/${program}`;
+const baselineProgram = `.cache/tools/release-${baseline}/${program}`;
 
 /** The faults that both builds have and that leave the control plane alone, with the baseline's timing and seeds. */
 const commonFlags = ['--faults=node-loss,drain,rollout', '--failover=fast', '--seeds=1..6'];

@@ -3,14 +3,15 @@ import type { ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, readdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { delimiter, join, resolve } from 'node:path';
+import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 
 import type { TestHost } from '../../../sim/live/test-hosts/test-host.ts';
+import { toolCache } from '../../tools.ts';
 import { imageArchive, pauseProgram } from './image-archive.ts';
 
 const run = promisify(execFile);
-const tools = resolve(import.meta.dirname, '../../../node_modules/.cache/drydock/containerd');
+const tools = join(toolCache, 'containerd');
 const readyMillisMax = 20_000;
 const pauseImage = 'drydock.test/pause:1';
 

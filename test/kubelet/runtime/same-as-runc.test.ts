@@ -13,6 +13,7 @@ import type { ContainerSecurity, Runtime } from '../../../src/kubelet/runtime/ru
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { requires } from '../../requirements.ts';
 import { silent } from '../worlds.ts';
+import { toolCache } from '../../tools.ts';
 import { Containerd, removeCgroups } from './containerd.ts';
 import { execOutput } from './exec-output.ts';
 import { imageArchive } from './image-archive.ts';
@@ -225,7 +226,7 @@ describe(
   },
 );
 
-const busybox = join(import.meta.dirname, '../../../node_modules/.cache/drydock/containerd/busybox');
+const busybox = join(toolCache, 'containerd/busybox');
 
 async function buildImage(): Promise<Buffer> {
   const applets = 'cat cut grep head hostname id ls readlink rm sed sh sleep stat tail tr xargs'.split(' ');
