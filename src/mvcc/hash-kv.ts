@@ -157,15 +157,21 @@ export class HashKvRun {
 /**
  * The hash that etcd computes during a compaction, and then returns for exactly that revision. It covers
  * every revision after the previous compaction, and those older records that this compaction retains.
+ *
+ * It always equals the result of a HashKvRun before the compaction, because a member that has not compacted yet
+ * returns that for the same pair of revisions. In etcd the two differ if no key exists at the revision.
  */
 export class CompactionHash {
   readonly #index: KeyIndex;
   readonly #revision: number;
   readonly #previous: number;
   readonly #sum: RevisionSum;
+  /** The sum that applies if no key exists at the revision. Undefined once one is known to exist. */
+  #sumIfEmpty: RevisionSum | undefined;
 
   constructor(index: KeyIndex, revision: number, previous: number, bumped: number) {
     this.#sum = new RevisionSum(bumped);
+    this.#sumIfEmpty = bumped < 0 ? new RevisionSum(bumped) : undefined;
     this.#index = index;
     this.#revision = revision;
     this.#previous = previous;
@@ -174,14 +180,19 @@ export class CompactionHash {
   /** Adds a record. All records up to the compaction must be added in order, before they are deleted. */
   add(main: number, sub: number, record: Uint8Array): void {
     const tombstone = isTombstone(record);
-    if (main > this.#previous || (!tombstone && isCurrentAt(this.#index, record, main, this.#revision))) {
-      this.#sum.add(main, sub, tombstone, record);
-    }
+    const isNew = main > this.#previous;
+    const isCurrent = (revision: number): boolean =>
+      !tombstone && isCurrentAt(this.#index, record, main, revision);
+    if (isNew || isCurrent(this.#revision)) this.#sum.add(main, sub, tombstone, record);
+    if (this.#sumIfEmpty === undefined) return;
+    if (isCurrent(this.#revision)) this.#sumIfEmpty = undefined;
+    else if (isNew || isCurrent(this.#previous)) this.#sumIfEmpty.add(main, sub, tombstone, record);
   }
 
   /** The result, once all records have been added. */
   get value(): KvHash {
-    return { hash: this.#sum.finish(), revision: this.#revision, compactRevision: this.#previous };
+    const hash = (this.#sumIfEmpty ?? this.#sum).finish();
+    return { hash, revision: this.#revision, compactRevision: this.#previous };
   }
 }
 

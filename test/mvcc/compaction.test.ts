@@ -88,6 +88,21 @@ describe('a compaction after one revision has deleted many keys', () => {
     });
     expect(new Set(hashes).size).toBe(1);
   });
+
+  it.each([1, 1000])('has the hash of a member that has not compacted, if no key exists (%i)', (size) => {
+    const store = new Store();
+    store.put({ key: 'a', value });
+    store.put({ key: 'a', value });
+    store.compact(3);
+    store.deleteRange({ key: 'a' });
+    store.put({ key: 'b', value });
+    const run = store.hashKv(4).value;
+    while (run.step(size));
+    run.close();
+    store.compact(4);
+    while (store.scrub(size));
+    expect(store.compactionHash(4)).toEqual({ hash: run.hash, revision: 4, compactRevision: 3 });
+  });
 });
 
 it('deletes the records of a deleted prefix in revision order, whatever the order of their keys', () => {

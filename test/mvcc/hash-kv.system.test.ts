@@ -19,6 +19,8 @@ class EtcdAndStore {
   readonly compactions: number[] = [];
   /** The number of compaction hashes that have been compared. */
   known = 0;
+  /** etcd's hashes before the compactions at revisions without keys, where its compactions compute another. */
+  readonly hashesOfEmpty = new Map<number, unknown>();
 
   constructor(etcd: EtcdProcess) {
     this.etcd = etcd;
@@ -58,6 +60,9 @@ class EtcdAndStore {
   }
 
   async compact(at: number): Promise<void> {
+    const range = this.store.range({ key: '\0', rangeEnd: '\0', revision: at });
+    if (at > Math.max(0, this.store.compactRevision) && range.value.count === 0)
+      this.hashesOfEmpty.set(at, (await this.post('maintenance/hashkv', { revision: String(at) }))['hash']);
     await this.post('kv/compaction', { revision: String(at), physical: true });
     if (this.store.compact(at).ok) this.compactions.push(at);
     this.store.scrub(3);
@@ -77,7 +82,10 @@ class EtcdAndStore {
     };
     if (known !== undefined) {
       this.known++;
-      expect({ hash: known.hash, compact: known.compactRevision, revision: known.revision }).toEqual(wanted);
+      expect({ hash: known.hash, compact: known.compactRevision, revision: known.revision }).toEqual({
+        ...wanted,
+        hash: this.hashesOfEmpty.get(revision) ?? wanted.hash,
+      });
       return;
     }
     const started = this.store.hashKv(revision);
@@ -147,5 +155,6 @@ describe('HashKV of a real etcd', requires('etcd'), () => {
     }
     await pair.compareAll();
     expect(pair.known).toBeGreaterThan(30);
+    expect(pair.hashesOfEmpty.size).toBeGreaterThan(0);
   });
 });

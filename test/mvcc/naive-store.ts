@@ -137,29 +137,6 @@ export class NaiveStore {
     );
   }
 
-  /**
-   * Returns the revisions that a compaction at `at` hashes, given that the compaction at `previous` has
-   * finished.
-   */
-  hashedByCompaction(at: number, previous: number): NaiveRevision[] {
-    const kept = this.#retainedBy(at);
-    return this.#history(at).filter(
-      (one) => one.main > previous || kept.some(({ main, sub }) => main === one.main && sub === one.sub),
-    );
-  }
-
-  /**
-   * Returns what a compaction at `at` retains: each key's last change, unless that is a delete before `at`.
-   */
-  #retainedBy(at: number): NaiveRevision[] {
-    const history = this.#history(at);
-    return history.filter(
-      ({ main, event }, i) =>
-        !history.slice(i + 1).some((later) => later.event.kv.key === event.kv.key) &&
-        (event.type === 'put' || main === at),
-    );
-  }
-
   #history(at: number): NaiveRevision[] {
     return this.events
       .slice(0, Math.max(0, at + 1))

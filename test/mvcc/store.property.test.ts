@@ -559,10 +559,11 @@ class Fixture {
   compact(back: number): void {
     const at = Math.max(0, this.naive.revision - back);
     const previous = this.naive.compacted;
+    // A member that has not compacted yet returns this hash for the same pair of revisions.
+    const hash = sumOf(this.naive.hashed(Math.min(at, this.naive.revision)));
     const expected = this.naive.compact(at);
     this.same(this.store.compact(at), expected);
     if (!expected.ok) return;
-    const hash = sumOf(this.naive.hashedByCompaction(at, previous));
     this.#hashing = { hash, revision: at, compactRevision: previous };
   }
 

@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { must } from '../../../src/base/assert.ts';
 import type { EtcdOptions, Flavour } from '../../e2e/etcd-process.ts';
+import { EarlierHashes } from './earlier-hashes.ts';
 import { knownDifferences } from './known-differences.ts';
 import {
   firstDifference,
@@ -33,6 +34,7 @@ const quietMillisDefault = 30;
 export class Pair {
   readonly #sides: readonly [Side, Side];
   readonly #label: string;
+  readonly #earlierHashes = new EarlierHashes();
   /** The number of comparisons made, so that a test can tell finding no difference from comparing nothing. */
   comparisons = 0;
 
@@ -99,6 +101,7 @@ export class Pair {
    */
   async step(step: Step, index = this.comparisons): Promise<Agreed> {
     if ('settle' in step) return this.#settle(step, index);
+    await this.#earlierHashes.recordBefore(step, this.#sides);
     const [left, right] = await Promise.all(
       this.#sides.map(async (side) => {
         const response = await perform(side, step);
@@ -175,7 +178,8 @@ export class Pair {
   }
 
   #aligned(step: Step, etcd: unknown, drydock: unknown): unknown {
-    return knownDifferences.reduce((response, { align }) => align(step, response, drydock), etcd);
+    const aligned = knownDifferences.reduce((response, { align }) => align(step, response, drydock), etcd);
+    return this.#earlierHashes.align(step, aligned);
   }
 
   #difference(step: Step, index: number, what: string): DifferenceError {

@@ -347,6 +347,7 @@ export const compaction: readonly Step[] = [
   // The newest revision is a delete that was compacted. It must not be reused after a restart.
   { call: 'KV.DeleteRange', request: all },
   { call: 'KV.Compact', request: { revision: { ref: 'revision' } as never, physical: true } },
+  { call: 'Maintenance.HashKV', request: { revision: current as never } },
   { restart: 'SIGKILL' },
   rangeAll,
   put('again'),
