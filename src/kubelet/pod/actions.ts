@@ -205,7 +205,7 @@ export function planPod(view: PodView): PodPlan {
       actions.push({
         type: 'startContainer',
         container,
-        attempt: current === undefined ? firstAttempt(pod, container.name) : current.attempt + 1,
+        attempt: nextAttempt(pod, container.name, current),
       });
     }
   }
@@ -232,12 +232,13 @@ export function replacesImage({ actions }: PodPlan, containers: readonly Runtime
 }
 
 /**
- * Returns the first attempt number in a new sandbox. After a reboot, it continues from the restart count in
- * the API.
+ * Returns the number of a container's next attempt. It continues from the restart count in the API if the
+ * runtime has lost attempts, as after a reboot.
  */
-function firstAttempt({ status }: Pod, name: string): number {
+function nextAttempt({ status }: Pod, name: string, current: RuntimeContainer | undefined): number {
   const reported = allContainerStatuses(status).find((each) => each.name === name);
-  return reported?.containerID === undefined ? 0 : reported.restartCount + 1;
+  const lastReported = reported?.containerID === undefined ? -1 : reported.restartCount;
+  return Math.max(current?.attempt ?? -1, lastReported) + 1;
 }
 
 /**

@@ -171,7 +171,8 @@ function containerStatusOf(
     lastState,
     ready: running && input.ready.has(current.id),
     started: running && input.started.has(current.id),
-    restartCount: current?.attempt ?? reported?.restartCount ?? 0,
+    // A runtime can lose an attempt that was reported, for example if its disk was full.
+    restartCount: Math.max(current?.attempt ?? 0, reported?.restartCount ?? 0),
     image: container.image,
     imageID: current?.imageRef ?? '',
     ...(containerID !== undefined && { containerID }),

@@ -3,6 +3,7 @@ import { decodeUtf8, encodeUtf8, toHex } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
+import { makeDurableDirectory } from '../../platform/durable-directory.ts';
 import { DiskError, ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DetachedExit, DetachedProcess } from '../../platform/processes.ts';
@@ -126,6 +127,8 @@ export class EmbeddedRuntime implements Runtime {
     };
     this.#sandboxes.set(id, sandbox);
     try {
+      // Otherwise a power loss could drop the directory (R2), or bring back the pod's previous sandbox.
+      await makeDurableDirectory(this.#platform.disk, this.#sandboxDirectory(id));
       await this.#platform.disk.makeDirectory(`${this.#sandboxDirectory(id)}/work`);
       await this.#save(sandbox);
     } catch (error) {

@@ -63,6 +63,14 @@ describe('planPod', () => {
       { pod: withPolicy('Never'), containers: [{ ...running(), state: 'Created' }] },
       ['start main#1'],
     ],
+    [
+      'a restart continues from the reported count if the runtime has lost the latest attempt',
+      {
+        pod: podOf({ status: { containerStatuses: [{ name: 'main', containerID: 'c3', restartCount: 3 }] } }),
+        containers: [exited(1, 1)],
+      },
+      ['start main#4'],
+    ],
     ['a restart waits for its backoff', { containers: [exited(1)], startableAtMillis: () => 100_001 }, []],
     [
       'an unhealthy container is stopped',

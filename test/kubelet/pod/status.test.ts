@@ -68,6 +68,11 @@ describe('pod status', () => {
     });
   });
 
+  it('keeps the restart count if the runtime has lost the latest attempt', () => {
+    const previous = statusOf({ containers: [running(3)] });
+    expect(statusOf({ containers: [exited(1, 2)], previous }).containerStatuses?.[0].restartCount).toBe(3);
+  });
+
   it('of a container in CrashLoopBackOff', () => {
     const waiting = new Map([['main', { reason: 'CrashLoopBackOff', message: 'back-off 10s' }]]);
     const status = statusOf({ containers: [exited(1, 3)], waiting });
