@@ -22,11 +22,15 @@ export function cpuMillis(pid: number): number {
 }
 
 /** Returns the resident memory of a process in bytes. `total` includes mapped files. */
-export function residentBytes(pid: number): { readonly total: number; readonly anonymous: number } {
+export function residentBytes(pid: number): {
+  readonly total: number;
+  readonly anonymous: number;
+  readonly peak: number;
+} {
   const text = readFileSync(`/proc/${pid}/status`, 'latin1');
   const field = (name: string): number =>
     Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(text)?.[1] ?? 0) * 1024;
-  return { total: field('VmRSS'), anonymous: field('RssAnon') };
+  return { total: field('VmRSS'), anonymous: field('RssAnon'), peak: field('VmHWM') };
 }
 
 export interface RunningProcess extends ManagedProcess {

@@ -26,7 +26,7 @@ const command = new Command('npm run bench -- hosts')
   .option('--rounds <n>', 'repetitions of the measurements that yield one value', positive, 3)
   .option(
     '--baseline <file>',
-    'also run up and pods with this dist/program/cli/drydock.js, built from commit 7896a48c',
+    'also run up, pods and crds with this dist/program/cli/drydock.js; the ratios of up and pods assume commit 7896a48c',
   )
   .option('--runtime <name>', 'container runtime in pods, idle and failover, as in `drydock agent`')
   .option('--nodes <n>', 'fake nodes in limits', positive, 100)

@@ -1,7 +1,8 @@
 /** A bounded load of the most expensive requests that an ordinary tenant may send to a server on a test host. */
 
 import { connect, type ClientHttp2Session, type OutgoingHttpHeaders } from 'node:http2';
-import { setTimeout as sleep } from 'node:timers/promises';
+
+import { longestLivezWait } from './livez-probe.ts';
 
 export interface TenantOptions {
   /** The loopback port that `TestHost.forwardPort` returned for the API server. */
@@ -20,7 +21,6 @@ const largeObjects = 14;
 const largeData = { blob: 'x'.repeat(1_000_000) };
 const streamsPerConnection = 100;
 const requestMillisMax = 60_000;
-const probeIntervalMillis = 50;
 
 export class TenantLoad {
   readonly #options: TenantOptions;
@@ -103,27 +103,9 @@ export class TenantLoad {
     return countsOf(statuses);
   }
 
-  /**
-   * Probes /livez on a connection of its own while `work` runs. Returns the longest wait in milliseconds, which
-   * is Infinity if a probe failed.
-   */
-  async longestLivezWait(work: () => Promise<unknown>): Promise<number> {
-    const session = this.#connect();
-    const probe = (): Promise<number> => this.#send(session, { ':path': '/livez' }, {});
-    await probe();
-    const done = new AbortController();
-    let longest = 0;
-    const keepProbing = async (): Promise<void> => {
-      while (!done.signal.aborted) {
-        const startedAt = performance.now();
-        const status = await probe();
-        longest = Math.max(longest, status === 200 ? performance.now() - startedAt : Infinity);
-        await sleep(probeIntervalMillis);
-      }
-      session.destroy();
-    };
-    await Promise.all([keepProbing(), work().finally(() => done.abort())]);
-    return longest;
+  /** Returns the tenant's longest wait for /livez in milliseconds while `work` runs. */
+  longestLivezWait(work: () => Promise<unknown>): Promise<number> {
+    return longestLivezWait(this.#options, work);
   }
 
   close(): void {

@@ -1,4 +1,5 @@
 import type { BenchCase } from '../bench-case.ts';
+import { crds } from './crds.ts';
 import { failover } from './failover.ts';
 import { idle } from './idle.ts';
 import { install } from './install.ts';
@@ -19,5 +20,6 @@ export const benchCases: Readonly<Record<string, BenchCase>> = {
   restore,
   'rotate-ca': rotateCa,
   tenant,
+  crds,
   limits,
 };
