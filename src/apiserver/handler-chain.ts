@@ -183,7 +183,7 @@ export class HandlerChain {
       // As in kube-apiserver, a client that may not make the request learns that first.
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
         throw requestEntityTooLarge(requestBodyBytesMax);
-      const runStep = this.#pacer.runnerOf(flowOf(info, user));
+      const runStep = this.#pacer.runnerOf(flowOf(info, user), () => `${info.method} ${info.path}`);
       const limits = this.#parts.router.bodyLimitsOf(info);
       if (
         limits !== undefined &&

@@ -46,8 +46,10 @@ const containingCommands = new Set([
 program.hook('preAction', async (_, action) => {
   if (action.parent !== program) return;
   const isContaining = containingCommands.has(action.name());
-  if (isContaining || action.name() === 'etcd')
+  if (isContaining || action.name() === 'etcd') {
     (await import('../platform/os/standard-streams.ts')).tolerateOutputFailures();
+    (await import('../platform/os/os-clock.ts')).logStalls();
+  }
   if (isContaining) (await import('../platform/os/os-containment.ts')).containUnhandledRejections();
 });
 

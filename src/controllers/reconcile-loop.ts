@@ -80,7 +80,10 @@ export async function runWorkers(
   else signal.addEventListener('abort', onAbort);
   // A reconcile that writes nothing never waits, so without pacing a long queue would block the event loop.
   const pacer = new StepPacer(context.platform.clock);
-  const paced = (key: ObjectKey) => pacer.runnerOf(key.slice(0, key.indexOf('/') + 1))(() => reconcile(key));
+  const paced = (key: ObjectKey) => {
+    const namespace = key.slice(0, key.indexOf('/') + 1);
+    return pacer.runnerOf(namespace, () => `${context.controller} ${key}`)(() => reconcile(key));
+  };
   await Promise.all(Array.from({ length: workers }, () => runWorker(queue, paced, context)));
   signal.removeEventListener('abort', onAbort);
 }

@@ -15,6 +15,8 @@ export interface Clock {
   monotonicMillis(): number;
   /** Returns the CPU time that all threads of this process have used. Only a real process has this clock. */
   cpuMillis?(): number;
+  /** Reports a long synchronous step, so that a real process can name the cause of a blocked event loop. */
+  reportLongStep?(name: string, millis: number): void;
   /**
    * Calls `fire` once, after at least `delayMillis` (>= 0). Timers with equal deadlines fire in the order
    * they were set.

@@ -48,20 +48,21 @@ export class StepPacer {
     this.#clock = clock;
   }
 
-  runnerOf(flow: string): StepRunner {
+  /** `describe` names the work for the log. It is called only after a long step. */
+  runnerOf(flow: string, describe = (): string => flow): StepRunner {
     return (step) => {
       const queue = this.#slowFlows.get(flow);
-      if (queue === undefined && this.#spentMillis < sliceMillis) return this.#measure(flow, step);
+      if (queue === undefined && this.#spentMillis < sliceMillis) return this.#measure(flow, describe, step);
       return new Promise((resolve) => {
         // The inner promise turns an exception into a rejection.
-        const run = (): void => resolve(new Promise((done) => done(this.#measure(flow, step))));
+        const run = (): void => resolve(new Promise((done) => done(this.#measure(flow, describe, step))));
         if (queue === undefined) this.#deferred.push({ flow, run });
         else queue.push(run);
       });
     };
   }
 
-  #measure<T>(flow: string, step: () => T): T {
+  #measure<T>(flow: string, describe: () => string, step: () => T): T {
     const startMillis = this.#clock.monotonicMillis();
     if (startMillis - this.#cpuReading.atMillis > cpuReadingAgeMillisMax)
       this.#cpuReading = { atMillis: startMillis, cpuMillis: this.#clock.cpuMillis?.() ?? 0 };
@@ -72,7 +73,10 @@ export class StepPacer {
       const millis = this.#clock.monotonicMillis() - startMillis;
       this.#spentMillis += millis;
       if (this.#spentMillis >= sliceMillis) this.#schedule();
-      if (millis >= sliceMillis && !this.#wasPreempted(cpuMillis)) this.#pauseAfter(flow, millis);
+      if (millis >= sliceMillis) {
+        this.#clock.reportLongStep?.(describe(), millis);
+        if (!this.#wasPreempted(cpuMillis)) this.#pauseAfter(flow, millis);
+      }
     }
   }
 

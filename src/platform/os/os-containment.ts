@@ -18,6 +18,11 @@ const tallies = new Map<ContainmentSite, Tally>();
 /** The logger of the newest platform, which has the log format that the process was configured with. */
 let processLogger: Logger | undefined;
 
+/** Returns undefined until the process has created a platform. */
+export function currentProcessLogger(): Logger | undefined {
+  return processLogger;
+}
+
 /**
  * Logs each exception with its stack and counts it. With `DRYDOCK_FAIL_ON_EXCEPTION=1` in the environment,
  * as in the test suite, exceptions propagate instead.
