@@ -1,13 +1,12 @@
 import type { JsonMap } from '../../api/formats/json.ts';
 import { stringifyJson } from '../../api/formats/large-integers.ts';
-import { parseExactJson } from '../../api/schema/json-reader.ts';
 import type { TableRow } from '../../api/meta/table.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
-import { concatBytes, decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
+import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
 import type { Sliced } from '../../base/sliced.ts';
 import type { EncodedObject } from './encoded-object.ts';
-import { canLayOut, isShortEnough } from './layout.ts';
-import { itemsInRuns, sliceObjectsMax } from './list-run.ts';
+import { canLayOut, convertRuns } from './layout.ts';
+import { itemsInRuns, ListSlice } from './list-run.ts';
 import type { ListHead, Serializer } from './serializer.ts';
 import { sharedValueOf, shareJson } from '../../base/shared-json.ts';
 
@@ -32,25 +31,30 @@ export const prettyJson: Serializer = {
   encode: (value) =>
     canLayOut(value, prettyLineWeight) ? encodeUtf8(stringifyJson(value, 2)) : json.encode(value),
   encodeObject: (object) => prettyJson.encode(object.object as unknown as JsonMap),
-  encodeList: (head, objects) => laidOutList(prettyJson, head, objects),
+  encodeList: indentedList,
   frame,
 };
 
-/** Encodes a list by decoding its compact JSON, for media types that have no faster method. */
-export function* laidOutList(
-  serializer: Serializer,
-  head: ListHead,
-  objects: readonly EncodedObject[],
-): Sliced<readonly Uint8Array[]> {
-  const pieces = yield* listPieces(head, objects);
-  if (!isShortEnough(pieces)) return pieces;
-  return [serializer.encode(parseExactJson(decodeUtf8(concatBytes(pieces))) as JsonMap)];
+const indentedItems = { start: '{\n  "items": [', end: '\n  ]\n}' };
+const comma = encodeUtf8(',');
+
+function* indentedList(head: ListHead, objects: readonly EncodedObject[]): Sliced<readonly Uint8Array[]> {
+  const { kind, apiVersion, metadata } = head;
+  const empty = prettyJson.encode({ kind, apiVersion, metadata, items: [] });
+  if (objects.length === 0) return [empty];
+  const compact = yield* listPieces(head, objects);
+  const runs = yield* convertRuns(compact.slice(1, -1), prettyLineWeight, (items) =>
+    encodeUtf8(stringifyJson({ items }, 2).slice(indentedItems.start.length, -indentedItems.end.length)),
+  );
+  if (runs === undefined) return compact;
+  const separated = runs.flatMap((run) => [comma, run]).slice(1);
+  return [empty.subarray(0, -']\n}'.length), ...separated, encodeUtf8(indentedItems.end)];
 }
 
 const itemStart = encodeUtf8(',{');
 const listEnd = encodeUtf8(']}\n');
 
-/** Encodes a list. Items of built-in kinds omit `kind` and `apiVersion`. */
+/** Encodes a list as its start, its runs and its end. Items of built-in kinds omit `kind` and `apiVersion`. */
 function* listPieces(head: ListHead, objects: readonly EncodedObject[]): Sliced<readonly Uint8Array[]> {
   const { kind, apiVersion, metadata } = head;
   const start = encodeUtf8(`${JSON.stringify({ kind, apiVersion, metadata }).slice(0, -1)},"items":[`);
@@ -67,19 +71,22 @@ function* listPieces(head: ListHead, objects: readonly EncodedObject[]): Sliced<
 const rowEnd = encodeUtf8('}');
 
 /**
- * Encodes the empty `table` with one row per object, including its metadata. Only the cells are encoded each
- * time, because they contain ages.
+ * Encodes the empty `table` with one row per object, including the object or its metadata. Only the cells are
+ * encoded each time, because they contain ages.
  */
 export function* tablePieces(
   table: JsonMap,
   objects: readonly EncodedObject[],
+  included: 'Object' | 'Metadata',
   rowOf: (object: ApiObject) => TableRow,
 ): Sliced<readonly Uint8Array[]> {
   const pieces = [encodeUtf8(JSON.stringify(table).slice(0, -']}'.length))];
-  for (const [index, { object, metadataJson }] of objects.entries()) {
-    const start = `${index === 0 ? '' : ','}${stringifyJson(rowOf(object)).slice(0, -1)},"object":`;
-    pieces.push(encodeUtf8(start), metadataJson, rowEnd);
-    if (index > 0 && index % sliceObjectsMax === 0) yield;
+  const slice = new ListSlice();
+  for (const [index, encoded] of objects.entries()) {
+    const start = `${index === 0 ? '' : ','}${stringifyJson(rowOf(encoded.object)).slice(0, -1)},"object":`;
+    const object = included === 'Object' ? encoded.uncachedJson.subarray(0, -1) : encoded.metadataJson;
+    pieces.push(encodeUtf8(start), object, rowEnd);
+    if (slice.isFullAfter(1, encoded.byteLength)) yield;
   }
   pieces.push(listEnd);
   return pieces;

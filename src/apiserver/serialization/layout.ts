@@ -1,4 +1,7 @@
 import type { JsonMap } from '../../api/formats/json.ts';
+import { parseExactJson } from '../../api/schema/json-reader.ts';
+import { decodeUtf8 } from '../../base/bytes.ts';
+import type { Sliced } from '../../base/sliced.ts';
 
 /**
  * The cost limit for indented JSON and YAML. Indentation can make a response hundreds of times longer, and
@@ -6,9 +9,26 @@ import type { JsonMap } from '../../api/formats/json.ts';
  */
 const weightMax = 32 * 1024 * 1024;
 
-/** Reports whether the compact JSON in `pieces` is small enough to parse for reformatting. */
-export function isShortEnough(pieces: readonly Uint8Array[]): boolean {
-  return pieces.reduce((sum, piece) => sum + piece.length, 0) <= weightMax;
+/**
+ * Decodes the items of a list from their runs of compact JSON, one run per slice, and returns what `convert`
+ * makes of each. Returns undefined if the list is too expensive to format.
+ */
+export function* convertRuns<T>(
+  runs: readonly Uint8Array[],
+  lineWeight: number,
+  convert: (items: readonly unknown[]) => T,
+): Sliced<readonly T[] | undefined> {
+  if (runs.reduce((sum, run) => sum + run.length, 0) > weightMax) return undefined;
+  const converted: T[] = [];
+  let weight = 0;
+  for (const run of runs) {
+    const items = parseExactJson(`[${decodeUtf8(run).replace(/^,/, '')}]`) as readonly unknown[];
+    weight += weightOf({ items }, lineWeight);
+    if (weight > weightMax) return undefined;
+    converted.push(convert(items));
+    yield;
+  }
+  return converted;
 }
 
 /** Reports whether a value is cheap enough to format. `lineWeight` is the cost of a line, in characters. */

@@ -1,3 +1,4 @@
+import type { ApiObject } from '../../api/types/meta.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { defineLimit } from '../../base/limits.ts';
 import type { Sliced } from '../../base/sliced.ts';
@@ -12,7 +13,35 @@ const runObjectsMax = defineLimit('apiserver.list-run-objects', 64, [1, 4]);
 const runBytesMax = defineLimit('apiserver.list-run-bytes', 256 * 1024, [1, 8192]);
 
 /** A list lets other work run after it has encoded this many objects, which is a client's usual page. */
-export const sliceObjectsMax = 500;
+const sliceObjectsMax = 500;
+/** The same limit for the objects' size. It ends the slices of large objects, such as definitions. */
+const sliceBytesMax = 1024 * 1024;
+
+/** Counts the work of a list's current slice. */
+export class ListSlice {
+  #objects = 0;
+  #bytes = 0;
+
+  /** Adds work that was done. Returns true if the caller must yield, which starts the next slice. */
+  isFullAfter(objects: number, bytes: number): boolean {
+    this.#objects += objects;
+    this.#bytes += bytes;
+    if (this.#objects <= sliceObjectsMax && this.#bytes <= sliceBytesMax) return false;
+    this.#objects = 0;
+    this.#bytes = 0;
+    return true;
+  }
+}
+
+export function* decodeAll(objects: readonly EncodedObject[]): Sliced<readonly ApiObject[]> {
+  const decoded: ApiObject[] = [];
+  const slice = new ListSlice();
+  for (const { object, byteLength } of objects) {
+    decoded.push(object);
+    if (slice.isFullAfter(1, byteLength)) yield;
+  }
+  return decoded;
+}
 
 /** The field that caches the run. Each encoding has its own runs. */
 type RunField = 'jsonRun' | 'protobufRun';
@@ -27,18 +56,14 @@ export function* itemsInRuns(
   encode: (object: EncodedObject) => readonly Uint8Array[],
 ): Sliced<readonly Uint8Array[]> {
   const pieces: Uint8Array[] = [];
-  let encodedCount = 0;
+  const slice = new ListSlice();
   for (let from = 0; from < objects.length;) {
     const first = objects[from]!;
     let run = first[cacheField];
     if (run === undefined || !isStillConsecutive(run, objects, from)) {
       run = makeRun(objects, from, cacheField, encode);
       if (!first.isSuperseded) first[cacheField] = run;
-      encodedCount += run.objects.length;
-    }
-    if (encodedCount > sliceObjectsMax) {
-      encodedCount = 0;
-      yield;
+      if (slice.isFullAfter(run.objects.length, run.bytes.length)) yield;
     }
     pieces.push(run.bytes);
     from += run.objects.length;

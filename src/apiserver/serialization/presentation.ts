@@ -9,7 +9,7 @@ import type { Sliced } from '../../base/sliced.ts';
 import type { SeenEvent } from '../watch/cache-event.ts';
 import type { EncodedObject } from './encoded-object.ts';
 import { json, tablePieces } from './json.ts';
-import { sliceObjectsMax } from './list-run.ts';
+import { decodeAll } from './list-run.ts';
 import type { Representation } from './negotiation.ts';
 import type { Serializer } from './serializer.ts';
 
@@ -118,10 +118,12 @@ function tables(
     object: ({ object }) => serializer.encode(one(object)),
     value: (object) => serializer.encode(one(object)),
     *list(objects, metadata) {
-      if (serializer !== json || shape.includeObject !== 'Metadata' || shape.apiVersion !== 'meta.k8s.io/v1')
+      if (serializer !== json || shape.includeObject === 'None' || shape.apiVersion !== 'meta.k8s.io/v1')
         return [serializer.encode(tableOf(yield* decodeAll(objects), metadata))];
       const now = nowMillis();
-      return yield* tablePieces(tableOf([], metadata), objects, (object) => rowOf(kind, object, now));
+      return yield* tablePieces(tableOf([], metadata), objects, shape.includeObject, (object) =>
+        rowOf(kind, object, now),
+      );
     },
     event: ({ type, object }) => next(type, object.object),
     bookmark(object) {
@@ -130,12 +132,6 @@ function tables(
       return next('BOOKMARK', object, needsMetadata ? { includeObject: 'Metadata' } : {});
     },
   };
-}
-
-function* decodeAll(objects: readonly EncodedObject[]): Sliced<readonly ApiObject[]> {
-  const decoded: ApiObject[] = [];
-  for (const { object } of objects) if (decoded.push(object) % sliceObjectsMax === 0) yield;
-  return decoded;
 }
 
 function frameOf(serializer: Serializer, type: string, value: object): Uint8Array {

@@ -2,8 +2,9 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { EncodedObject } from '../../../src/apiserver/serialization/encoded-object.ts';
-import { json } from '../../../src/apiserver/serialization/json.ts';
+import { json, prettyJson } from '../../../src/apiserver/serialization/json.ts';
 import { protobuf } from '../../../src/apiserver/serialization/protobuf.ts';
+import { yaml } from '../../../src/apiserver/serialization/yaml.ts';
 import { ValueCodec } from '../../../src/apiserver/storage/stored-value.ts';
 import { concatBytes, decodeUtf8, encodeUtf8, equalBytes } from '../../../src/base/bytes.ts';
 import { finish } from '../../../src/base/sliced.ts';
@@ -59,4 +60,19 @@ it.each([json, protobuf])('pauses only while it encodes many new objects: $conte
   const objects = Array.from({ length: 2000 }, configMap);
   const countPauses = () => [...serializer.encodeList(head, objects)].length;
   expect([countPauses(), countPauses()]).toEqual([3, 0]);
+});
+
+it.each([0, 1, 130])('formats a list of %d objects run by run as it would format the whole', (length) => {
+  const objects = Array.from({ length }, configMap);
+  const whole = { ...head, items: objects.map(({ object: { metadata } }) => ({ metadata })) };
+  for (const serializer of [prettyJson, yaml]) {
+    const pieces = finish(serializer.encodeList(head, objects));
+    expect(decodeUtf8(concatBytes(pieces))).toBe(decodeUtf8(serializer.encode(whole)));
+  }
+});
+
+it.each([json, protobuf])('slices a short list of large objects as $contentType', (serializer) => {
+  const value = codec.encode({ ...configMap().object, data: { large: 'x'.repeat(600_000) } });
+  const objects = Array.from({ length: 6 }, (_, i) => new EncodedObject(codec, `/large${i}`, value, 1));
+  expect([...serializer.encodeList(head, objects)]).toHaveLength(3);
 });
