@@ -53,7 +53,7 @@ interface RouterParts {
   readonly version: string;
   readonly registries: Registries;
   readonly aggregator: Aggregator;
-  readonly definitions: Pick<DefinitionController, 'catchUp'>;
+  readonly definitions: Pick<DefinitionController, 'catchUp' | 'waitUntilLoaded'>;
   readonly authenticators: Authenticators;
   readonly authorization: Authorization;
   readonly kubelets: KubeletClient;
@@ -153,7 +153,7 @@ export class Router {
       this.#parts.aggregator.handle(request, info.path, user) ??
       (info.isResource
         ? this.#routeResource(request, info, user, observer)
-        : this.#routeNonResource(request, info, user))
+        : this.#routeNonResource(request, info, user, observer))
     );
   }
 
@@ -189,7 +189,12 @@ export class Router {
     return unknownPathResponse(info.path, this.#options.disabledGroupVersions);
   }
 
-  async #routeNonResource(request: HttpServerRequest, info: RequestInfo, user: User): Promise<HttpResponse> {
+  async #routeNonResource(
+    request: HttpServerRequest,
+    info: RequestInfo,
+    user: User,
+    { runStep }: RequestObserver,
+  ): Promise<HttpResponse> {
     const own = await this.#options.extraHandler?.(request, user);
     if (own !== undefined) return own;
     const { method, path, query } = info;
@@ -205,8 +210,10 @@ export class Router {
     const status = this.#debug.read(path);
     if (status !== undefined) return valueResponse(200, await status);
     if (path === tunnelPath) return this.#parts.kubelets.tunnels.accept(request, user);
+    if (path.startsWith('/apis') || path.startsWith('/openapi/'))
+      await this.#parts.definitions.waitUntilLoaded();
     const document =
-      this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query));
+      this.#issuer.handle(request, path) ?? (await this.#documents.handle(request, path, query, runStep));
     return document ?? unknownPathResponse(info.path, this.#options.disabledGroupVersions);
   }
 }

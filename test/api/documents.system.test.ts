@@ -10,6 +10,7 @@ import {
 import { describedPaths, descriptionOf } from '../../src/api/openapi/descriptions.ts';
 import { groupVersionPath } from '../../src/api/openapi/names.ts';
 import { openApiV2, openApiV3Document, openApiV3Paths } from '../../src/api/openapi/openapi.ts';
+import { entriesOf } from './openapi-outline.ts';
 import type { Resource } from '../../src/api/meta/resource.ts';
 import { allStructs } from '../../src/api/schema/library.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
@@ -124,11 +125,15 @@ describe('OpenAPI', () => {
     readonly components: { readonly schemas: Record<string, unknown> };
   }
 
-  const documentOf = (path: string) =>
-    openApiV3Document(
-      builtinResources.filter((one) => groupVersionPath(one) === path),
+  const documentOf = (path: string, resources = builtinResources) => {
+    const outline = openApiV3Document(
+      resources.filter((one) => groupVersionPath(one) === path),
       path,
     );
+    return (
+      outline && { paths: entriesOf(outline.paths), components: { schemas: entriesOf(outline.schemas) } }
+    );
+  };
 
   it('advertises fieldValidation on PATCH, which kubectl checks for', () => {
     const document = documentOf('api/v1') as unknown as Document;
@@ -144,8 +149,9 @@ describe('OpenAPI', () => {
       expect(references.length).toBeGreaterThan(10);
       for (const [, name] of references) expect(document.components.schemas).toHaveProperty([name!]);
     }
-    const definitions = openApiV2(builtinResources)['definitions'] as Record<string, unknown>;
-    const references = JSON.stringify(openApiV2(builtinResources)).matchAll(
+    const { paths, schemas } = openApiV2(builtinResources);
+    const definitions = entriesOf(schemas);
+    const references = JSON.stringify([entriesOf(paths), definitions]).matchAll(
       /"\$ref":"#\/definitions\/([^"]+)"/g,
     );
     for (const [, name] of references) expect(definitions).toHaveProperty([name!]);
@@ -174,7 +180,7 @@ describe('OpenAPI', () => {
       isCustom: true,
       publishedSchema: { type: 'object', properties: { size: { type: 'integer' } } },
     };
-    const document = openApiV3Document([widgets], 'apis/lab.example.com/v1') as unknown as Document;
+    const document = documentOf('apis/lab.example.com/v1', [widgets]) as unknown as Document;
     expect(document.components.schemas['com.example.lab.v1.Widget']).toMatchObject({
       properties: { size: { type: 'integer' }, metadata: {} },
       'x-kubernetes-group-version-kind': [{ group: 'lab.example.com', kind: 'Widget', version: 'v1' }],

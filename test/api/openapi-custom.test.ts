@@ -6,7 +6,15 @@ import { resourceOf } from '../../src/api/custom/custom-resource.ts';
 import { customSchemaV2 } from '../../src/api/openapi/custom-schema.ts';
 import { v2, v3 } from '../../src/api/openapi/dialect.ts';
 import type { Dialect } from '../../src/api/openapi/dialect.ts';
-import { schemasOf } from '../../src/api/openapi/schemas.ts';
+import { openApiV2, openApiV3Document } from '../../src/api/openapi/openapi.ts';
+import type { Resource } from '../../src/api/meta/resource.ts';
+import { entriesOf } from './openapi-outline.ts';
+
+function schemasOf(resources: readonly Resource[], dialect: Dialect): JsonMap {
+  const outline =
+    dialect === v2 ? openApiV2(resources) : openApiV3Document(resources, 'apis/example.com/v1')!;
+  return entriesOf(outline.schemas);
+}
 
 it('reduces a custom resource schema to what OpenAPI v2 clients support', () => {
   const text = { type: 'string' };

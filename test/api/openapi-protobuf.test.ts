@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
 import { ProtoReader, wire } from '../../src/base/protobuf.ts';
 import { openApiV2 } from '../../src/api/openapi/openapi.ts';
-import { encodeOpenApiV2 } from '../../src/api/openapi/protobuf.ts';
+import { v2Protobuf } from '../../src/api/openapi/protobuf.ts';
 import { builtinResources } from '../../src/api/meta/resources.ts';
+import { encodeOutline, entriesOf } from './openapi-outline.ts';
 
 /** Returns the values of a message by field number. Length-delimited values are returned as bytes. */
 function fieldsOf(bytes: Uint8Array): Map<number, (Uint8Array | bigint)[]> {
@@ -31,16 +32,16 @@ function entry(map: Uint8Array, name: string, field = 1): Uint8Array {
   );
 }
 
-describe('OpenAPI v2 in protobuf', () => {
+describe('OpenAPI v2 in protobuf', async () => {
   const document = openApiV2(builtinResources);
-  const bytes = encodeOpenApiV2(document);
+  const bytes = await encodeOutline(document, v2Protobuf);
 
   it('has every definition and every path', () => {
     expect(textAt(bytes, 1)).toBe('2.0');
     const names = (map: Uint8Array, field: number) =>
       (fieldsOf(map).get(field)! as Uint8Array[]).map((pair) => textAt(pair, 1));
-    expect(names(at(bytes, 9), 1)).toEqual(Object.keys(document['definitions'] as object));
-    expect(names(at(bytes, 8), 2)).toEqual(Object.keys(document['paths'] as object));
+    expect(names(at(bytes, 9), 1)).toEqual(Object.keys(entriesOf(document.schemas)));
+    expect(names(at(bytes, 8), 2)).toEqual(Object.keys(entriesOf(document.paths)));
   });
 
   it('encodes the parts of a definition that clients use for validation', () => {
@@ -69,17 +70,17 @@ describe('OpenAPI v2 in protobuf', () => {
 
   it('omits unknown keys and values of the wrong type', () => {
     const odd = { properties: 1, required: [2, 'size'], nullable: true, type: 'object' };
-    const small = encodeOpenApiV2({ swagger: '2.0', host: 'x', definitions: { odd, none: 3 } });
-    const definitions = fieldsOf(at(small, 9)).get(1)!;
+    const small = v2Protobuf.part('schemas', { odd, none: 3 });
+    const definitions = fieldsOf(small).get(1)!;
     expect(definitions).toHaveLength(1);
-    const fields = fieldsOf(entry(at(small, 9), 'odd'));
+    const fields = fieldsOf(entry(small, 'odd'));
     expect([...fields.keys()]).toEqual([19, 22]);
     expect(fields.get(19)).toHaveLength(1);
   });
 });
 
 it('omits schema keys that are named like Object.prototype properties', () => {
-  expect(encodeOpenApiV2({ definitions: { Pot: { constructor: 1 } } })).toEqual(
-    encodeOpenApiV2({ definitions: { Pot: {} } }),
+  expect(v2Protobuf.part('schemas', { Pot: { constructor: 1 } })).toEqual(
+    v2Protobuf.part('schemas', { Pot: {} }),
   );
 });

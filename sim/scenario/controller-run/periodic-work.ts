@@ -1,5 +1,6 @@
 /** Distinguishes work on a schedule, which is intended, from a loop in which each write causes the next. */
 
+import { groupedBy } from '../../../src/base/lists.ts';
 import { prefixesOf } from './state/fields.ts';
 
 /** A change that the comparison would notice. */
@@ -23,14 +24,14 @@ export function periodicRules(activity: readonly Activity[]): readonly string[] 
   const replaced = new Set<string>();
   const objectOf = ({ kind, name }: Activity): string => `${kind}/${name}`;
   const lifecycle = activity.filter(({ fields }) => fields.length === 0);
-  for (const [kind, all] of groupBy(lifecycle, (one) => one.kind)) {
+  for (const [kind, all] of groupedBy(lifecycle, (one) => one.kind)) {
     if (!recurs(all)) continue;
     if (!isPaced(all, pauseMillisMin.object)) return [];
     for (const one of all) replaced.add(objectOf(one));
-    for (const [, similar] of groupBy(all, ({ name }) => name.replace(/[-.\d].*/, '')))
+    for (const [, similar] of groupedBy(all, ({ name }) => name.replace(/[-.\d].*/, '')))
       rules.add(`${kind}/${namePattern(similar.map(({ name }) => name))}`);
   }
-  for (const [object, updates] of groupBy(activity, objectOf)) {
+  for (const [object, updates] of groupedBy(activity, objectOf)) {
     if (replaced.has(object)) continue;
     for (const [field, all] of recurringFields(updates)) {
       // Each change of a pod template replaces the pods.
@@ -51,7 +52,7 @@ function* recurringFields(updates: readonly Activity[]): Iterable<readonly [stri
     depth > 0;
     depth--
   ) {
-    const groups = [...groupBy(changes, ({ prefixes }) => prefixes[depth - 1] ?? '')];
+    const groups = [...groupedBy(changes, ({ prefixes }) => prefixes[depth - 1] ?? '')];
     const recurring = groups.filter(([field, all]) => field !== '' && recurs(all));
     yield* recurring;
     changes = groups.flatMap((group) => (recurring.includes(group) ? [] : group[1]));
@@ -78,14 +79,4 @@ function namePattern(names: readonly string[]): string {
   if (names.every((name) => name === prefix)) return prefix;
   for (const name of names) while (!name.startsWith(prefix)) prefix = prefix.slice(0, -1);
   return `${prefix.replace(/(?<=[-.])[^-.]*$/, '').replace(/\d[\d.-]*$/, '')}*`;
-}
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const group = groups.get(keyOf(item)) ?? [];
-    group.push(item);
-    groups.set(keyOf(item), group);
-  }
-  return groups;
 }

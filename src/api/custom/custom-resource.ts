@@ -15,8 +15,8 @@ import { compareVersions } from './version-order.ts';
  * The code is pure, like all of src/api. src/apiserver/definitions decides what is served and when.
  *
  * Invariants:
- * - A schema is compiled once per served version: into types for pruning and defaulting, and into CEL
- *   programs.
+ * - A schema is compiled once per served version, on first use: into types for pruning and defaulting, and
+ *   into CEL programs.
  * - Every definition that `validateDefinition` accepts can be served. Its errors match those of
  *   kube-apiserver.
  * - An object is validated in this order: metadata, schema constraints, embedded resources, list types, CEL
@@ -79,7 +79,9 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
     categories: listOf(names['categories']).map(textOf),
     verbs,
     storagePrefix: `/registry/${group}/${plural}`,
-    schema: form.struct,
+    get schema() {
+      return form.struct;
+    },
     subresources: [
       ...(isMap(status) ? [subresource('status', { group, version: versionName, kind })] : []),
       ...(isMap(scale) ? [subresource('scale', { group: 'autoscaling', version: 'v1', kind: 'Scale' })] : []),

@@ -67,6 +67,15 @@ const resourceNames = (names: JsonMap): readonly string[] =>
   [names['plural'], names['singular'], ...listOf(names['shortNames'])].map(textOf);
 const kindNames = (names: JsonMap): readonly string[] => [names['kind'], names['listKind']].map(textOf);
 
+/** Returns the requested and accepted names, with their group. Only definitions that share one can conflict. */
+export function claimedNamesOf(definition: JsonMap): readonly string[] {
+  const { group, names: requested } = mapOf(definition['spec']);
+  const both = [requested, mapOf(definition['status'])['acceptedNames']].map(mapOf);
+  const names = new Set(both.flatMap((one) => [...resourceNames(one), ...kindNames(one)]));
+  names.delete('');
+  return Array.from(names, (name) => `${name}.${textOf(group)}`);
+}
+
 /**
  * Accepts each requested name that is free. For a name that conflicts, the previously accepted one is kept.
  */

@@ -8,6 +8,13 @@ import { refTo } from './dialect.ts';
 import type { Dialect } from './dialect.ts';
 import { componentName } from './names.ts';
 
+/** Returns the names of the components that `customKinds` builds. A built-in resource has none. */
+export function customKindNames(resource: ServedResource): readonly string[] {
+  const { group, version, kind, isCustom } = resource;
+  if (isCustom !== true) return [];
+  return [kind, listKindOf(resource)].map((one) => componentName(typeName(group, version, one)));
+}
+
 /**
  * Returns the named schema components of a custom resource and its list: the definition's schema plus the
  * standard metadata fields.

@@ -17,9 +17,13 @@ export interface ExtensionSchemas {
 /**
  * Merges the paths that extension API servers serve, and the definitions that they reference, into the
  * OpenAPI v2 document `own`. As in kube-aggregator, a definition whose name conflicts is renamed to
- * `NAME_v2`.
+ * `NAME_v2`. `reserved` has the names of further definitions, which `own` omits.
  */
-export function withExtensionSchemas(own: JsonMap, others: readonly ExtensionSchemas[]): JsonMap {
+export function withExtensionSchemas(
+  own: JsonMap,
+  others: readonly ExtensionSchemas[],
+  reserved: ReadonlySet<string> = new Set(),
+): JsonMap {
   const paths: Record<string, unknown> = { ...mapOf(own['paths']) };
   const definitions: Record<string, unknown> = { ...mapOf(own['definitions']) };
   for (const other of others) {
@@ -31,7 +35,7 @@ export function withExtensionSchemas(own: JsonMap, others: readonly ExtensionSch
     const theirs = mapOf(other.document['definitions']);
     const names = new Map<string, string>();
     for (const name of reachableDefinitions(served, theirs))
-      names.set(name, freeName(name, theirs[name], definitions));
+      names.set(name, freeName(name, theirs[name], definitions, reserved));
     for (const [name, here] of names) definitions[here] = renameReferences(theirs[name], names);
     for (const [path, item] of served) paths[path] = renameReferences(item, names);
   }
@@ -66,10 +70,11 @@ function reachableDefinitions(value: unknown, definitions: JsonMap): ReadonlySet
   return found;
 }
 
-function freeName(name: string, definition: unknown, taken: JsonMap): string {
+function freeName(name: string, definition: unknown, taken: JsonMap, reserved: ReadonlySet<string>): string {
+  const conflicts = (one: string): boolean =>
+    reserved.has(one) || (taken[one] !== undefined && !equalJson(taken[one], definition));
   let free = name;
-  for (let i = 2; taken[free] !== undefined && !equalJson(taken[free], definition); i++)
-    free = `${name}_v${i}`;
+  for (let i = 2; conflicts(free); i++) free = `${name}_v${i}`;
   return free;
 }
 

@@ -1,8 +1,11 @@
-import { concatBytes, encodeUtf8 } from '../../base/bytes.ts';
+import { emptyBytes } from '../../base/bytes.ts';
 import { dictionary } from '../../base/dictionary.ts';
+import { ProtoWriter } from '../../base/protobuf.ts';
 import type { Json } from '../meta/discovery.ts';
 import { isMap } from '../formats/json.ts';
 import { stringifyJson } from '../formats/large-integers.ts';
+import { v2Head } from './outline.ts';
+import type { Encoding } from './outline.ts';
 
 /**
  * The media types for the protobuf form of `GET /openapi/v2`: the one in Accept, and the one in Content-Type.
@@ -17,100 +20,116 @@ export const openApiV2ProtobufType = 'application/com.github.proto-openapi.spec.
  * Schemas of custom resources and extension API servers can contain keywords that have no field here, or
  * values of the wrong type. Both are omitted.
  */
-export function encodeOpenApiV2(document: Json): Uint8Array {
-  return documentMessage(document);
-}
+export const v2Protobuf: Encoding = {
+  contentType: openApiV2ProtobufType,
+  separatorBytes: 0,
+  part(section, entries) {
+    const writer = new ProtoWriter();
+    sections[section].entries(writer, entries);
+    return writer.finish();
+  },
+  envelope(lengths) {
+    const writer = new ProtoWriter();
+    headMessage(writer, v2Head);
+    writer.fieldHeader(sections.paths.number, lengths.paths);
+    const start = writer.finish();
+    writer.fieldHeader(sections.schemas.number, lengths.schemas);
+    return { start, middle: writer.finish(), end: emptyBytes };
+  },
+};
 
 /** Encodes the values of one type. `fits` reports whether a value has that type. */
 interface Encoder {
   fits(value: unknown): boolean;
   /** Encodes the value as field `number` of its message. */
-  write(number: number, value: unknown): Uint8Array;
+  write(writer: ProtoWriter, number: number, value: unknown): void;
 }
 /** Encodes an object as the contents of a message. */
-type Message = (value: unknown) => Uint8Array;
+type Message = (writer: ProtoWriter, value: unknown) => void;
 /** The field number and encoder for each JSON key. */
 type Fields = Readonly<Record<string, readonly [number: number, form: Encoder]>>;
 
 const text: Encoder = {
   fits: (value) => typeof value === 'string',
-  write: (number, value) => lengthDelimited(number, encodeUtf8(value as string)),
+  write: (writer, number, value) => writer.elementString(number, value as string),
 };
 const flag: Encoder = {
   fits: (value) => typeof value === 'boolean',
-  write: (number, value) => new Uint8Array([...varint(number * 8), value === true ? 1 : 0]),
+  write: (writer, number, value) => writer.elementInt(number, value === true ? 1 : 0),
 };
 /** An int64, used for lengths and counts. */
 const count: Encoder = {
   fits: (value) => Number.isSafeInteger(value) && (value as number) >= 0,
-  write: (number, value) => new Uint8Array([...varint(number * 8), ...varint(value as number)]),
+  write: (writer, number, value) => writer.elementInt(number, value as number),
 };
 const double: Encoder = {
   fits: (value) => typeof value === 'number',
-  write(number, value) {
+  write(writer, number, value) {
     const bytes = new Uint8Array(8);
     new DataView(bytes.buffer).setFloat64(0, value as number, true);
-    return concatBytes([new Uint8Array(varint(number * 8 + 1)), bytes]);
+    writer.elementFixed64(number, bytes);
   },
 };
 /** An arbitrary value. The field holds YAML, of which JSON is a subset. */
 const any: Encoder = {
   fits: (value) => value !== undefined,
-  write: (number, value) => lengthDelimited(number, text.write(2, stringifyJson(value))),
+  write: (writer, number, value) =>
+    writer.message(number, () => writer.elementString(2, stringifyJson(value))),
 };
 const each = (encoder: Encoder): Encoder => ({
   fits: Array.isArray,
-  write: (number, value) =>
-    concatBytes(
-      (value as readonly unknown[])
-        .filter((one) => encoder.fits(one))
-        .map((one) => encoder.write(number, one)),
-    ),
+  write(writer, number, value) {
+    for (const one of value as readonly unknown[]) if (encoder.fits(one)) encoder.write(writer, number, one);
+  },
 });
 const inner = (message: Message): Encoder => ({
   fits: isMap,
-  write: (number, value) => lengthDelimited(number, message(value)),
+  write: (writer, number, value) => writer.message(number, () => message(writer, value)),
 });
 /** A message whose only field is the value, which is how gnostic represents unions and wrappers. */
 const wrapped = (field: number, encoder: Encoder): Encoder => ({
   fits: (value) => encoder.fits(value),
-  write: (number, value) => lengthDelimited(number, encoder.write(field, value)),
+  write: (writer, number, value) => writer.message(number, () => encoder.write(writer, field, value)),
 });
 /** Uses the first encoder that fits the value. */
 const oneOf = (...encoders: readonly Encoder[]): Encoder => ({
   fits: (value) => encoders.some((encoder) => encoder.fits(value)),
-  write: (number, value) => encoders.find((encoder) => encoder.fits(value))!.write(number, value),
+  write: (writer, number, value) =>
+    encoders.find((encoder) => encoder.fits(value))!.write(writer, number, value),
 });
+const named = (encoder: Encoder): Encoder => inner(pairs(1, encoder));
+
 /** A map, encoded as a message of (name, value) pairs. */
-const named = (encoder: Encoder, field = 1): Encoder => ({
-  fits: isMap,
-  write: (number, value) =>
-    lengthDelimited(
-      number,
-      concatBytes(
-        Object.entries(value as Json)
-          .filter(([, one]) => encoder.fits(one))
-          .map(([name, one]) =>
-            lengthDelimited(field, concatBytes([text.write(1, name), encoder.write(2, one)])),
-          ),
-      ),
-    ),
-});
+function pairs(field: number, encoder: Encoder): Message {
+  return (writer, value) => {
+    for (const [name, one] of Object.entries(value as Json)) writePair(writer, field, name, encoder, one);
+  };
+}
+
+function writePair(writer: ProtoWriter, field: number, name: string, encoder: Encoder, value: unknown): void {
+  if (!encoder.fits(value)) return;
+  const start = writer.begin(field);
+  writer.elementString(1, name);
+  encoder.write(writer, 2, value);
+  writer.end(start);
+}
 
 /** Builds a message encoder. Keys that start with `x-` are written to `extensionField`. */
 function message(makeFields: () => Fields, extensionField?: number): Message {
   // Built on first use, because the encoders refer to each other.
   let fields: Fields | undefined;
-  return (value) =>
-    concatBytes(
-      Object.entries(value as Json).flatMap(([key, one]) => {
-        fields ??= dictionary(makeFields());
-        const [number, encoder] = fields[key] ?? [];
-        if (number !== undefined) return encoder?.fits(one) === true ? [encoder.write(number, one)] : [];
-        if (extensionField === undefined || !key.startsWith('x-')) return [];
-        return [lengthDelimited(extensionField, concatBytes([text.write(1, key), any.write(2, one)]))];
-      }),
-    );
+  return (writer, value) => {
+    fields ??= dictionary(makeFields());
+    for (const [key, one] of Object.entries(value as Json)) {
+      const field = fields[key];
+      if (field !== undefined) {
+        const [number, encoder] = field;
+        if (encoder.fits(one)) encoder.write(writer, number, one);
+      } else if (extensionField !== undefined && key.startsWith('x-')) {
+        writePair(writer, extensionField, key, any, one);
+      }
+    }
+  };
 }
 
 const schemaMessage: Message = message(
@@ -144,7 +163,7 @@ const schemaMessage: Message = message(
   }),
   31,
 );
-const schema: Encoder = inner((value) => schemaMessage(value));
+const schema: Encoder = inner(schemaMessage);
 
 const bodyParameter = inner(
   message(() => ({
@@ -214,21 +233,11 @@ const pathItem = inner(
     parameters: [9, each(parameter)],
   })),
 );
-const documentMessage: Message = message(() => ({
+const headMessage: Message = message(() => ({
   swagger: [1, text],
   info: [2, inner(message(() => ({ title: [1, text], version: [2, text] })))],
-  paths: [8, named(pathItem, 2)],
-  definitions: [9, named(schema)],
 }));
-
-/** Encodes a length-delimited field. */
-function lengthDelimited(number: number, bytes: Uint8Array): Uint8Array {
-  return concatBytes([new Uint8Array([...varint(number * 8 + 2), ...varint(bytes.length)]), bytes]);
-}
-
-function varint(value: number): number[] {
-  const bytes: number[] = [];
-  let left = value;
-  for (; left > 127; left = Math.floor(left / 128)) bytes.push((left % 128) + 128);
-  return [...bytes, left];
-}
+const sections = {
+  paths: { number: 8, entries: pairs(2, pathItem) },
+  schemas: { number: 9, entries: pairs(1, schema) },
+};

@@ -5,7 +5,6 @@ import { reachableStructs } from '../schema/library.ts';
 import { typeName } from '../schema/schema.ts';
 import type { Field, FieldType, Scalar, Struct } from '../schema/schema.ts';
 import { publishedDefault, publishedZero } from '../schema/zero.ts';
-import { customKinds } from './custom-kinds.ts';
 import { descriptionOf } from './descriptions.ts';
 import { refTo } from './dialect.ts';
 import type { Dialect } from './dialect.ts';
@@ -14,15 +13,13 @@ import { componentName } from './names.ts';
 /** Types that every group version's document includes in addition to its kinds. */
 const common = ['meta/v1.DeleteOptions', 'meta/v1.Status', 'meta/v1.Patch'];
 
-/** Returns the schema components for `resources`: their kinds and all types that those reference. */
-export function schemasOf(resources: readonly ServedResource[], dialect: Dialect): Json {
+/** Returns the schema components of the built-in types that `resources` have as kinds or reference. */
+export function builtinSchemasOf(resources: readonly ServedResource[], dialect: Dialect): Json {
   const kinds = new Map<string, Json>();
   const schemas = new Map<string, Json>();
   for (const resource of resources) {
     const { group, version, kind: itemKind, isCustom } = resource;
-    if (isCustom === true) {
-      for (const [name, schema] of customKinds(resource, dialect)) schemas.set(name, schema);
-    } else {
+    if (isCustom !== true) {
       const listKinds = resource.verbs.includes('list') ? [`${itemKind}List`] : [];
       for (const kind of [itemKind, ...listKinds]) {
         kinds.set(typeName(group, version, kind), { group, kind, version });

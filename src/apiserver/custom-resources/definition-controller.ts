@@ -2,7 +2,7 @@ import { defineLimit } from '../../base/limits.ts';
 import { resourceOf } from '../../api/custom/custom-resource.ts';
 import { withCondition } from '../../api/meta/conditions.ts';
 import type { Condition } from '../../api/meta/conditions.ts';
-import { cleanupFinalizer, statusOf } from '../../api/custom/definition-status.ts';
+import { claimedNamesOf, cleanupFinalizer, statusOf } from '../../api/custom/definition-status.ts';
 import { hasCondition } from '../../api/custom/definition.ts';
 import { equalJson, listOf, mapOf, textOf } from '../../api/formats/json.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
@@ -12,9 +12,13 @@ import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
+import { appended } from '../../base/lists.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { runSliced, StepPacer } from '../../platform/step-pacer.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
+import { decodeAll } from '../serialization/list-run.ts';
 import { ChangeSignal } from './change-signal.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
@@ -62,7 +66,7 @@ const completed: Condition = {
   message: 'removed all instances',
 };
 
-/** The resources served for a definition, and the definition that they were built from. */
+/** The resources served for a definition, and its latest revision with their spec and names. */
 interface Served {
   readonly definition: JsonMap;
   readonly resources: readonly Resource[];
@@ -89,6 +93,7 @@ export class DefinitionController {
   readonly #cleanups = new Set<string>();
   readonly #statusWrites = new Semaphore(statusWritesAtOnceMax.value);
   readonly #announce: () => Promise<void>;
+  readonly #runStep: StepRunner;
   #isSynced = false;
 
   /** `announce` publishes the served group versions. It is called on every pass, so it must be idempotent. */
@@ -97,6 +102,7 @@ export class DefinitionController {
     this.#registries = registries;
     this.#definitions = registries.of(customResourceDefinitions);
     this.#announce = announce;
+    this.#runStep = new StepPacer(platform.clock).runnerOf('reconcile CustomResourceDefinitions');
   }
 
   /** Whether all definitions that existed at startup are served. */
@@ -110,9 +116,25 @@ export class DefinitionController {
    */
   async catchUp(group: string): Promise<void> {
     await this.#definitions.waitUntilConsistent();
+    await this.#serveEstablished((definition) => groupOf(definition) === group);
+  }
+
+  /**
+   * Resolves once this server serves the definitions that were established when it started. Until then discovery
+   * would omit them, and the namespace controller would leave their objects behind. Rejects with ApiError
+   * TooManyRequests if they cannot be loaded in time.
+   */
+  async waitUntilLoaded(): Promise<void> {
+    if (this.#isSynced) return;
+    await this.#definitions.waitUntilReady();
+    await this.#serveEstablished(() => true);
+  }
+
+  async #serveEstablished(isNeeded: (definition: JsonMap) => boolean): Promise<void> {
+    await this.#decodeDefinitions();
     for (const object of this.#definitions.cachedObjects().toSorted(byAge)) {
       const definition = object as unknown as JsonMap;
-      if (groupOf(definition) !== group || !hasCondition(definition, 'Established')) continue;
+      if (!isNeeded(definition) || !hasCondition(definition, 'Established')) continue;
       const { name } = object.metadata;
       const served = this.#served.get(name)?.definition;
       // `run` may already serve the names that it is about to accept.
@@ -128,6 +150,8 @@ export class DefinitionController {
     while (!signal.aborted) {
       try {
         await this.#definitions.waitUntilReady();
+        await this.#decodeDefinitions();
+        if (signal.aborted) return;
         changes.begin();
         const writes = [...this.#reconcile(signal), this.#announce()];
         // A rejected write must not block the other writes or the server's readiness.
@@ -146,23 +170,29 @@ export class DefinitionController {
     }
   }
 
+  /** Decodes the cached definitions in slices, so that the synchronous pass that follows is short. */
+  async #decodeDefinitions(): Promise<void> {
+    const { objects } = this.#definitions.cache.snapshot(this.#definitions.keyPrefixOf(undefined));
+    await runSliced(this.#runStep, decodeAll(objects));
+  }
+
   /** Serves the current definitions and starts the status writes that are needed. */
   #reconcile(signal: AbortSignal): readonly Promise<void>[] {
-    const writes: Promise<void>[] = [];
     const all = this.#definitions.cachedObjects().toSorted(byAge);
+    const names = new Set(all.map(({ metadata }) => metadata.name));
     for (const [name, served] of this.#served) {
-      if (all.some(({ metadata }) => metadata.name === name)) continue;
+      if (names.has(name)) continue;
       this.#withdraw(served);
       this.#served.delete(name);
     }
+    const writes: Promise<void>[] = [];
     // The names accepted for one definition affect the conflict checks of later ones.
     const current = all.map((object) => object as unknown as JsonMap);
+    const rivals = rivalsOf(current);
     for (const [index, object] of all.entries()) {
       try {
         const definition = current[index]!;
-        const others = current.filter(
-          (other) => other !== definition && groupOf(other) === groupOf(definition),
-        );
+        const others = rivals[index]!.map((other) => current[other]!);
         const status = statusOf(definition, others, this.#now());
         current[index] = { ...definition, status };
         if (hasCondition(current[index], 'Established')) this.#serve(object.metadata.name, current[index]);
@@ -183,7 +213,11 @@ export class DefinitionController {
       before !== undefined &&
       hasSameSpec(before.definition, definition) &&
       equalJson(namesOf(before.definition), namesOf(definition));
-    if (isSame) return;
+    if (isSame) {
+      // The next pass then compares the spec by identity.
+      this.#served.set(name, { ...before, definition });
+      return;
+    }
     if (before !== undefined) this.#withdraw(before);
     this.#served.delete(name);
     const resources = versionsOf(definition)
@@ -211,7 +245,7 @@ export class DefinitionController {
       const definition = requireSame(object, current) as unknown as JsonMap;
       return { ...definition, status: next(mapOf(definition['status'])) } as unknown as ApiObject;
     };
-    const options = { ...ownWrites, scope: 'status', subresource: 'status' } as const;
+    const options = { ...ownWrites, scope: 'status', subresource: 'status', runStep: this.#runStep } as const;
     await this.#statusWrites.run(() =>
       this.#definitions.update(undefined, object.metadata.name, change, options),
     );
@@ -301,12 +335,24 @@ export class DefinitionController {
     await this.#definitions.update(undefined, definition.metadata.name, change, {
       ...ownWrites,
       scope: 'raw',
+      runStep: this.#runStep,
     });
   }
 
   #now(): string {
     return formatTime(this.#platform.clock.wallMillis());
   }
+}
+
+/** Returns, for each definition, the indexes of the others that claim one of its names. */
+function rivalsOf(definitions: readonly JsonMap[]): readonly (readonly number[])[] {
+  const claims = definitions.map(claimedNamesOf);
+  const claimants = new Map<string, number[]>();
+  for (const [index, names] of claims.entries())
+    for (const name of names) claimants.set(name, appended(claimants.get(name), index));
+  return claims.map((names, index) =>
+    [...new Set(names.flatMap((name) => claimants.get(name)!))].filter((other) => other !== index),
+  );
 }
 
 /** Returns `current`. Throws NotFound if it is a later definition with the same name (D4). */

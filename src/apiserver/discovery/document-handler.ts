@@ -5,6 +5,7 @@ import type { ServedResource } from '../../api/meta/resource.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import type { StepRunner } from '../../platform/step-pacer.ts';
 import { json } from '../serialization/json.ts';
 import { negotiateMediaType } from '../serialization/negotiation.ts';
 import { DiscoveryDocuments } from './discovery-documents.ts';
@@ -64,6 +65,7 @@ export class DocumentHandler {
     request: HttpRequest,
     path: string,
     query: URLSearchParams,
+    runStep: StepRunner,
   ): Promise<HttpResponse | undefined> {
     const resources = this.#refresh();
     const parts = path.split('/').filter((part) => part !== '');
@@ -77,8 +79,8 @@ export class DocumentHandler {
       case 'openapi': {
         const now = this.#clock.wallMillis();
         const below = parts.slice(1).join('/');
-        if (below === 'v2') return this.#openApi.handleV2(request, query, await this.#foreignSchemas());
-        return this.#openApi.handle(request, below, query, now);
+        if (below === 'v2') return this.#openApi.handleV2(request, await this.#foreignSchemas(), runStep);
+        return this.#openApi.handle(request, below, query, now, runStep);
       }
       default:
         return this.#discovery.handle(request, parts, query);

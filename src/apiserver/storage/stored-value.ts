@@ -1,3 +1,4 @@
+import { DefinitionDeduplicator } from '../../api/custom/deduplicator.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import { escapeJsonLikeGo } from '../../api/formats/json.ts';
 import { stringifyJson } from '../../api/formats/large-integers.ts';
@@ -26,11 +27,16 @@ export class ValueCodec {
   readonly #isVerbatim: boolean;
   readonly #isCustom: boolean;
   readonly #isProtobuf: boolean;
-  readonly #deduplicator = new PodDeduplicator();
+  readonly #deduplicator: PodDeduplicator | DefinitionDeduplicator;
 
-  constructor({ storedAs, isCustom, strategy, group = '' }: Partial<Resource>, mediaType: StorageMediaType) {
+  constructor(
+    { storedAs, isCustom, strategy, kind, group = '' }: Partial<Resource>,
+    mediaType: StorageMediaType,
+  ) {
     this.#storedAs = storedAs;
     this.#strategy = strategy;
+    this.#deduplicator =
+      kind === 'CustomResourceDefinition' ? new DefinitionDeduplicator() : new PodDeduplicator();
     this.#isVerbatim = storedAs === undefined && !hasStoredBeta(group);
     this.#isCustom = isCustom === true;
     // Custom resources have no protobuf schema.
