@@ -107,7 +107,8 @@ describe('mirrors', () => {
     const [good, own] = [await start(), await start()];
     expect(await pull(`${own.host}/a/b:1`, mirrorsOf('*', ...bad, good))).toBe(imageId);
     expect(good.requests[0].url).toBe(`/v2/a/b/manifests/1?ns=${encodeURIComponent(own.host)}`);
-    expect([...bad, good, own].map(({ requests }) => requests.length)).toEqual([1, 1, 1, 3, 0]);
+    // Status 503 is retried twice, because a mirror may be the only source of the image.
+    expect([...bad, good, own].map(({ requests }) => requests.length)).toEqual([3, 1, 1, 3, 0]);
   });
 
   it('fall back to the registry, without the rewrite, unless that is disabled', async () => {
@@ -185,6 +186,23 @@ describe('rate limits', () => {
     await expect(pull(`${host}/a`)).rejects.toThrow('status 429');
     expect(responses).toHaveLength(2);
     expect(await pull(`${host}/a`)).toBe(imageId);
+  });
+});
+
+describe('a transient server error', () => {
+  it.each([
+    [500, '/token'],
+    [502, '/manifests/'],
+    [503, digestOf(config)],
+    [504, digestOf(layerFile)],
+  ])('is retried: status %i for %s', async (status, path) => {
+    const failures = [failing(status)];
+    const { host } = await start((request, response) => {
+      const failure = request.url!.includes(path) ? failures.shift() : undefined;
+      (failure ?? withTokens(content))(request, response);
+    });
+    expect(await pull(`${host}/a`)).toBe(imageId);
+    expect(failures).toEqual([]);
   });
 });
 

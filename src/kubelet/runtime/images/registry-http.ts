@@ -12,7 +12,9 @@ const reasonLengthMax = 400;
 const redirectsMax = 10;
 /** The idle timeout while reading a response body. A stalled pull blocks all other pulls on the node. */
 const idleMillisMax = 60_000;
-/** The delays before the retries of a request that got status 408 or 429. */
+/** Timeouts, rate limits and the errors of a server or gateway that is restarting. */
+const transientStatuses = new Set([408, 429, 500, 502, 503, 504]);
+/** The delays before the retries of a request that got such a status. */
 const retryDelaysMillis = [250, 750];
 /** A longer Retry-After fails the request, because the wait would block all other pulls on the node. */
 const retryAfterMillisMax = 5_000;
@@ -69,7 +71,7 @@ export class RegistryHttp {
     let response = await this.#sendOnce(method, url, headers, body);
     for (const delayMillis of retryDelaysMillis) {
       const retryAfterMillis = Number(response.headers['retry-after']) * 1000 || 0;
-      if (![408, 429].includes(response.status) || retryAfterMillis > retryAfterMillisMax) break;
+      if (!transientStatuses.has(response.status) || retryAfterMillis > retryAfterMillisMax) break;
       await this.#platform.clock.sleep(Math.max(delayMillis, retryAfterMillis));
       response = await this.#sendOnce(method, url, headers, body);
     }
