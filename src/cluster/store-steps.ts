@@ -2,10 +2,13 @@ import { prefixEnd, type EtcdClient, type Watch } from '../etcd/client/client.ts
 import { EtcdError } from '../etcd/errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { Wakeup } from '../platform/wakeup.ts';
+import { PollFailures } from './poll-failures.ts';
 
 const retryMillis = 1000;
 
 interface StoreSteps {
+  /** The label under which failures are counted. */
+  readonly name: string;
   readonly prefix: string;
   /** Returns the delay until it must run again, which may be Infinity. */
   readonly step: () => Promise<number>;
@@ -15,11 +18,13 @@ interface StoreSteps {
 
 /** Runs a step at once, and again whenever a key with the prefix changes, until `signal` aborts. */
 export async function runStoreSteps(
-  { clock, logger }: Platform,
+  platform: Platform,
   etcd: EtcdClient,
-  { prefix, step, failure }: StoreSteps,
+  { name, prefix, step, failure }: StoreSteps,
   signal: AbortSignal,
 ): Promise<void> {
+  const { clock } = platform;
+  const failures = new PollFailures(platform, name, failure);
   const wakeup = new Wakeup(clock);
   const notify = (): void => wakeup.notify();
   let watch: Watch | undefined;
@@ -40,10 +45,10 @@ export async function runStoreSteps(
       let delayMillis = retryMillis;
       try {
         delayMillis = await step();
+        failures.succeeded();
       } catch (error) {
         if (!(error instanceof EtcdError)) throw error;
-        // Usual while the store has no leader.
-        logger.debug(failure, { error: error.message });
+        failures.failed(error.message);
       }
       await wakeup.wait(delayMillis, signal);
     }

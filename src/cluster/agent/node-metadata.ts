@@ -6,6 +6,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { nodes } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { PollFailures } from '../poll-failures.ts';
 
 export interface NodeMetadata {
   readonly labels: Readonly<Record<string, string>>;
@@ -31,11 +32,13 @@ export function metadataAnnotations({ labels, taints }: NodeMetadata): Record<st
  * (NodeRestriction), so this only logs how they differ. Retries until the Node exists or `signal` aborts.
  */
 export async function applyNodeMetadata(
-  { clock, logger }: Pick<Platform, 'clock' | 'logger'>,
+  platform: Pick<Platform, 'clock' | 'logger' | 'metrics'>,
   client: ApiClient,
   { nodeName, metadata }: { readonly nodeName: string; readonly metadata: NodeMetadata },
   signal: AbortSignal,
 ): Promise<void> {
+  const { clock, logger } = platform;
+  const failures = new PollFailures(platform, 'node-labels', 'failed to apply node labels, retrying');
   while (!signal.aborted) {
     try {
       const node = await client.resource(nodes).get(nodeName);
@@ -47,10 +50,11 @@ export async function applyNodeMetadata(
           remedy: `kubectl taint node ${nodeName} --overwrite ${changes.join(' ')}`,
         });
       }
+      failures.succeeded();
       return;
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-      logger.debug('failed to apply node labels, retrying', { problem: error.message });
+      failures.failed(error.message);
       await clock.sleep(retryMillis, signal);
     }
   }

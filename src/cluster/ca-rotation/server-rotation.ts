@@ -41,7 +41,7 @@ export class ServerRotation {
     return runStoreSteps(
       platform,
       etcd,
-      { prefix: rotationPrefix, failure, step: () => this.#step() },
+      { name: 'ca-rotation', prefix: rotationPrefix, failure, step: () => this.#step() },
       signal,
     );
   }

@@ -13,6 +13,7 @@ import type { ApiClient } from '../../client/api-client.ts';
 import { configMaps, leases } from '../../client/resources.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { PollFailures } from '../poll-failures.ts';
 
 /** Holds the certificate of the kubelet serving CA under the key `ca.crt`. */
 export const kubeletCaConfigMap = { name: 'kubelet-serving-ca.crt', namespace: 'kube-public' } as const;
@@ -55,14 +56,20 @@ export class KubeletCaRollout {
 
   /** Returns when the rollout is complete or `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#platform;
+    const { clock } = this.#platform;
+    const failures = new PollFailures(
+      this.#platform,
+      'kubelet-ca',
+      'failed to publish the kubelet serving CA, retrying',
+    );
     while (!signal.aborted) {
       try {
-        if (await this.advance()) return;
+        const isComplete = await this.advance();
+        failures.succeeded();
+        if (isComplete) return;
       } catch (error) {
-        // Usual while the API server starts or the store has no leader.
         if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
-        logger.debug('failed to publish the kubelet serving CA, retrying', { problem: error.message });
+        failures.failed(error.message);
       }
       await clock.sleep(pollMillis, signal);
     }

@@ -33,7 +33,12 @@ export class KeyRotation {
   /** Runs until `signal` aborts. */
   run(signal: AbortSignal): Promise<void> {
     const failure = 'failed to continue the rotation of Secret encryption keys, retrying';
-    const steps = { prefix: encryptionPrefix, failure, step: () => this.#step(signal) };
+    const steps = {
+      name: 'encryption-keys',
+      prefix: encryptionPrefix,
+      failure,
+      step: () => this.#step(signal),
+    };
     return runStoreSteps(this.#platform, this.#etcd, steps, signal);
   }
 

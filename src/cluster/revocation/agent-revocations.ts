@@ -1,4 +1,4 @@
-import { textOf } from '../../api/formats/json.ts';
+import { textOf, type JsonMap } from '../../api/formats/json.ts';
 import { agentRevocationsPath } from '../../apiserver/authorization/node/node-paths.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { ApiClient } from '../../client/api-client.ts';
@@ -14,6 +14,7 @@ import {
   type NodeCertificate,
   type NodeCertificateStore,
 } from '../certificates/node-certificates.ts';
+import { PollFailures } from '../poll-failures.ts';
 import type { AgentSettings } from '../settings.ts';
 import type { HostRevocations } from './host-revocations.ts';
 import { replaceRevokedCertificates } from './own-certificates.ts';
@@ -36,6 +37,18 @@ interface AgentRevocationOptions extends AgentRevocationAdapters {
   readonly certificates: NodeCertificateStore | undefined;
 }
 
+/** What an agent has observed of one server. */
+interface PolledServer {
+  readonly failures: PollFailures;
+  /** Undefined until the server has responded. */
+  hasRevocations?: boolean;
+}
+
+/** A server responded, but not with its revocations. */
+class ExchangeError extends Error {
+  override readonly name = 'ExchangeError';
+}
+
 /** Fetches the revocations for an agent's kubelet, and returns to the servers those that a restore has lost. */
 export class AgentRevocations {
   readonly gate: CredentialGate;
@@ -44,6 +57,7 @@ export class AgentRevocations {
   readonly #caughtUp: () => void;
   /** Cancels the exchange that is in progress with each server. */
   readonly #exchanges = new Map<string, AbortController>();
+  readonly #polled = new Map<string, PolledServer>();
   /** Identifies the last response that was saved. */
   #received = { tag: '', digest: '' };
   #isRejected = false;
@@ -73,6 +87,8 @@ export class AgentRevocations {
     // The servers take turns, because one that is cut off from the others has a stale list.
     for (let turn = 0; await this.#platform.clock.sleep(pollMillis, signal); turn++) {
       const servers = this.#options.servers();
+      for (const name of this.#polled.keys())
+        if (!servers.some((server) => formatAddress(server) === name)) this.#polled.delete(name);
       // A server that has removed itself notifies no kubelet, so its turn must not delay its own revocation.
       this.#startExchange(servers[turn % servers.length]!, () => {
         if (!signal.aborted) this.#exchangeWithAll();
@@ -97,46 +113,84 @@ export class AgentRevocations {
     for (const server of this.#options.servers()) this.#startExchange(server);
   }
 
-  #startExchange(server: Address, onUnreachable?: () => void): void {
-    const { clock, containment } = this.#platform;
+  #startExchange(server: Address, onFailure?: () => void): void {
+    const { clock, containment, logger } = this.#platform;
     const name = formatAddress(server);
     if (this.#exchanges.has(name)) return;
     const cancel = new AbortController();
-    const timer = clock.setTimer(requestMillisMax, () => cancel.abort());
+    let hasTimedOut = false;
+    const timer = clock.setTimer(requestMillisMax, () => {
+      hasTimedOut = true;
+      cancel.abort();
+    });
+    const polled = this.#polled.get(name) ?? {
+      failures: new PollFailures(
+        { ...this.#platform, logger: logger.with({ server: name }) },
+        'revocations',
+        'failed to poll for revocations, retrying',
+      ),
+    };
+    this.#polled.set(name, polled);
     this.#exchanges.set(name, cancel);
-    void this.#exchange(server, cancel.signal)
-      .catch((error: unknown) => {
-        // The agent's other clients log a server that is unreachable.
-        if (error instanceof NetworkError) onUnreachable?.();
-        else containment.contain('background-task', error, { task: 'revocations' });
-      })
+    void this.#exchange(server, polled, cancel.signal)
+      .then(
+        () => polled.failures.succeeded(),
+        (error: unknown) => {
+          if (!(error instanceof NetworkError || error instanceof ExchangeError)) {
+            containment.contain('background-task', error, { task: 'revocations' });
+          } else if (hasTimedOut || !cancel.signal.aborted) {
+            const problem = hasTimedOut ? `no response within ${requestMillisMax} ms` : error.message;
+            polled.failures.failed(problem, { mayBeTransient: error instanceof NetworkError });
+            onFailure?.();
+          }
+        },
+      )
       .finally(() => {
         timer.cancel();
         this.#exchanges.delete(name);
       });
   }
 
-  async #exchange(server: Address, signal: AbortSignal): Promise<void> {
+  async #exchange(server: Address, polled: PolledServer, signal: AbortSignal): Promise<void> {
     const { host, settings } = this.#options;
     const send = async (method: string, text: string) => {
       const request = { method, path: agentRevocationsPath, headers: {}, body: encodeUtf8(text) };
       const response = await this.#platform.network.http.request(server, request, { tls: 'mutual', signal });
-      return parseObject(await readAll(response));
+      return { status: response.status, body: parseObject(await readAll(response)) };
     };
-    const { tag: current, message } = await send('GET', '');
-    if (message === revokedMessage && !this.#isRejected) {
+    const current = await send('GET', '');
+    if (current.body['message'] === revokedMessage && !this.#isRejected) {
       this.#isRejected = true;
       this.#platform.logger.error('the certificate of this node has been revoked', {
         remedy: `run \`kubectl delete node ${settings.nodeName}\`, run \`drydock uninstall\` here, and join with a new token`,
       });
     }
-    // A server of an earlier release returns no tag.
-    if (current === undefined || current === this.#received.tag) return;
-    const { tag, digest, signed, list: value } = await send('POST', JSON.stringify({ signed: host.signed }));
+    // A server of an earlier release has neither the path nor the permission for it.
+    if ([403, 404].includes(current.status) && polled.hasRevocations !== true) {
+      if (polled.hasRevocations === undefined)
+        this.#platform.logger.info('server does not support revocations', {
+          server: formatAddress(server),
+          status: current.status,
+        });
+      polled.hasRevocations = false;
+      return;
+    }
+    if (current.status !== 200 || textOf(current.body['tag']) === '') throw exchangeError(current);
+    polled.hasRevocations = true;
+    if (current.body['tag'] === this.#received.tag) return;
+    const exchanged = await send('POST', JSON.stringify({ signed: host.signed }));
+    const { tag, digest, signed, list: value } = exchanged.body;
     const list = readList(value);
-    if (list === undefined) return;
+    if (exchanged.status !== 200 || list === undefined) throw exchangeError(exchanged);
     host.adopt(list, textOf(signed));
     this.#caughtUp();
     if (await host.save()) this.#received = { tag: textOf(tag), digest: textOf(digest) };
   }
+}
+
+function exchangeError({ status, body }: { readonly status: number; readonly body: JsonMap }): ExchangeError {
+  if (status === 200)
+    return new ExchangeError('the response is invalid, or has the format of a later release');
+  const message = textOf(body['message']);
+  return new ExchangeError(message === '' ? `status ${status}` : `status ${status}: ${message}`);
 }

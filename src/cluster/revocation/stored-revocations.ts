@@ -3,6 +3,7 @@ import type { KeyValue } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
+import { PollFailures } from '../poll-failures.ts';
 import { serverNameOf, type ServerStore } from '../server/store.ts';
 import type { HostRevocations } from './host-revocations.ts';
 import { emptyList, parseObject, readList, withRevocation, type RevocationList } from './revocation-list.ts';
@@ -41,11 +42,17 @@ export class StoredRevocations {
   readonly #platform: Platform;
   readonly #store: ServerStore;
   readonly #host: HostRevocations;
+  readonly #failures: PollFailures;
 
   constructor(platform: Platform, store: ServerStore, host: HostRevocations) {
     this.#platform = platform;
     this.#store = store;
     this.#host = host;
+    this.#failures = new PollFailures(
+      platform,
+      'stored-revocations',
+      'failed to synchronize the revocations with the store, retrying',
+    );
   }
 
   /** Brings the host's list up to date with a linearizable read. */
@@ -126,13 +133,14 @@ export class StoredRevocations {
       await this.#host.save();
       const { list, removals } = await this.reconcile();
       caughtUp();
+      this.#failures.succeeded();
       if (removals.length > 0) return retryMillis;
       return list.entries.length > 0 ? pollMillis : Infinity;
     } catch (error) {
       if (!(error instanceof EtcdError)) throw error;
-      if (error.code !== 'data-loss' && error.code !== 'resource-exhausted') return retryMillis;
-      this.#platform.logger.warn('failed to store the revocations, retrying', { problem: error.message });
-      return pollMillis;
+      const mayBeTransient = error.code !== 'data-loss' && error.code !== 'resource-exhausted';
+      this.#failures.failed(error.message, { mayBeTransient });
+      return mayBeTransient ? retryMillis : pollMillis;
     }
   }
 
