@@ -1,5 +1,6 @@
+import { deriveReloadable, latestOf } from '../base/reloadable.ts';
 import { runContained } from '../platform/containment.ts';
-import type { HttpResponse, HttpServeOptions, HttpServerRequest } from '../platform/http.ts';
+import type { HttpResponse, HttpServeOptions, HttpServerRequest, ServerTls } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { CachedObjects } from './admission/cached-objects.ts';
@@ -14,10 +15,10 @@ import { frontProxyCa } from './authentication/request-header.ts';
 import { Authorization } from './authorization/authorization.ts';
 import type { AuthorizationOptions } from './authorization/authorization.ts';
 import { WebhookAuthorizer } from './authorization/webhook-authorizer.ts';
-import { bootstrap } from './bootstrap/bootstrap.ts';
+import { bootstrap, retryStep } from './bootstrap/bootstrap.ts';
 import type { BootstrapOptions } from './bootstrap/bootstrap.ts';
 import { clientTrust } from './bootstrap/client-trust.ts';
-import { serviceRange } from './bootstrap/bootstrap-objects.ts';
+import { ensureObject, serviceRange, type BootstrapObject } from './bootstrap/bootstrap-objects.ts';
 import { DefinitionController } from './custom-resources/definition-controller.ts';
 import { FlowControl } from './flow-control/flow-control.ts';
 import { ResponseBudget } from './flow-control/response-budget.ts';
@@ -209,8 +210,12 @@ export class ApiServer {
     const { listen, tls: given, requestHeader: proxies } = this.#options;
     const tls =
       typeof given === 'object' && proxies !== undefined
-        ? { ...given, otherAuthorities: { [frontProxyCa]: proxies.ca } }
+        ? deriveReloadable<ServerTls>([given, proxies], () => ({
+            ...latestOf(given),
+            otherAuthorities: { [frontProxyCa]: latestOf(proxies).ca },
+          }))
         : given;
+    if (typeof tls === 'object') tls.updates?.subscribe(() => this.#publishClientTrust());
     const { network, logger } = this.#platform;
     this.#registries.run();
     this.#runInBackground('definitions', (signal) => this.#definitions.run(signal));
@@ -284,10 +289,24 @@ export class ApiServer {
     void runContained(this.#platform, task, run, this.#abort.signal);
   }
 
+  #clientTrust(): BootstrapObject | undefined {
+    const { tls, requestHeader } = this.#options;
+    const clientCa = typeof tls === 'object' && tls.ca !== '' ? latestOf(tls).ca : undefined;
+    return clientTrust(clientCa, requestHeader && latestOf(requestHeader));
+  }
+
+  /** Publishes reloaded CAs to extension servers. */
+  #publishClientTrust(): void {
+    const trust = this.#clientTrust();
+    if (trust === undefined) return;
+    this.#runInBackground('client-trust', async (signal) => {
+      await retryStep(this.#platform, 'client CAs', () => ensureObject(this.#registries, trust), signal);
+    });
+  }
+
   async #bootstrap(signal: AbortSignal): Promise<void> {
-    const { etcd, advertise, serviceCidrs, tls, announces = true } = this.#options;
-    const clientCa = typeof tls === 'object' && tls.ca !== '' ? tls.ca : undefined;
-    const trust = clientTrust(clientCa, this.#options.requestHeader);
+    const { etcd, advertise, serviceCidrs, announces = true } = this.#options;
+    const trust = this.#clientTrust();
     const { bootstrapObjects = [] } = this.#options;
     const own = [serviceRange(serviceCidrs), ...(trust === undefined ? [] : [trust]), ...bootstrapObjects];
     const registries = this.#registries;

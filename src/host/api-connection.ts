@@ -1,5 +1,5 @@
 /** Connects the commands and the standalone components to their cluster. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 
 import { UserError } from '../base/user-error.ts';
@@ -9,6 +9,7 @@ import type { Http } from '../platform/http.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
+import { loadReloadable } from '../platform/os/disk/reloaded-files.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readTextIfExists } from './files/config-file.ts';
@@ -129,20 +130,31 @@ function inClusterContext(master?: URL): KubeconfigContext | undefined {
   const server =
     master ?? (isPod ? parseClusterUrl(`${host.includes(':') ? `[${host}]` : host}:${port}`) : undefined);
   if (server === undefined) return undefined;
+  const tokenFile = `${serviceAccountDirectory}/token`;
+  const readCa = () => ({ ca: isPod ? readMounted(ca) : '' });
+  const readToken = () => {
+    const token = readMounted(tokenFile).trim();
+    return token === '' ? anonymous : { ...anonymous, authorization: `Bearer ${token}` };
+  };
   return {
     server,
     otherServers: [],
-    ca: isPod ? readFileSync(ca, 'utf8') : '',
+    ...readCa(),
     isUnchecked: false,
     serverName: '',
     namespace: '',
     client: anonymous.client,
     impersonation: {},
-    readCredentials() {
-      const token = readTextIfExists(`${serviceAccountDirectory}/token`)?.trim() ?? '';
-      return token === '' || server.protocol === 'http:'
-        ? anonymous
-        : { ...anonymous, authorization: `Bearer ${token}` };
-    },
+    loadCa: () => loadReloadable(isPod ? [ca] : [], readCa),
+    loadCredentials: () =>
+      server.protocol === 'https:' && existsSync(tokenFile)
+        ? loadReloadable([tokenFile], readToken)
+        : anonymous,
   };
+}
+
+function readMounted(path: string): string {
+  const text = readTextIfExists(path);
+  if (text === undefined) throw new UserError(`failed to read ${path}: the file does not exist`);
+  return text;
 }

@@ -1,16 +1,14 @@
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { createOsPlatform, type OsPlatform } from '../platform/os/os-platform.ts';
-import { loadCertificate, watchCertificate } from './pki/certificates.ts';
+import { watchCertificate } from './pki/certificates.ts';
 
 /**
  * Creates the Platform of a drydock process. It logs to standard error and reloads its certificate on
  * renewal.
  */
 export async function createComponentPlatform(hostname: string, pkiDirectory: string): Promise<OsPlatform> {
-  const tls = await loadCertificate(hostname, pkiDirectory);
-  const platform = createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
-  watchCertificate(platform, pkiDirectory, (renewed) => platform.renewTls(renewed));
-  return platform;
+  const tls = watchCertificate(hostname, pkiDirectory);
+  return createOsPlatform({ hostname, tls, logger: new ConsoleLogger() });
 }
 
 /**

@@ -1,4 +1,5 @@
 import { encodeUtf8 } from '../base/bytes.ts';
+import type { Updates } from '../base/reloadable.ts';
 import type { Address, Identity, Listener, TlsMaterial } from './network.ts';
 import type { ByteStream, Dial, StreamEvents } from './streams.ts';
 
@@ -62,6 +63,7 @@ export interface ServerTls extends TlsMaterial {
   readonly clientCertificates: 'none' | 'asked' | 'required';
   /** Additional client CAs in PEM format, keyed by the names that `Identity.signedBy` reports. */
   readonly otherAuthorities?: Readonly<Record<string, string>>;
+  readonly updates?: Updates<ServerTls>;
 }
 
 /** TLS settings for a server outside the cluster. */

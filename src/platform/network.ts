@@ -1,3 +1,5 @@
+import type { Updates } from '../base/reloadable.ts';
+
 /**
  * A network address. `host` is an IP address or a host name. For a Unix socket, `host` is the path, which
  * starts with `/` or `./`, and `port` is 0. Unix sockets can be used for byte streams and links, and to serve
@@ -63,6 +65,8 @@ export interface TlsMaterial {
   /** A separate certificate for incoming connections. */
   readonly serving?: { readonly cert: string; readonly key: string };
   readonly policy?: TlsPolicy;
+  /** Later versions, which new connections use. The simulator ignores them. */
+  readonly updates?: Updates<TlsMaterial>;
 }
 
 /**
@@ -73,8 +77,8 @@ export interface TlsPolicy {
   readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
   /** OpenSSL cipher names, separated by colons. */
   readonly ciphers?: string;
-  /** The CA's certificate revocation list, in PEM format. */
-  readonly crl?: string;
+  /** Listeners and links reject certificates with these serial numbers, in lower-case hex without leading zeros. */
+  readonly revokedSerials?: ReadonlySet<string>;
   /** Clients must present a certificate for one of these hosts. */
   readonly allowedHosts?: readonly string[];
   /** Clients must present a certificate with one of these common names. */

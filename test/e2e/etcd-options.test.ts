@@ -2,7 +2,7 @@
 import '../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { PemConverter, X509Certificate as PeculiarCertificate, X509CrlGenerator } from '@peculiar/x509';
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -269,6 +269,30 @@ describe('TLS', () => {
     await expect(damaged.start()).rejects.toThrow(
       /drydock: invalid --client-crl-file: the file is not usable for TLS/,
     );
+  });
+
+  it('reloads its files on the client and metrics ports', async () => {
+    const install = (name: string): void => {
+      for (const type of ['crt', 'key'])
+        copyFileSync(join(directory, `${name}.${type}`), join(directory, `live.${type}`));
+    };
+    install('member');
+    const { client: metricsPort } = await freePorts();
+    const member = await startMember({
+      scheme: 'https',
+      flags: [
+        ...flagsOf('live'),
+        `--client-crl-file=${files.crl}`,
+        `--listen-metrics-urls=https://127.0.0.1:${metricsPort}`,
+      ],
+    });
+    install('other');
+    for (const port of [member.ports.client, metricsPort]) {
+      const health = (name: string): Promise<unknown> =>
+        call(`https://127.0.0.1:${port}/health`, { tls: { ...pemOf(name), servername: 'other.example' } });
+      expect(await health('member')).toMatchObject({ status: 200 });
+      await expect(health('revoked')).rejects.toThrow();
+    }
   });
 
   it('rejects a peer whose common name is not allowed', async () => {

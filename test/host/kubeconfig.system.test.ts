@@ -378,13 +378,13 @@ describe('the choice of a cluster', () => {
 describe('a connection', () => {
   const tokens = () => seen.map(({ authorization }) => authorization.slice('Bearer '.length));
 
-  it('reads a token file again after a minute, and after status 401', async () => {
-    vi.useFakeTimers({ toFake: ['Date'] });
+  it('reads a token file again at the next poll, and after status 401', async () => {
+    vi.useFakeTimers({ toFake: ['setInterval'] });
     write('dir/token', 'a');
     const { client } = connectAsAdministrator(withUser({ tokenFile: 'token' }));
     write('dir/token', 'b');
     await client.read('/version');
-    vi.advanceTimersByTime(61_000);
+    vi.advanceTimersByTime(2000);
     await client.read('/version');
     write('dir/token', 'c');
     respond = () => [tokens().at(-1) === 'c' ? 200 : 401];

@@ -95,7 +95,7 @@ describe('--encryption-provider-config', requires('kubernetes'), () => {
       await readAll();
       configure([box, cbc]);
       await eventually('the file is reloaded', 30_000, async () =>
-        server.output.includes('reloaded the encryption'),
+        server.output.includes('reloaded credential files'),
       );
       const path = `${collections[0][0]}/drydock`;
       await server.requestOk('PUT', path, written.get(path));

@@ -14,6 +14,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../src/base/bytes.ts';
 import { deferred } from '../../src/base/deferred.ts';
+import { createReloadable } from '../../src/base/reloadable.ts';
 import { withHttp2 } from '../../src/cluster/http2.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { readAll } from '../../src/client/server-pool.ts';
@@ -156,10 +157,11 @@ describe('requests that share a connection', () => {
 
   it('present the current certificate, or none with tls: unnamed', async () => {
     const { address } = await serve(defaultHandler);
-    const host = newHost();
+    const { value, publish } = createReloadable(first);
+    const host = createOsPlatform({ hostname: 'test', tls: value });
     expect(await read(host, address, '/')).toBe('first');
     expect(await read(host, address, '/', { tls: 'unnamed' })).toBe('undefined');
-    host.renewTls(second);
+    publish(second);
     expect(await read(host, address, '/')).toBe('second');
   });
 

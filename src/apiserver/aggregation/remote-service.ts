@@ -6,6 +6,7 @@ import type { ApiObject } from '../../api/types/meta.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { urlComponent } from '../../base/percent.ts';
+import { latestOf, type Reloadable } from '../../base/reloadable.ts';
 import { err, ok } from '../../base/result.ts';
 import type { Result } from '../../base/result.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -20,7 +21,7 @@ import { forwardRequest } from '../forward-request.ts';
 import type { Registries } from '../registry/registries.ts';
 import { textResponse } from '../requests/responses.ts';
 
-export type ClientCertificate = NonNullable<ExternalTls['client']>;
+export type ClientCertificate = Reloadable<NonNullable<ExternalTls['client']>>;
 
 export interface Availability {
   readonly condition: {
@@ -50,7 +51,8 @@ export class RemoteService {
   readonly #namespace: string;
   readonly #name: string;
   readonly #port: number;
-  readonly #tls: ExternalTls;
+  readonly #trust: ExternalTls;
+  readonly #client: ClientCertificate | undefined;
   /** The last OpenAPI document received, with its ETag for conditional requests. */
   #description: { readonly document: JsonMap; readonly etag: string | undefined } | undefined;
 
@@ -63,12 +65,18 @@ export class RemoteService {
     this.#name = textOf(name);
     this.#port = Number(port ?? 443);
     const ca = decodeBase64(textOf(spec['caBundle']));
-    this.#tls = {
+    this.#client = client;
+    this.#trust = {
       ca: ca === undefined ? '' : decodeUtf8(ca),
       serverName: `${this.#name}.${this.#namespace}.svc`,
       ...(spec['insecureSkipTLSVerify'] === true && { isUnchecked: true }),
-      ...(client !== undefined && { client }),
     };
+  }
+
+  get #tls(): ExternalTls {
+    if (this.#client === undefined) return this.#trust;
+    const { cert, key } = latestOf(this.#client);
+    return { ...this.#trust, client: { cert, key } };
   }
 
   /** Checks whether the service is available, and fetches its resources. */

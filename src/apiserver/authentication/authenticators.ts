@@ -1,3 +1,4 @@
+import { latestOf, type Reloadable } from '../../base/reloadable.ts';
 import type { CredentialGate } from '../../platform/credential-gate.ts';
 import type { VerifyToken } from '../../platform/credentials.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -28,11 +29,11 @@ export interface AuthenticationOptions {
    * Authenticating proxies that name the user in request headers. A proxy is identified by its client
    * certificate, so this has no effect when `tls` is `none` or `mutual`.
    */
-  readonly requestHeader?: RequestHeaderOptions;
+  readonly requestHeader?: Reloadable<RequestHeaderOptions>;
   /** Accepts the bootstrap tokens of joining nodes. Defaults to false. */
   readonly enableBootstrapTokenAuth?: boolean;
   /** OIDC issuers whose tokens are accepted, tried in order. */
-  readonly openId?: { readonly issuers: readonly OpenIdIssuer[]; readonly verify: VerifyToken };
+  readonly openId?: Reloadable<{ readonly issuers: readonly OpenIdIssuer[]; readonly verify: VerifyToken }>;
   /** Webhook that reviews the tokens that no other authenticator recognizes. */
   readonly tokenWebhook?: TokenWebhook;
   /**
@@ -70,13 +71,7 @@ export function createAuthenticators(
       ...(enableBootstrapTokenAuth
         ? [plainTokens(tokens.audiences, bootstrapTokens(platform.clock, objects))]
         : []),
-      ...(openId?.issuers ?? []).map((issuer) => {
-        const issued = new OpenIdTokens(platform, issuer, openId!.verify);
-        return plainTokens(tokens.audiences, async (token) => {
-          const user = await issued.userOf(token);
-          return user && { ...user, [origin]: originOfClaims(unverifiedClaims(token)) };
-        });
-      }),
+      ...(openId === undefined ? [] : [plainTokens(tokens.audiences, openIdUsers(platform, openId))]),
       ...(tokenWebhook === undefined ? [] : [new WebhookTokens(platform, tokenWebhook, tokens.audiences)]),
     ],
     tokens.keys,
@@ -92,4 +87,25 @@ export function createAuthenticators(
     options.anonymousAuth,
   );
   return { authentication, bearerTokens, tokens };
+}
+
+/** Returns a function that authenticates a token with the issuers that are configured at that time. */
+function openIdUsers(
+  platform: Platform,
+  openId: NonNullable<AuthenticationOptions['openId']>,
+): (token: string) => Promise<User | undefined> {
+  let current: readonly OpenIdTokens[] = [];
+  const configure = (): void => {
+    const { issuers, verify } = latestOf(openId);
+    current = issuers.map((issuer) => new OpenIdTokens(platform, issuer, verify, current));
+  };
+  configure();
+  openId.updates?.subscribe(configure);
+  return async (token) => {
+    for (const issued of current) {
+      const user = await issued.userOf(token);
+      if (user !== undefined) return { ...user, [origin]: originOfClaims(unverifiedClaims(token)) };
+    }
+    return undefined;
+  };
 }

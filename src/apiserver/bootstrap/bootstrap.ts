@@ -52,18 +52,28 @@ export async function bootstrap(
     'cluster-specific objects': () => ensureAll(own),
   };
   for (const [step, ensure] of Object.entries(steps)) {
-    for (;;) {
-      try {
-        await ensure();
-        break;
-      } catch (error) {
-        // Store errors and admission errors may be transient. Anything else is a bug.
-        if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
-        logger.warn('bootstrap step failed, retrying', { step, error: error.message });
-      }
-      if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;
-    }
+    if (!(await retryStep(platform, step, ensure, signal))) return false;
     logger.info('bootstrap step finished', { step });
   }
   return true;
+}
+
+/** Repeats a step until it succeeds. Resolves false if `signal` aborts first. */
+export async function retryStep(
+  { clock, logger }: Platform,
+  step: string,
+  ensure: () => Promise<unknown>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (;;) {
+    try {
+      await ensure();
+      return true;
+    } catch (error) {
+      // Store errors and admission errors may be transient. Anything else is a bug.
+      if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
+      logger.warn('bootstrap step failed, retrying', { step, error: error.message });
+    }
+    if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;
+  }
 }

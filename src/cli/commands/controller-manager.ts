@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import type { Command } from 'commander';
 
 import { legacyCidrProblems } from '../../api/formats/ip.ts';
+import { reloadNow } from '../../base/reloadable.ts';
 import { ControllerManager } from '../../controllers/controller-manager.ts';
 import type { ClusterSettings, Controller } from '../../controllers/controller.ts';
 import { controllers, drydockControllers } from '../../controllers/registry.ts';
@@ -22,7 +23,7 @@ import {
   type ExplicitFlags,
 } from '../flags/flag-set.ts';
 import { configureComponentCommand, componentLogger, electionTiming } from '../flags/kube-command.ts';
-import { checkTlsParts } from '../../host/pki/tls-files.ts';
+import { flagFile, loadKeyPair } from '../../host/pki/tls-files.ts';
 import { openTokenKeyRing } from '../../host/pki/token-key.ts';
 import { usageError } from '../../host/options.ts';
 
@@ -136,15 +137,17 @@ async function readClusterSettings(flags: Flags, apiServerCa: string): Promise<C
 }
 
 async function readSigner(flags: Flags): Promise<SignCertificate | undefined> {
-  const [cert, key] = [
-    readFlagFile(flags, 'cluster-signing-cert-file'),
-    readFlagFile(flags, 'cluster-signing-key-file'),
-  ];
-  if (cert === undefined && key === undefined) return undefined;
-  if (cert === undefined || key === undefined)
-    throw usageError('--cluster-signing-cert-file and --cluster-signing-key-file must be specified together');
-  checkTlsParts([['cluster-signing-key-file', { cert, key }]]);
-  return certificateSignerOf(await authorityOf(cert, key));
+  const pair = loadKeyPair(
+    flagFile(flags, 'cluster-signing-cert-file'),
+    flagFile(flags, 'cluster-signing-key-file'),
+  );
+  if (pair.cert === '') return undefined;
+  // Reject an unsupported key type at startup.
+  await authorityOf(pair.cert, pair.key);
+  return async (request, terms) => {
+    const { cert, key } = reloadNow(pair);
+    return certificateSignerOf(await authorityOf(cert, key))(request, terms);
+  };
 }
 
 function readClusterCidrs(flags: Flags): readonly string[] {

@@ -4,7 +4,9 @@ import { must } from '../../base/assert.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
+import type { Reloadable } from '../../base/reloadable.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
+import type { KeyPair } from '../../host/pki/key-pair.ts';
 import { addContainmentMetrics } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
@@ -13,9 +15,16 @@ import type { Identity, Listener } from '../../platform/network.ts';
 import type { ApiConnection } from '../../host/api-connection.ts';
 import { UserError } from '../../base/user-error.ts';
 import type { ServingFlag } from './component-flag-table.ts';
-import { readFlagFile, listValue, type FlagValues } from './flag-set.ts';
-import { usageError, integerOption } from '../../host/options.ts';
-import { certificateHosts, checkTlsParts, ensureSelfSigned } from '../../host/pki/tls-files.ts';
+import { listValue, type FlagValues } from './flag-set.ts';
+import { integerOption } from '../../host/options.ts';
+import {
+  certificateHosts,
+  combineTls,
+  ensureSelfSigned,
+  flagFile,
+  loadCa,
+  loadKeyPair,
+} from '../../host/pki/tls-files.ts';
 
 const selfSignedDays = 365;
 
@@ -77,24 +86,17 @@ export async function serveComponentPages(
 }
 
 async function readTls(component: string, flags: FlagValues<ServingFlag>, host: string) {
-  const read = (flag: ServingFlag): string => readFlagFile(flags, flag) ?? '';
-  const ca = read('client-ca-file');
-  const configured = { cert: read('tls-cert-file'), key: read('tls-private-key-file') };
-  if ((configured.cert === '') !== (configured.key === ''))
-    throw usageError('--tls-cert-file and --tls-private-key-file must be specified together');
-  const { cert, key } = configured.cert === '' ? await loadSelfSigned(component, flags, host) : configured;
-  checkTlsParts([
-    ['tls-private-key-file', { cert, key }],
-    ['client-ca-file', ca === '' ? {} : { ca }],
-  ]);
-  return { cert, key, ca, clientCertificates: ca === '' ? 'none' : 'asked' } as const;
+  const trust = loadCa(flagFile(flags, 'client-ca-file'));
+  const configured = loadKeyPair(flagFile(flags, 'tls-cert-file'), flagFile(flags, 'tls-private-key-file'));
+  const pair = configured.cert === '' ? await loadSelfSigned(component, flags, host) : configured;
+  return combineTls(pair, trust, { clientCertificates: trust.ca === '' ? 'none' : 'asked' });
 }
 
 async function loadSelfSigned(
   component: string,
   flags: FlagValues<ServingFlag>,
   host: string,
-): Promise<{ cert: string; key: string }> {
+): Promise<Reloadable<KeyPair>> {
   const request = { commonName: component, hosts: certificateHosts([host]), days: selfSignedDays };
   const directory = flags['cert-dir'];
   if (directory === undefined) {
@@ -102,7 +104,7 @@ async function loadSelfSigned(
     return createSelfSigned(request);
   }
   const path = join(String(directory), component);
-  return ensureSelfSigned({ cert: `${path}.crt`, key: `${path}.key` }, request);
+  return ensureSelfSigned('cert-dir', { cert: `${path}.crt`, key: `${path}.key` }, request);
 }
 
 /**

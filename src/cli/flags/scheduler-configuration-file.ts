@@ -2,6 +2,8 @@ import { dirname, resolve } from 'node:path';
 
 import { YamlError } from '../../api/yaml/node.ts';
 import { parseYaml } from '../../api/yaml/document.ts';
+import { isKeyPair } from '../../host/pki/key-pair.ts';
+import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import {
   parseSchedulerConfiguration,
   type ExtenderConfiguration,
@@ -88,15 +90,22 @@ function parseConfiguration(source: string, value: unknown): SchedulerConfigurat
 function withTlsFiles(extender: ExtenderConfiguration, directory: string): ExtenderConfiguration {
   const { tlsConfig } = extender;
   if (tlsConfig === undefined) return extender;
-  const read = (path: string | undefined): string | undefined =>
-    path === undefined || path === '' ? undefined : readTextFile('config', resolve(directory, path));
-  const texts = {
-    caData: tlsConfig.caData ?? read(tlsConfig.caFile),
-    certData: tlsConfig.certData ?? read(tlsConfig.certFile),
-    keyData: tlsConfig.keyData ?? read(tlsConfig.keyFile),
+  const pathOf = (part: 'ca' | 'cert' | 'key'): string => {
+    const path = tlsConfig[`${part}File`] ?? '';
+    return path === '' || tlsConfig[`${part}Data`] !== undefined ? '' : resolve(directory, path);
   };
-  const present = Object.fromEntries(Object.entries(texts).filter(([, text]) => text !== undefined));
-  return { ...extender, tlsConfig: { ...tlsConfig, ...present } };
+  const paths = { caData: pathOf('ca'), certData: pathOf('cert'), keyData: pathOf('key') };
+  const read = (previous?: typeof tlsConfig): typeof tlsConfig => {
+    const texts = Object.entries(paths)
+      .filter(([, path]) => path !== '')
+      .map(([field, path]) => [field, readTextFile('config', path)] as const);
+    const next = { ...tlsConfig, ...Object.fromEntries(texts) };
+    const { certData: cert, keyData: key } = next;
+    if (previous !== undefined && cert !== undefined && key !== undefined && !isKeyPair({ cert, key }))
+      throw new UserError(`the key of the extender ${extender.urlPrefix} does not match its certificate`);
+    return next;
+  };
+  return { ...extender, tlsConfig: loadReloadable(Object.values(paths), read) };
 }
 
 /** Overrides the file with the flags that were set explicitly (options.go: ApplyLeaderElectionTo). */

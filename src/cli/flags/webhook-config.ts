@@ -23,7 +23,7 @@ export function readWebhook(flag: string, path: string): Webhook {
     async connection() {
       const credentials = await cache.current();
       return {
-        ...connectionOptions(context, addressOfUrl(context.server), credentials),
+        ...connectionOptions(context, addressOfUrl(context.server), cache.ca, credentials),
         ...credentialHeaders(context, credentials),
       };
     },

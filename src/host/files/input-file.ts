@@ -19,9 +19,9 @@ export function readInput(path: string): string | undefined {
 }
 
 /** Reads the text file given as the value of `flag`. @throws UserError */
-export function readTextFile(flag: string, path: string): string {
+export function readTextFile(flag: string, path: string, encoding: BufferEncoding = 'utf8'): string {
   try {
-    return readFileSync(path, 'utf8');
+    return readFileSync(path, encoding);
   } catch (error) {
     throw new UserError(`failed to read --${flag} ${path}: ${(error as Error).message}`, { cause: error });
   }

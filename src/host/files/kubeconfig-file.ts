@@ -4,8 +4,10 @@ import { existsSync } from 'node:fs';
 import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
 import { urlComponent } from '../../base/percent.ts';
+import type { Reloadable } from '../../base/reloadable.ts';
 import { UserError } from '../../base/user-error.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { parseProxyUrl } from '../../platform/os/http/proxy-selection.ts';
 import { readExecPlugin, type ExecPlugin } from '../kubeconfig/exec-plugin.ts';
 import { isServerKubeconfig, type KubeconfigSelection } from '../kubeconfig/selection.ts';
@@ -34,9 +36,11 @@ export interface KubeconfigContext {
   readonly client: KeyPair;
   /** The values of the Impersonate-* headers, by lower-case name. */
   readonly impersonation: Readonly<Record<string, readonly string[]>>;
-  /** Returns the user's credentials, and reads their files again. @throws UserError */
-  readonly readCredentials: () => Credentials;
-  /** Supplies the credentials instead of `readCredentials`. */
+  /** Loads `ca` for a client that keeps running. @throws UserError */
+  readonly loadCa: () => Reloadable<{ readonly ca: string }>;
+  /** Loads the user's credentials. @throws UserError */
+  readonly loadCredentials: () => Reloadable<Credentials>;
+  /** Supplies the credentials instead of `loadCredentials`. */
   readonly exec?: ExecPlugin;
 }
 
@@ -74,6 +78,11 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
     // Only the CA proves that a listed server still belongs to this cluster.
     otherServers: options.server === undefined && ca.text !== '' ? otherServersOf(cluster, server) : [],
     ca: requireCertificates(ca.field, ca.text),
+    loadCa: () =>
+      loadReloadable<{ ca: string }>(cluster.filePaths('certificate-authority'), () => {
+        const { field, text } = readPem(cluster, 'certificate-authority');
+        return { ca: requireCertificates(field, text) };
+      }),
     isUnchecked,
     serverName: cluster.field('tls-server-name').text(),
     ...(proxy !== undefined && { proxy }),
@@ -82,7 +91,7 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
   };
   // As in client-go, credentials are never sent without TLS.
   if (server.protocol === 'http:')
-    return { ...access, client: anonymous.client, readCredentials: () => anonymous };
+    return { ...access, client: anonymous.client, loadCredentials: () => anonymous };
   const provider = user.field('auth-provider');
   if (provider.isSet) {
     throw provider.error(
@@ -93,7 +102,11 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
   // Credentials in the file take precedence over a plugin.
   const hasOwn = authorization !== '' || client.cert !== '';
   const exec = user.field('exec').isSet ? readExecPlugin(user.field('exec'), cluster, access) : undefined;
-  return { ...access, client, readCredentials: () => credentialsOf(user), ...(!hasOwn && exec && { exec }) };
+  const loadCredentials = () =>
+    loadReloadable(user.filePaths('client-certificate', 'client-key', 'tokenFile'), () =>
+      credentialsOf(user),
+    );
+  return { ...access, client, loadCredentials, ...(!hasOwn && exec && { exec }) };
 }
 
 export const anonymous: Credentials = { authorization: '', client: { cert: '', key: '' } };

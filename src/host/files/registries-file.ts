@@ -1,8 +1,14 @@
 /** Reads registries.yaml, which has the format of k3s. */
 import { parseBasicAuth } from '../../kubelet/container/pull-secrets.ts';
 import { apiRootOf, registryKey } from '../../kubelet/runtime/images/registries.ts';
-import type { Mirror, Registries, RegistryConfig } from '../../kubelet/runtime/images/registries.ts';
+import type {
+  Mirror,
+  Registries,
+  RegistryConfig,
+  RegistryTls,
+} from '../../kubelet/runtime/images/registries.ts';
 import type { RegistryCredentials } from '../../kubelet/runtime/runtime.ts';
+import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { isKeyPair } from '../pki/key-pair.ts';
 import { requireCertificates } from './certificate-field.ts';
 import { readRewrites } from './registry-rewrites.ts';
@@ -101,6 +107,10 @@ function readAuth(auth: YamlField): RegistryCredentials | undefined {
 
 function readTls(tls: YamlField): RegistryConfig['tls'] {
   if (tls.fields(['ca_file', 'cert_file', 'key_file', 'insecure_skip_verify']).length === 0) return undefined;
+  return loadReloadable(tls.filePaths('ca_file', 'cert_file', 'key_file'), () => readTlsFiles(tls));
+}
+
+function readTlsFiles(tls: YamlField): RegistryTls {
   const [ca, cert, key] = [tls.field('ca_file'), tls.field('cert_file'), tls.field('key_file')];
   if ((cert.text() === '') !== (key.text() === ''))
     throw tls.error('cert_file and key_file must be set together');

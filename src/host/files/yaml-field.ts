@@ -162,6 +162,14 @@ export class YamlField {
     return resolve(dirname(this.#file), this.text());
   }
 
+  /** Returns the paths of the files that these fields of a mapping name. */
+  filePaths(...names: readonly string[]): readonly string[] {
+    return names
+      .map((name) => this.field(name))
+      .filter((field) => field.text() !== '')
+      .map((field) => field.path());
+  }
+
   /** Reads the file that this field names, or returns '' if it names none. */
   fileText(): string {
     if (this.text() === '') return '';

@@ -35,7 +35,7 @@ export function clusterTransport(http: Http, context: KubeconfigContext): Http {
         const response = await http.request(
           address,
           prepareRequest(context, address, request, credentials),
-          { ...options, ...connectionOptions(context, address, credentials) },
+          { ...options, ...connectionOptions(context, address, cache.ca, credentials) },
           accept,
         );
         // The server has not processed a request that it rejects with 401 or 429, so a write may be repeated.
@@ -93,9 +93,10 @@ export function credentialHeaders(
 export function connectionOptions(
   context: KubeconfigContext,
   address: Address,
+  ca: string,
   { client }: Credentials = anonymous,
 ): Pick<HttpRequestOptions, 'tls' | 'proxy'> {
-  const { server, ca, isUnchecked, proxy } = context;
+  const { server, isUnchecked, proxy } = context;
   const serverName = (configuredUrl(context, address) && context.serverName) || address.host;
   const tls = { ...rejectNodeServers, ca, isUnchecked, serverName, ...(client.cert !== '' && { client }) };
   return { tls: server.protocol === 'http:' ? 'none' : tls, ...(proxy !== undefined && { proxy }) };

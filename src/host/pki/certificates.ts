@@ -1,13 +1,15 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, renameSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { reloadNow } from '../../base/reloadable.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { TlsPolicy } from '../../platform/network.ts';
+import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { loadTlsMaterial, nextSuffix, tlsFiles, type TlsMaterial } from '../../platform/os/net/tls.ts';
-import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { certificateBlocks } from '../../base/pem.ts';
+import { isKeyPair } from './key-pair.ts';
 
 /**
  * The TLS policy for connections to API servers and store members. It rejects node certificates: earlier
@@ -22,11 +24,11 @@ export const rejectNodeServers: TlsPolicy = { rejectedServerGroup: 'system:nodes
  *
  * @throws UserError naming the file, the problem and the remedy
  */
-export async function loadCertificate(owner: string, directory: string): Promise<TlsMaterial> {
+export function loadCertificate(owner: string, directory: string): TlsMaterial {
   const remedy = `remove ${directory} and run \`drydock up\` or \`drydock init\` to issue a new certificate`;
   let material: TlsMaterial;
   try {
-    material = await loadTlsMaterial(directory);
+    material = loadTlsMaterial(directory);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     throw new UserError(`${owner} has no certificate (${error.message}): ${remedy}`, { cause: error });
@@ -55,53 +57,37 @@ export function isSignedByAny(certificate: X509Certificate, bundle: string): boo
   return certificateBlocks(bundle).some((ca) => certificate.verify(new X509Certificate(ca).publicKey));
 }
 
-/** Interval between checks for a certificate that was renewed on disk. */
-const pollMillis = 10_000;
-const watchers: { readonly load: () => Promise<void>; readonly poll: () => Promise<void> }[] = [];
+const watched: TlsMaterial[] = [];
 
 /** Makes every `watchCertificate` check now. For a process that has renewed a certificate itself. */
 export function loadRenewedCertificates(): void {
-  for (const { poll } of watchers) void poll();
+  for (const tls of watched) reloadNow(tls);
 }
 
-/** Like `loadRenewedCertificates`, but resolves once this thread uses the files. Rejects with UserError. */
+/** Like `loadRenewedCertificates`, but rejects with UserError unless this thread now uses the files. */
 export async function reloadCertificates(): Promise<void> {
-  for (const { load } of watchers) await load();
+  for (const { updates } of watched) {
+    const error = updates?.check();
+    if (error !== undefined) throw error;
+  }
 }
 
-/** Calls `use` whenever the certificate in `directory` has been renewed, so that no restart is needed. */
+/** Like `loadCertificate`, and reloads the files when they or the `related` files in the directory change. */
 export function watchCertificate(
-  { hostname, logger, containment }: Platform,
+  owner: string,
   directory: string,
-  use: (renewed: TlsMaterial) => void,
-): void {
-  const modificationTimes = (): string =>
-    [tlsFiles.ca, tlsFiles.cert, tlsFiles.servingCert]
-      .map((name) => statSync(join(directory, name), { throwIfNoEntry: false })?.mtimeMs)
-      .join(' ');
-  let loaded = modificationTimes();
-  const load = async (): Promise<void> => {
-    for (let current = modificationTimes(); current !== loaded; current = modificationTimes()) {
-      const material = await loadCertificate(hostname, directory);
-      // A concurrent call may have loaded these files, or later ones.
-      if (current === loaded || current !== modificationTimes()) continue;
-      use(material);
-      loaded = current;
-      logger.info('loaded a renewed certificate', { pkiDirectory: directory });
-    }
-  };
-  const poll = async (): Promise<void> => {
-    try {
-      await load();
-    } catch (error) {
-      // The renewal may be half written. The previous certificate is still valid.
-      if (error instanceof UserError)
-        logger.warn('failed to load a renewed certificate', { problem: error.message });
-      else containment.contain('background-task', error, { task: 'watch-certificate' });
-    }
-  };
-  watchers.push({ load, poll });
-  setInterval(() => void poll(), pollMillis).unref();
+  related: readonly string[] = [],
+): TlsMaterial {
+  const paths = [...Object.values(tlsFiles), ...related].map((name) => join(directory, name));
+  const tls = loadReloadable<TlsMaterial>(paths, (previous) => {
+    const material = loadCertificate(owner, directory);
+    // An agent that is starting can still replace its serving certificate.
+    if (previous !== undefined && material.serving !== undefined && !isKeyPair(material.serving))
+      throw new UserError(`${directory}/${tlsFiles.servingKey} does not match ${tlsFiles.servingCert}`);
+    return material;
+  });
+  watched.push(tls);
+  return tls;
 }
 
 /** Completes renewals under `directory` that crashed between writing the new key and its certificate. */

@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 
 import { clientTrust } from '../../apiserver/bootstrap/client-trust.ts';
+import { deriveReloadable, latestOf } from '../../base/reloadable.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Http } from '../../platform/http.ts';
 import type { TlsMaterial } from '../../platform/network.ts';
 import { OsHttp } from '../../platform/os/http/os-http.ts';
 import type { Platform } from '../../platform/platform.ts';
-import { loadCertificate, watchCertificate } from './certificates.ts';
+import { watchCertificate } from './certificates.ts';
 import type { ServerConfig } from '../supervisor/cluster-plan.ts';
 import { readTextIfExists } from '../files/config-file.ts';
 import { derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
@@ -46,7 +47,7 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
     await ensureCaCertificate(pkiDirectory, clusterCa(), derivedCas.kubeletServing);
     await ensureFrontProxyCertificate(pkiDirectory, clusterCa());
   }
-  const serverTls = await loadCertificate(name, pkiDirectory);
+  const serverTls = watchCertificate(name, pkiDirectory, [derivedCas.kubeletServing.file]);
   const kubeletCa = readTextIfExists(join(pkiDirectory, derivedCas.kubeletServing.file));
   const frontProxyCa = readTextIfExists(join(pkiDirectory, derivedCas.frontProxy.file));
   const rollout =
@@ -61,7 +62,9 @@ export async function openServerTrust(platform: Platform, options: ServerTrustOp
     apiServer: {
       checkCertificateRequest,
       kubelets: { http: openKubeletHttp(platform, pkiDirectory, serverTls) },
-      ...(frontProxyCa !== undefined && { proxyClient: await openProxyClient(platform, pkiDirectory) }),
+      ...(frontProxyCa !== undefined && {
+        proxyClient: watchCertificate(name, frontProxyDirectoryOf(pkiDirectory)),
+      }),
     },
     bootstrapObjects: authentication === undefined ? [] : [authentication],
     signCertificate:
@@ -84,25 +87,6 @@ function openKubeletHttp(platform: Platform, pkiDirectory: string, serverTls: Tl
     cert,
     key,
   });
-  const http = new OsHttp(forKubelets(serverTls), platform.containment);
-  watchCertificate(platform, pkiDirectory, (renewed) => http.renewTls(forKubelets(renewed)));
-  return http;
-}
-
-/**
- * Returns the front-proxy client certificate. The aggregator reads the returned object for each request, so a
- * renewal updates it in place.
- */
-async function openProxyClient(
-  platform: Platform,
-  pkiDirectory: string,
-): Promise<{ cert: string; key: string }> {
-  const directory = frontProxyDirectoryOf(pkiDirectory);
-  const { cert, key } = await loadCertificate(platform.hostname, directory);
-  const client = { cert, key };
-  watchCertificate(platform, directory, (renewed) => {
-    client.cert = renewed.cert;
-    client.key = renewed.key;
-  });
-  return client;
+  const tls = deriveReloadable([serverTls], () => forKubelets(latestOf(serverTls)));
+  return new OsHttp(tls, platform.containment);
 }

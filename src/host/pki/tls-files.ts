@@ -1,11 +1,16 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 
+import { certificateBlocks } from '../../base/pem.ts';
+import { deriveReloadable, latestOf, type Reloadable } from '../../base/reloadable.ts';
 import type { SelfSignedRequest } from '../../platform/os/crypto/pki.ts';
+import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { UserError } from '../../base/user-error.ts';
+import { readTextFile } from '../files/input-file.ts';
 import { usageError } from '../options.ts';
+import { isCertificate, isKeyPair, type KeyPair } from './key-pair.ts';
 
 /**
  * Maps Go's names of the TLS 1.2 cipher suites to OpenSSL's. As in Go, the TLS 1.3 suites are not
@@ -44,7 +49,7 @@ export function ciphersOf(flag: string, suites: readonly string[]): string {
 }
 
 /**
- * Validates TLS material at startup, because a later handshake failure would not identify the faulty file.
+ * Validates TLS material when it is read, because a later handshake failure would not identify the faulty file.
  *
  * @throws UserError naming the first flag whose file is invalid
  */
@@ -60,14 +65,64 @@ export function checkTlsParts(parts: readonly (readonly [string, SecureContextOp
   }
 }
 
+/** The file that a flag names. The path is empty if the flag is not set. */
+export interface FlagFile {
+  readonly flag: string;
+  readonly path: string;
+}
+
+export function flagFile<Flags>(flags: Flags, flag: keyof Flags & string): FlagFile {
+  return { flag, path: String(flags[flag] ?? '') };
+}
+
+/** Loads a certificate and its key. Both are empty if neither flag is set. @throws UserError */
+export function loadKeyPair(certFile: FlagFile, keyFile: FlagFile): Reloadable<KeyPair> {
+  if ((certFile.path === '') !== (keyFile.path === ''))
+    throw usageError(`--${certFile.flag} and --${keyFile.flag} must be specified together`);
+  if (certFile.path === '') return { cert: '', key: '' };
+  return loadReloadable([certFile.path, keyFile.path], () => {
+    const cert = readTextFile(certFile.flag, certFile.path);
+    const key = readTextFile(keyFile.flag, keyFile.path);
+    checkTlsParts([
+      [certFile.flag, { cert }],
+      [keyFile.flag, { cert, key }],
+    ]);
+    // OpenSSL accepts a key of another type than the certificate's, and then fails every handshake.
+    if (!isKeyPair({ cert, key }))
+      throw new UserError(`invalid --${keyFile.flag}: expected the key of --${certFile.flag}`);
+    return { cert, key };
+  });
+}
+
+/** Loads a CA bundle, which is empty if the flag is not set. @throws UserError */
+export function loadCa({ flag, path }: FlagFile): Reloadable<{ readonly ca: string }> {
+  if (path === '') return { ca: '' };
+  return loadReloadable([path], () => {
+    const ca = readTextFile(flag, path);
+    if (ca !== '' && ![ca, ...certificateBlocks(ca)].every(isCertificate))
+      throw new UserError(`invalid --${flag} ${path}: expected certificates in PEM format`);
+    return { ca };
+  });
+}
+
+/** Combines a key pair and a CA, which are reloaded independently, with settings that never change. */
+export function combineTls<const Fixed extends object>(
+  pair: Reloadable<KeyPair>,
+  trust: Reloadable<{ readonly ca: string }>,
+  fixed: Fixed,
+): Reloadable<KeyPair & { readonly ca: string } & Fixed> {
+  return deriveReloadable([pair, trust], () => ({ ...latestOf(pair), ca: latestOf(trust).ca, ...fixed }));
+}
+
 /**
  * Loads a self-signed certificate, generating it on first use. It is reused because clients may have pinned
- * it.
+ * it. Errors name `flag`.
  */
 export async function ensureSelfSigned(
+  flag: string,
   paths: { readonly cert: string; readonly key: string },
   request: SelfSignedRequest,
-): Promise<{ readonly cert: string; readonly key: string }> {
+): Promise<Reloadable<KeyPair>> {
   if (!existsSync(paths.cert) || !existsSync(paths.key)) {
     // Import lazily: loading the certificate library takes longer than starting a server.
     const { createSelfSigned } = await import('../../platform/os/crypto/pki.ts');
@@ -75,7 +130,7 @@ export async function ensureSelfSigned(
     writeFileAtomically(paths.key, created.key);
     writeFileAtomically(paths.cert, created.cert);
   }
-  return { cert: readFileSync(paths.cert, 'utf8'), key: readFileSync(paths.key, 'utf8') };
+  return loadKeyPair({ flag, path: paths.cert }, { flag, path: paths.key });
 }
 
 /** Returns the hosts for a self-signed certificate: the listen addresses, loopback and the host name. */

@@ -15,15 +15,22 @@ const anyRegistry = 'any.invalid';
 
 /**
  * Replaces the contents of `directory`, which containerd's `config_path` must name. Credentials are not written,
- * because each pull request carries them. Returns whether there is any setting.
+ * because each pull request carries them. Certificates are written again when they are reloaded. Returns whether
+ * there is any setting.
  */
 export function writeContainerdHosts(directory: string, registries: Registries): boolean {
+  removeTreeSync(directory);
+  for (const { tls } of registries.configs.values())
+    tls?.updates?.subscribe(() => writeHosts(directory, registries));
+  return writeHosts(directory, registries);
+}
+
+function writeHosts(directory: string, registries: Registries): boolean {
   const { mirrors, configs } = registries;
   const names = new Set([
     ...mirrors.keys(),
     ...[...configs].flatMap(([name, { tls }]) => (tls ? [name] : [])),
   ]);
-  removeTreeSync(directory);
   for (const name of names) {
     const own = join(directory, name === '*' ? '_default' : name);
     const registry = name === '*' ? anyRegistry : name;

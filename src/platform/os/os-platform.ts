@@ -17,6 +17,7 @@ import { noFaultPoints } from '../fault-points.ts';
 import type { Logger } from '../logger.ts';
 import type { Platform } from '../platform.ts';
 import { ConsoleLogger } from './console-logger.ts';
+import { reportReloadsTo } from './disk/reloaded-files.ts';
 import { OsClock } from './os-clock.ts';
 import { createOsContainment } from './os-containment.ts';
 import { OsDisk } from './disk/os-disk.ts';
@@ -40,11 +41,6 @@ export interface OsPlatformOptions {
 }
 
 export interface OsPlatform extends Platform {
-  /**
-   * Uses a new certificate for future connections. Established connections are unaffected, unless `tls` drops a CA.
-   * Then all accepted ones are closed, so that every client authenticates again, also one that uses a token.
-   */
-  renewTls(tls: TlsMaterial): void;
   /** Makes later requests that share a connection open a new one. Requests in progress continue. */
   retireConnections(): void;
 }
@@ -53,11 +49,12 @@ export interface OsPlatform extends Platform {
  * Creates the Platform of this host.
  *
  * @example
- * const platform = createOsPlatform({ hostname: 'server-1', tls: await loadTlsMaterial('pki') });
+ * const platform = createOsPlatform({ hostname: 'server-1', tls: loadTlsMaterial('pki') });
  */
 export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const logger = options.logger ?? new ConsoleLogger();
   const containment = createOsContainment(logger);
+  reportReloadsTo({ logger, containment });
   const http = new OsHttp(options.tls, containment);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
   const metrics = new Metrics();
@@ -79,9 +76,5 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     metrics,
     faults: noFaultPoints,
     retireConnections: () => http.retireConnections(),
-    renewTls(tls) {
-      http.renewTls(tls);
-      links.renewTls(tls);
-    },
   };
 }

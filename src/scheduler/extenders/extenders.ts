@@ -2,6 +2,7 @@ import { decodeUtf8, encodeUtf8, readAllBytes } from '../../base/bytes.ts';
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../api/formats/json.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
+import { latestOf } from '../../base/reloadable.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { ExternalTls } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
@@ -294,7 +295,7 @@ class Extender {
 
   #tls(): ExternalTls {
     const { enableHTTPS = false, tlsConfig = {} } = this.#configuration;
-    const { insecure = false, serverName, caData = '', certData, keyData } = tlsConfig;
+    const { insecure = false, serverName, caData = '', certData, keyData } = latestOf(tlsConfig);
     return {
       ca: caData,
       serverName: serverName ?? this.#address.host,

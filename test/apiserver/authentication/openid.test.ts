@@ -3,6 +3,7 @@ import { SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
 
 import { readAuthenticationConfiguration } from '../../../src/apiserver/authentication/openid/configuration.ts';
+import { createReloadable } from '../../../src/base/reloadable.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { HttpRequest } from '../../../src/platform/http.ts';
 import { verifyToken } from '../../../src/platform/os/crypto/token-verifier.ts';
@@ -75,6 +76,28 @@ describe('OIDC tokens', () => {
     const response = await h.call('GET', '/api/v1/nodes', undefined, identity);
     expect(response.json['message']).toContain('User "x:ann" cannot list');
     expect(issuer.requestedPaths).toEqual(['/realm/.well-known/openid-configuration', '/realm/keys']);
+  });
+
+  it('follow a reloaded configuration, also while the issuer is down', async () => {
+    const issuer = new Issuer();
+    const withPrefixes = (...prefixes: string[]) => {
+      const jwt = prefixes.map((prefix) => ({
+        issuer: { url, audiences: ['cluster'] },
+        claimMappings: { username: { claim: 'sub', prefix } },
+      }));
+      const file = { apiVersion: 'apiserver.config.k8s.io/v1', kind: 'AuthenticationConfiguration', jwt };
+      return { issuers: readAuthenticationConfiguration(file, []).issuers, verify: verifyToken };
+    };
+    const { value: openId, publish } = createReloadable(withPrefixes());
+    const h = await Harness.start({ platform: issuer.platform, more: { openId } });
+    const user = async () => (await review(h, await issuer.token()))['user']?.username;
+    publish(withPrefixes('a:'));
+    expect(await user()).toBe('a:ann');
+    issuer.isUp = false;
+    publish(withPrefixes('b:'));
+    expect(await user()).toBe('b:ann');
+    publish(withPrefixes());
+    expect(await user()).toBeUndefined();
   });
 
   it('are accepted after a key rotation and while the issuer is down', async () => {

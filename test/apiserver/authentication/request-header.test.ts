@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { createReloadable } from '../../../src/base/reloadable.ts';
 import type { Identity } from '../../../src/platform/network.ts';
 import { Harness } from '../harness.ts';
 import type { Json } from '../harness.ts';
@@ -54,6 +55,21 @@ it('trusts identity headers only from an allowed proxy', async () => {
   const both = { ...gate, signedBy: ['ca', 'front-proxy'] };
   expect(await authenticatedUser(h, both, headers)).toEqual(kim);
   expect(await authenticatedUser(h, both, {})).toMatchObject({ username: 'gate' });
+});
+
+it('publishes CAs that are reloaded', async () => {
+  const [users, proxies] = [createReloadable(tls), createReloadable(requestHeader)];
+  const h = await Harness.start({ more: { tls: users.value, requestHeader: proxies.value } });
+  users.publish({ ...tls, ca: pem('next') });
+  proxies.publish({ ...requestHeader, ca: pem('gates') });
+  await settle();
+  const { json } = await h.get(
+    '/api/v1/namespaces/kube-system/configmaps/extension-apiserver-authentication',
+  );
+  expect(json['data']).toMatchObject({
+    'client-ca-file': tls.ca + pem('next'),
+    'requestheader-client-ca-file': requestHeader.ca + pem('gates'),
+  });
 });
 
 it('publishes its CAs to extension servers and keeps those of other servers', async () => {

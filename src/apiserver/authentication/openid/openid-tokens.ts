@@ -25,11 +25,20 @@ export class OpenIdTokens {
   readonly #keys: PublishedKeys;
   readonly #providerKeys = new Map<string, PublishedKeys>();
 
-  constructor(platform: Platform, issuer: OpenIdIssuer, verify: VerifyToken) {
+  /** Takes over the keys that one of `replaced` has fetched, because the issuer may be down during a reload. */
+  constructor(
+    platform: Platform,
+    issuer: OpenIdIssuer,
+    verify: VerifyToken,
+    replaced: readonly OpenIdTokens[] = [],
+  ) {
     this.#platform = platform;
     this.#issuer = issuer;
     this.#verify = verify;
-    this.#keys = new PublishedKeys(platform, issuer);
+    const same = replaced.find((each) =>
+      (['url', 'discoveryUrl', 'ca'] as const).every((field) => each.#issuer[field] === issuer[field]),
+    );
+    this.#keys = same === undefined ? new PublishedKeys(platform, issuer) : same.#keys;
   }
 
   /** Resolves with undefined if the token is from another issuer. Rejects with InvalidToken. */

@@ -1,9 +1,13 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import { parseYaml } from '../../../api/yaml/document.ts';
 import type { ApiServerOptions } from '../../../apiserver/api-server.ts';
 import { readAuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
 import type { AuthenticationConfiguration } from '../../../apiserver/authentication/openid/configuration.ts';
+import { deriveReloadable, latestOf } from '../../../base/reloadable.ts';
 import { verifyToken } from '../../../platform/os/crypto/token-verifier.ts';
 import { UserError } from '../../../base/user-error.ts';
+import { loadReloadable } from '../../../platform/os/disk/reloaded-files.ts';
 import { durationMillis, listValue } from '../flag-set.ts';
 import { readWebhook } from '../webhook-config.ts';
 import { usageError } from '../../../host/options.ts';
@@ -33,10 +37,20 @@ export function readAuthentication(
   serviceAccountIssuers: readonly string[],
 ): Pick<ApiServerOptions, 'openId' | 'tokenWebhook'> & Required<Pick<ApiServerOptions, 'anonymousAuth'>> {
   const isAnonymousAllowedByFlag = flags['anonymous-auth'] !== false;
-  const { issuers, anonymousAuth = isAnonymousAllowedByFlag } = readConfiguration(
-    flags,
-    serviceAccountIssuers,
-  );
+  const path = String(flags['authentication-config'] ?? '');
+  const configuration = loadReloadable<AuthenticationConfiguration>([path], (previous) => {
+    const next = readConfiguration(flags, serviceAccountIssuers);
+    if (previous !== undefined && !isDeepStrictEqual(next.anonymousAuth, previous.anonymousAuth))
+      throw new UserError(
+        `invalid --authentication-config ${path}: a change of anonymous requires a restart`,
+      );
+    return next;
+  });
+  const { issuers, anonymousAuth = isAnonymousAllowedByFlag } = configuration;
+  const openId = deriveReloadable([configuration], () => ({
+    issuers: latestOf(configuration).issuers,
+    verify: verifyToken,
+  }));
   if (!isAnonymousAllowedByFlag && anonymousAuth !== false)
     throw usageError(
       '--anonymous-auth=false conflicts with --authentication-config, which enables anonymous requests',
@@ -44,7 +58,7 @@ export function readAuthentication(
   const webhook = flags['authentication-token-webhook-config-file']?.toString();
   return {
     anonymousAuth,
-    ...(issuers.length > 0 && { openId: { issuers, verify: verifyToken } }),
+    ...((issuers.length > 0 || path !== '') && { openId }),
     ...(webhook !== undefined && {
       tokenWebhook: {
         ...readWebhook('authentication-token-webhook-config-file', webhook),

@@ -7,13 +7,12 @@ import { registryPrefix } from '../../../apiserver/encryption/stored-resources.t
 import type { EtcdClient } from '../../../etcd/client/client.ts';
 import { GrpcEtcdClient } from '../../../etcd/client/grpc-client.ts';
 import { withRemappedPrefix } from '../../../etcd/client/remapped-prefix.ts';
-import { runContained } from '../../../platform/containment.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { readStoreTls } from './tls.ts';
 import { readUrls } from '../etcd/flags.ts';
 import { startStoreWorker } from '../../../host/store/store-worker.ts';
 import { usageError } from '../../../host/options.ts';
-import { EncryptionFile } from './encryption.ts';
+import { loadEncryption } from './encryption.ts';
 import type { ApiServerFlags } from './flag-table.ts';
 import { removeTreeSync } from '../../../platform/os/disk/remove-tree.ts';
 
@@ -32,19 +31,14 @@ export async function openStore(platform: Platform, flags: ApiServerFlags): Prom
   // Normalize the prefix as kube-apiserver does: one leading slash and no trailing slash.
   const prefix = `/${String(flags['etcd-prefix']).replace(/^\/+|\/+$/g, '')}`;
   if (prefix === '/') throw usageError('invalid --etcd-prefix: the prefix must not be empty');
-  const encryption = new EncryptionFile(platform, flags);
+  const encryption = loadEncryption(platform, flags);
   const store = await openUnprefixedStore(platform, flags);
-  const reloading = new AbortController();
-  void runContained(platform, 'encryption-reload', (signal) => encryption.run(signal), reloading.signal);
   // Encryption sees the keys as they are stored, because AES-GCM authenticates them.
   const client = withEncryption(store.client, encryption, prefix);
   return {
     client: prefix === registryPrefix ? client : withRemappedPrefix(client, registryPrefix, prefix),
     failed: store.failed,
-    stop() {
-      reloading.abort();
-      return store.stop();
-    },
+    stop: () => store.stop(),
   };
 }
 

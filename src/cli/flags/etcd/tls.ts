@@ -1,13 +1,23 @@
 import { join } from 'node:path';
 
+import { deriveReloadable, latestOf, type Reloadable } from '../../../base/reloadable.ts';
+import { loadCrl } from '../../../host/pki/crl-file.ts';
+import type { KeyPair } from '../../../host/pki/key-pair.ts';
 import type { ServerTls } from '../../../platform/http.ts';
 import { isUnixSocket, type TlsPolicy } from '../../../platform/network.ts';
 import type { TlsMaterial } from '../../../platform/os/net/tls.ts';
 import type { EtcdFlags, EtcdUrl } from './flags.ts';
 import { listValue } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
-import { certificateHosts, checkTlsParts, ciphersOf, ensureSelfSigned } from '../../../host/pki/tls-files.ts';
-import { readTextFile } from '../../../host/files/input-file.ts';
+import {
+  certificateHosts,
+  ciphersOf,
+  ensureSelfSigned,
+  flagFile,
+  loadCa,
+  loadKeyPair,
+  type FlagFile,
+} from '../../../host/pki/tls-files.ts';
 
 const daysPerYear = 365;
 
@@ -29,17 +39,20 @@ export async function readClientTls(
   });
   const keyPair =
     flags['auto-tls'] === true && flags['cert-file'] === undefined && flags['key-file'] === undefined
-      ? await loadSelfSigned(flags, join(dataDirectory, 'fixtures', 'client'), hosts)
-      : { cert: readFlag(flags, 'cert-file'), key: readFlag(flags, 'key-file') };
+      ? await loadSelfSigned(flags, 'auto-tls', join(dataDirectory, 'fixtures', 'client'), hosts)
+      : loadRequiredPair(flags, 'cert-file', 'key-file');
   const clientCertificates = requiresClientCert
     ? 'required'
     : flags['trusted-ca-file'] === undefined
       ? 'none'
       : 'asked';
-  const ca = flags['trusted-ca-file'] === undefined ? '' : readFlag(flags, 'trusted-ca-file');
-  const material = { ...keyPair, ca, clientCertificates, policy } as const;
-  checkMaterial(material, '');
-  return material;
+  const trust = clientCertificates === 'none' ? { ca: '' } : loadCa(requiredFile(flags, 'trusted-ca-file'));
+  return deriveReloadable<ServerTls>([keyPair, trust, policy], () => ({
+    ...latestOf(keyPair),
+    ...latestOf(trust),
+    policy: latestOf(policy),
+    clientCertificates,
+  }));
 }
 
 /** Reads the TLS settings for peer connections, which apply in both directions. */
@@ -68,35 +81,19 @@ export async function readPeerTls(
         '--peer-auto-tls cannot verify peers: provide certificates and --peer-trusted-ca-file instead',
       );
     }
-    return {
-      ...(await loadSelfSigned(flags, join(dataDirectory, 'fixtures', 'peer'), hosts)),
-      ca: '',
-      policy,
-    };
-  }
-  // Peers always verify each other, so without a CA every peer would be rejected.
-  if (flags['peer-trusted-ca-file'] === undefined) {
+  } else if (flags['peer-trusted-ca-file'] === undefined) {
+    // Peers always verify each other, so without a CA every peer would be rejected.
     throw usageError('https peer URLs require --peer-trusted-ca-file');
   }
-  const material: TlsMaterial = {
-    cert: readFlag(flags, 'peer-cert-file'),
-    key: readFlag(flags, 'peer-key-file'),
-    ca: readFlag(flags, 'peer-trusted-ca-file'),
-    policy,
-  };
-  checkMaterial(material, 'peer-');
-  return material;
-}
-
-/** Validates the certificate, key, CA and CRL. @throws UserError naming the flag whose file is invalid */
-function checkMaterial({ ca, cert, key, policy }: TlsMaterial, side: '' | 'peer-'): void {
-  const crl = policy?.crl;
-  checkTlsParts([
-    [`${side}cert-file`, { cert }],
-    [`${side}key-file`, { cert, key }],
-    [`${side}trusted-ca-file`, ca === '' ? {} : { ca }],
-    [side === '' ? 'client-crl-file' : 'peer-crl-file', crl === undefined ? {} : { crl }],
-  ]);
+  const keyPair = auto
+    ? await loadSelfSigned(flags, 'peer-auto-tls', join(dataDirectory, 'fixtures', 'peer'), hosts)
+    : loadRequiredPair(flags, 'peer-cert-file', 'peer-key-file');
+  const trust = auto ? { ca: '' } : loadCa(requiredFile(flags, 'peer-trusted-ca-file'));
+  return deriveReloadable<TlsMaterial>([keyPair, trust, policy], () => ({
+    ...latestOf(keyPair),
+    ...latestOf(trust),
+    policy: latestOf(policy),
+  }));
 }
 
 /** Returns the hosts that a self-signed certificate must cover. */
@@ -104,17 +101,25 @@ export function hostsOf(urls: readonly EtcdUrl[]): readonly string[] {
   return certificateHosts(urls.flatMap(({ address }) => (isUnixSocket(address) ? [] : [address.host])));
 }
 
-function readFlag(flags: EtcdFlags, flag: keyof EtcdFlags): string {
-  const path = flags[flag];
-  if (typeof path !== 'string') throw usageError(`https URLs require --${flag}`);
-  return readTextFile(flag, path);
+function loadRequiredPair(
+  flags: EtcdFlags,
+  cert: keyof EtcdFlags,
+  key: keyof EtcdFlags,
+): Reloadable<KeyPair> {
+  return loadKeyPair(requiredFile(flags, cert), requiredFile(flags, key));
+}
+
+function requiredFile(flags: EtcdFlags, flag: keyof EtcdFlags): FlagFile {
+  const file = flagFile(flags, flag);
+  if (file.path === '') throw usageError(`https URLs require --${flag}`);
+  return file;
 }
 
 function readPolicy(
   flags: EtcdFlags,
   crlFlag: 'client-crl-file' | 'peer-crl-file',
   others: TlsPolicy,
-): TlsPolicy {
+): Reloadable<TlsPolicy> {
   const version = (text: string): 'TLSv1.2' | 'TLSv1.3' => (text === 'TLS1.3' ? 'TLSv1.3' : 'TLSv1.2');
   const minVersion = version(String(flags['tls-min-version']));
   const maxVersion =
@@ -127,24 +132,26 @@ function readPolicy(
       '--cipher-suites applies only to TLS 1.2 and cannot be used with --tls-min-version TLS1.3',
     );
   }
-  return {
+  const crl = loadCrl(flagFile(flags, crlFlag));
+  return deriveReloadable<TlsPolicy>([crl], () => ({
     ...others,
     minVersion,
     ...(maxVersion !== undefined && { maxVersion }),
     ...(suites.length > 0 && { ciphers: ciphersOf('cipher-suites', suites) }),
-    ...(flags[crlFlag] !== undefined && { crl: readFlag(flags, crlFlag) }),
-  };
+    ...latestOf(crl),
+  }));
 }
 
 function loadSelfSigned(
   flags: EtcdFlags,
+  flag: 'auto-tls' | 'peer-auto-tls',
   directory: string,
   hosts: readonly string[],
-): Promise<{ readonly cert: string; readonly key: string }> {
+): Promise<Reloadable<KeyPair>> {
   const validity = String(flags['self-signed-cert-validity']);
   const years = integerOption('--self-signed-cert-validity', validity, 1, 100);
   const paths = { cert: join(directory, 'cert.pem'), key: join(directory, 'key.pem') };
-  return ensureSelfSigned(paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
+  return ensureSelfSigned(flag, paths, { organizations: ['etcd'], hosts, days: years * daysPerYear });
 }
 
 /** Parses an allow-list. Returns undefined if it is empty, which allows every name. */

@@ -1,5 +1,6 @@
 /** A node's registry settings, and the endpoints and credentials that they select for an image. */
 import { isLoopback } from '../../../base/ip.ts';
+import { latestOf, type Reloadable } from '../../../base/reloadable.ts';
 import type { ExternalTls } from '../../../platform/http.ts';
 import type { Keyring, RegistryCredentials } from '../runtime.ts';
 import { dockerHub, type ImageReference } from './reference.ts';
@@ -22,8 +23,10 @@ export interface Mirror {
 
 export interface RegistryConfig {
   readonly credentials?: RegistryCredentials;
-  readonly tls?: Pick<ExternalTls, 'ca' | 'client' | 'isUnchecked'>;
+  readonly tls?: Reloadable<RegistryTls>;
 }
+
+export type RegistryTls = Pick<ExternalTls, 'ca' | 'client' | 'isUnchecked'>;
 
 export const noRegistries: Registries = {
   mirrors: new Map(),
@@ -107,7 +110,7 @@ export function credentialsAt(
 
 /** Returns the TLS settings for `host`. A token service or a blob store without its own has the endpoint's. */
 export function tlsAt({ configs }: Registries, { root }: Endpoint, host: string): RegistryConfig['tls'] {
-  return (
-    configs.get(registryKey(host))?.tls ?? (configs.get(registryKey(root.host)) ?? configs.get('*'))?.tls
-  );
+  const tls =
+    configs.get(registryKey(host))?.tls ?? (configs.get(registryKey(root.host)) ?? configs.get('*'))?.tls;
+  return tls && latestOf(tls);
 }

@@ -11,7 +11,7 @@ export function canonicalSerial(serial: string): string {
   return serial
     .toLowerCase()
     .replaceAll(':', '')
-    .replace(/^0+(?=.)/, '');
+    .replace(/^(-?)0+(?=.)/, '$1');
 }
 
 export function originOfCertificate({

@@ -9,6 +9,7 @@ import { emptyBytes } from '../../../base/bytes.ts';
 import { deferred } from '../../../base/deferred.ts';
 
 import { percentEncoded } from '../../../base/percent.ts';
+import { latestOf } from '../../../base/reloadable.ts';
 import { containStream } from '../../contained-stream.ts';
 import { noContainment, type Containment } from '../../containment.ts';
 import { NetworkError } from '../../errors.ts';
@@ -23,10 +24,11 @@ import type {
 import type { Address, Listener } from '../../network.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../streams.ts';
 import { DialledSocket, dialTlsWith } from '../net/dialled-socket.ts';
+import { followTls } from '../net/tls-updates.ts';
 import { ExternalClient } from './external-client.ts';
 import { headOf } from './headers.ts';
 import { Http2Client } from './http2-client.ts';
-import { listenOn, disconnectClients } from '../net/listening.ts';
+import { listenOn } from '../net/listening.ts';
 import { rejectMalformedRequests } from './malformed-request.ts';
 import { abortedError, bodyOf, startResponseDeadline } from './outgoing-request.ts';
 import { selectProxy } from './proxy-selection.ts';
@@ -44,7 +46,6 @@ import {
   recordSigners,
   examineCertificates,
   rejectDisallowedClients,
-  dropsAuthority,
 } from '../net/tls.ts';
 import type { TlsMaterial } from '../net/tls.ts';
 import { UnfinishedBodies } from '../../unfinished-bodies.ts';
@@ -67,19 +68,19 @@ const pool = {
  * Implements Http with Node's http and https modules, and with HTTP/2 for requests that share a connection.
  */
 export class OsHttp implements Http {
-  #tls: TlsMaterial | undefined;
+  readonly #tls: TlsMaterial | undefined;
   readonly #plainAgent: HttpAgent;
   readonly #tlsAgent: HttpsAgent;
   readonly #external = new ExternalClient(pool);
   readonly #anonymousAgent: HttpsAgent;
-  readonly #dialled = new WeakMap<Dial, HttpsAgent>();
+  #dialled = new WeakMap<Dial, HttpsAgent>();
   readonly #shared = {
-    mutual: new Http2Client(() => ownOptions(this.#material())),
-    unnamed: new Http2Client(() => ({ ca: this.#material().ca, ...serverCheck(this.#material().policy) })),
+    mutual: new Http2Client(() => ownOptions(latestOf(this.#material()))),
+    unnamed: new Http2Client(() => ({
+      ca: latestOf(this.#material()).ca,
+      ...serverCheck(this.#material().policy),
+    })),
   };
-  /** Callbacks that update the listeners that present this host's certificate. */
-  readonly #renewals = new Set<(tls: TlsMaterial, disconnects: boolean) => void>();
-
   readonly #containment: Containment;
 
   constructor(tls: TlsMaterial | undefined, containment = noContainment) {
@@ -87,16 +88,13 @@ export class OsHttp implements Http {
     this.#tls = tls;
     this.#plainAgent = new HttpAgent(pool);
     this.#anonymousAgent = new HttpsAgent({ ...pool, ...serverCheck(tls?.policy) });
-    this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(tls) });
-  }
-
-  /** Implements `OsPlatform.renewTls`. */
-  renewTls(tls: TlsMaterial): void {
-    const disconnects = typeof this.#tls === 'object' && dropsAuthority(this.#tls, tls);
-    this.#tls = tls;
-    Object.assign(this.#tlsAgent.options, tlsOptions(tls));
-    this.retireConnections();
-    for (const renew of this.#renewals) renew(tls, disconnects);
+    this.#tlsAgent = new HttpsAgent(tls === undefined ? pool : { ...pool, ...ownOptions(latestOf(tls)) });
+    tls?.updates?.subscribe((next) => {
+      Object.assign(this.#tlsAgent.options, tlsOptions(next));
+      this.retireConnections();
+      // Their connections present the previous certificate, which the server may have rejected.
+      this.#dialled = new WeakMap();
+    });
   }
 
   /** Implements `OsPlatform.retireConnections`. */
@@ -117,11 +115,12 @@ export class OsHttp implements Http {
     };
     const { tls, http2 } = options;
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
+    const material = tls === 'mutual' ? this.#material() : tls;
     const server =
-      tls === 'none'
+      material === 'none'
         ? createServer(headLimit, onRequest)
         : createTlsServer(
-            { ...headLimit, ...serverTlsOptions(tls === 'mutual' ? this.#material() : tls, protocols) },
+            { ...headLimit, ...serverTlsOptions(latestOf<TlsMaterial>(material), protocols) },
             onRequest,
           );
     rejectMalformedRequests(server);
@@ -142,14 +141,8 @@ export class OsHttp implements Http {
     }
     if (options.examinesCertificates === true) examineCertificates(server);
     server.keepAliveTimeout = serverIdleMillisMax;
-    if (tls === 'mutual' && 'setSecureContext' in server) {
-      const renew = (renewed: TlsMaterial, disconnects: boolean): void => {
-        server.setSecureContext(serverTlsOptions(renewed, protocols));
-        if (disconnects) disconnectClients(server);
-      };
-      this.#renewals.add(renew);
-      server.once('close', () => this.#renewals.delete(renew));
-    }
+    if (material !== 'none' && 'setSecureContext' in server)
+      followTls(server, material, (latest) => serverTlsOptions(latest, protocols));
     return listenOn(server, address);
   }
 
@@ -258,7 +251,7 @@ export class OsHttp implements Http {
     }
     if (tls === 'none' && proxy === undefined) return httpRequest({ ...request, agent: this.#plainAgent });
     if (tls !== 'mutual' && tls !== 'unnamed') return this.#external.send(address, request, tls, proxy);
-    const { ca } = this.#material();
+    const { ca } = latestOf(this.#material());
     const via = tls === 'mutual' ? { agent: this.#tlsAgent } : { agent: this.#anonymousAgent, ca };
     return httpsRequest({ ...request, ...via });
   }

@@ -1,18 +1,21 @@
 import { createServer as createPlainServer } from 'node:http';
-import { createServer } from 'node:https';
+import { createServer, type Server } from 'node:https';
 import { Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
 
 import { must } from '../../../base/assert.ts';
 
+import { latestOf, reloadNow } from '../../../base/reloadable.ts';
 import { NetworkError } from '../../errors.ts';
 import type { Link, LinkEvents, LinkMetrics, Links } from '../../links.ts';
 import { isUnixSocket, type Address, type Identity, type Listener } from '../../network.ts';
 import { decodeFrame, encodeFrame } from './link-frames.ts';
-import { listenOn, disconnectClients } from './listening.ts';
+import { listenOn } from './listening.ts';
+import { closeWhenRevoked, followTls } from './tls-updates.ts';
 import { connectUnixSocket } from './unix-sockets.ts';
 import { addressText, connectError } from '../system-errors.ts';
-import { peerIdentity, tlsOptions, rejectDisallowedClients, dropsAuthority } from './tls.ts';
+import { peerIdentity, tlsOptions, rejectDisallowedClients, resumptionOptions } from './tls.ts';
 import type { TlsMaterial } from './tls.ts';
 
 /** Maximum message size. A Raft snapshot is sent as one message. */
@@ -29,38 +32,16 @@ const linkConnectMillisMax = 5_000;
 
 /** Implements Links with WebSocket frames over mutual TLS. */
 export class OsLinks implements Links {
-  #tls: TlsMaterial | 'plain' | undefined;
-  readonly #renewals = new Set<(tls: TlsMaterial, disconnects: boolean) => void>();
+  readonly #tls: TlsMaterial | 'plain' | undefined;
 
   /** `plain` disables TLS, for a trusted network or at the operator's request. */
   constructor(tls: TlsMaterial | 'plain' | undefined) {
     this.#tls = tls;
   }
 
-  /** Implements `OsPlatform.renewTls`. */
-  renewTls(tls: TlsMaterial): void {
-    const disconnects = typeof this.#tls === 'object' && dropsAuthority(this.#tls, tls);
-    this.#tls = tls;
-    for (const renew of this.#renewals) renew(tls, disconnects);
-  }
-
   async listen(address: Address, accept: (link: Link) => LinkEvents): Promise<Listener> {
-    // Only cluster hosts may connect, so the handshake requires a certificate from our CA.
     const material = this.#material();
-    const checked = material === 'plain' || material.policy?.unchecked !== true;
-    const server =
-      material === 'plain'
-        ? createPlainServer()
-        : createServer({ ...tlsOptions(material), requestCert: checked, rejectUnauthorized: checked });
-    if (material !== 'plain') rejectDisallowedClients(server, material.policy);
-    if ('setSecureContext' in server) {
-      const renew = (renewed: TlsMaterial, disconnects: boolean): void => {
-        server.setSecureContext(tlsOptions(renewed));
-        if (disconnects) disconnectClients(server);
-      };
-      this.#renewals.add(renew);
-      server.once('close', () => this.#renewals.delete(renew));
-    }
+    const server = material === 'plain' ? createPlainServer() : createTlsServer(material);
     const sockets = new WebSocketServer({
       noServer: true,
       maxPayload: linkMessageBytesMax,
@@ -86,7 +67,7 @@ export class OsLinks implements Links {
     const tls =
       material === 'plain'
         ? undefined
-        : { ...tlsOptions(material), rejectUnauthorized: material.policy?.unchecked !== true };
+        : { ...tlsOptions(reloadNow(material)), rejectUnauthorized: material.policy?.unchecked !== true };
     const isUnix = isUnixSocket(address);
     const webSocket = new WebSocket(`${scheme}://${isUnix ? 'localhost' : `${host}:${address.port}`}/`, {
       ...tls,
@@ -100,8 +81,15 @@ export class OsLinks implements Links {
     });
     return new Promise((resolve, reject) => {
       let identity: Identity | undefined;
-      webSocket.once('upgrade', (response) => {
-        identity = peerIdentity(response.socket);
+      webSocket.once('upgrade', ({ socket }) => {
+        identity = peerIdentity(socket);
+        if (material === 'plain' || material.policy?.revokedSerials === undefined) return;
+        const secured = socket as TLSSocket;
+        closeWhenRevoked(secured, [secured.getPeerCertificate().serialNumber], material);
+        if (!socket.destroyed) return;
+        const message = `connection to ${addressText(address)} failed: its certificate has been revoked`;
+        reject(new NetworkError('EUNTRUSTED', message));
+        webSocket.terminate();
       });
       const fail = (error: Error): void => reject(connectFailure(error, address));
       webSocket.on('error', fail);
@@ -120,6 +108,20 @@ export class OsLinks implements Links {
     }
     return this.#tls;
   }
+}
+
+/** Only cluster hosts may connect, so the handshake requires a certificate from our CA. */
+function createTlsServer(tls: TlsMaterial): Server {
+  const checked = tls.policy?.unchecked !== true;
+  const optionsOf = (latest: TlsMaterial) => ({ ...tlsOptions(latest), ...resumptionOptions(latest) });
+  const server = createServer({
+    ...optionsOf(latestOf(tls)),
+    requestCert: checked,
+    rejectUnauthorized: checked,
+  });
+  rejectDisallowedClients(server, tls.policy);
+  followTls(server, tls, optionsOf);
+  return server;
 }
 
 function connectFailure(error: Error, address: Address): NetworkError {

@@ -2,6 +2,7 @@ import { createConnection, createServer, isIP } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 
+import { reloadNow } from '../../../base/reloadable.ts';
 import { NetworkError } from '../../errors.ts';
 import { isUnixSocket } from '../../network.ts';
 import type { Address, Listener, TlsMaterial } from '../../network.ts';
@@ -38,7 +39,7 @@ export class OsStreams implements Streams {
           ? createConnection(tcp)
           : connectTls({
               ...tcp,
-              ...clientTlsOptions(tls === 'mutual' ? this.#material() : tls, protocol),
+              ...clientTlsOptions(reloadNow(tls === 'mutual' ? this.#material() : tls), protocol),
               ...(isIP(address.host) === 0 && { servername: address.host }),
             }),
       );

@@ -1,10 +1,10 @@
 import { constants, X509Certificate } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { readFile } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
 import type { Server } from 'node:net';
 import { checkServerIdentity, DEFAULT_CIPHERS } from 'node:tls';
 import type { ConnectionOptions, PeerCertificate, TLSSocket, TlsOptions } from 'node:tls';
 
+import { deriveReloadable, latestOf } from '../../../base/reloadable.ts';
 import type { ServerTls } from '../../http.ts';
 import type { Identity, TlsMaterial, TlsPolicy } from '../../network.ts';
 import { NetworkError } from '../../errors.ts';
@@ -41,23 +41,24 @@ export const nextSuffix = '.next';
 export const authorityKeyFile = 'ca.key';
 
 /**
- * Reads `ca.crt`, `host.crt` and `host.key`, plus `serving.crt` and `serving.key` if present. Rejects with a
- * DiskError.
+ * Reads `ca.crt`, `host.crt` and `host.key`, plus `serving.crt` and `serving.key` if present.
+ *
+ * @throws DiskError
  */
-export async function loadTlsMaterial(directory: string): Promise<TlsMaterial> {
-  const read = async (name: string): Promise<string> => {
+export function loadTlsMaterial(directory: string): TlsMaterial {
+  const read = (name: string): string => {
     const path = `${directory}/${name}`;
     try {
-      return await readFile(path, 'utf8');
+      return readFileSync(path, 'utf8');
     } catch (error) {
       throw diskError(error, 'read', path);
     }
   };
-  const own = { ca: await read(tlsFiles.ca), cert: await read(tlsFiles.cert), key: await read(tlsFiles.key) };
+  const own = { ca: read(tlsFiles.ca), cert: read(tlsFiles.cert), key: read(tlsFiles.key) };
   if (!existsSync(`${directory}/${tlsFiles.servingCert}`)) return own;
   return {
     ...own,
-    serving: { cert: await read(tlsFiles.servingCert), key: await read(tlsFiles.servingKey) },
+    serving: { cert: read(tlsFiles.servingCert), key: read(tlsFiles.servingKey) },
   };
 }
 
@@ -98,19 +99,17 @@ interface PolicyOptions {
   readonly minVersion: 'TLSv1.2' | 'TLSv1.3';
   readonly maxVersion?: 'TLSv1.2' | 'TLSv1.3';
   readonly ciphers?: string;
-  readonly crl?: string;
 }
 
 function policyOptions(
   policy: TlsPolicy | undefined,
   defaultMinVersion: 'TLSv1.2' | 'TLSv1.3',
 ): PolicyOptions {
-  const { minVersion, maxVersion, ciphers, crl } = policy ?? {};
+  const { minVersion, maxVersion, ciphers } = policy ?? {};
   return {
     minVersion: minVersion === 'TLSv1.3' ? minVersion : defaultMinVersion,
     ...(maxVersion !== undefined && { maxVersion }),
     ...(ciphers !== undefined && { ciphers }),
-    ...(crl !== undefined && { crl }),
   };
 }
 
@@ -133,17 +132,19 @@ export function rejectDisallowedClients(server: Server, policy: TlsPolicy | unde
  * Records in each client's identity which of the listener's CAs signed its certificate, before any other
  * listener runs.
  */
-export function recordSigners(server: Server, { ca, otherAuthorities }: ServerTls): void {
-  if (otherAuthorities === undefined) return;
-  const authorities = Object.entries({ ca, ...otherAuthorities }).map(
-    ([name, pem]) => [name, certificatesIn(pem)] as const,
-  );
+export function recordSigners(server: Server, tls: ServerTls): void {
+  if (tls.otherAuthorities === undefined) return;
+  const parsed = deriveReloadable([tls], () => {
+    const { ca, otherAuthorities } = latestOf(tls);
+    const bundles = Object.entries({ ca, ...otherAuthorities });
+    return { authorities: bundles.map(([name, pem]) => [name, certificatesIn(pem)] as const) };
+  });
   server.prependListener('secureConnection', (socket: TLSSocket) => {
     const identity = peerIdentity(socket);
     const certificate = socket.getPeerX509Certificate();
     if (identity === undefined || certificate === undefined) return;
-    const signers = authorities
-      .filter(([, certificates]) => isSignedBy(certificate, certificates))
+    const signers = latestOf(parsed)
+      .authorities.filter(([, certificates]) => isSignedBy(certificate, certificates))
       .map(([name]) => name);
     if (signers.join() !== 'ca') identities.set(socket, { ...identity, signedBy: signers });
   });
@@ -163,15 +164,7 @@ export function examineCertificates(server: Server): void {
   });
 }
 
-/** Reports whether `next` no longer trusts the key of one of the CAs of `previous`. */
-export function dropsAuthority(previous: TlsMaterial, next: TlsMaterial): boolean {
-  const kept = certificatesIn(next.ca);
-  return certificatesIn(previous.ca).some(
-    (ca) => !kept.some(({ publicKey }) => publicKey.equals(ca.publicKey)),
-  );
-}
-
-function certificatesIn(pem: string): readonly X509Certificate[] {
+export function certificatesIn(pem: string): readonly X509Certificate[] {
   return certificateBlocks(pem).map((block) => new X509Certificate(block));
 }
 
@@ -206,13 +199,17 @@ export function serverTlsOptions(tls: TlsMaterial | ServerTls, protocols: readon
     ...pemOptions({ ...tls, ...tls.serving, ca }),
     ...policyOptions(tls.policy, own ? 'TLSv1.2' : 'TLSv1.3'),
     ALPNProtocols: [...protocols],
-    // Disable session tickets, because a resumed session has the client's certificate but not its
-    // intermediates.
-    ...(own && tls.otherAuthorities !== undefined && { secureOptions: constants.SSL_OP_NO_TICKET }),
+    ...resumptionOptions(tls),
     // A client without a certificate has no identity, but may still request /healthz.
     requestCert: !own || tls.clientCertificates !== 'none',
     rejectUnauthorized: own && tls.clientCertificates === 'required',
   };
+}
+
+/** Disables session tickets on a listener that checks a client's intermediates, because a resumed session lacks them. */
+export function resumptionOptions(tls: Pick<ServerTls, 'policy' | 'otherAuthorities'>): TlsOptions {
+  const checksChain = tls.otherAuthorities !== undefined || tls.policy?.revokedSerials !== undefined;
+  return checksChain ? { secureOptions: constants.SSL_OP_NO_TICKET } : {};
 }
 
 /** Returns a client's TLS options. */
