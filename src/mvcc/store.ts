@@ -334,6 +334,14 @@ export class Store {
   }
 
   /**
+   * Like `visitLeaseKeys`, but each slice sees the keys that are attached then, even during a sliced write. Its
+   * cost therefore never depends on the other keys.
+   */
+  visitAttachedKeys(id: LeaseId, budget: Budget, visit: (key: Key) => void): Sliced<void> {
+    return visitLeaseKeys(this.#keyspace, this.#lessor, id, Infinity, budget, visit);
+  }
+
+  /**
    * Returns a hash of all keys that exist at a revision, for comparing members. For the current revision (0
    * or absent) it takes O(1) after the first call. Otherwise it reads the whole store. Errors: compacted,
    * future-revision.

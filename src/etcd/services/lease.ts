@@ -1,6 +1,7 @@
 import { bytesOfByteString, ProtoWriter } from '../../base/protobuf.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { CallEvents, GrpcMethods, ServerCall } from '../../grpc/service.ts';
+import { costs } from '../../mvcc/slices.ts';
 import { type LeaseId, noLease } from '../../mvcc/types.ts';
 import { throwIfDenied, tooManyRequestsError } from '../errors.ts';
 import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
@@ -50,6 +51,29 @@ export async function grantLease(
 }
 
 /**
+ * Checks that the caller has `access` to every key of one lease or of all. @throws EtcdError
+ */
+async function authorizeLeaseKeys(
+  { member, authenticate }: ServiceContext,
+  call: ServerCall,
+  access: 'read' | 'write',
+  lease: LeaseId | 'all',
+): Promise<void> {
+  if (member.auth.checkAdmin(authenticate(call)) === undefined) return;
+  const check: StoreRead<void> = function* (store, budget) {
+    const auth = authenticate(call);
+    throwIfDenied(member.auth.checkNamed(auth));
+    const permissions = member.auth.permissionsOf(auth);
+    for (const { id } of lease === 'all' ? store.eachLease() : [{ id: lease }]) {
+      if (budget.isSpent) yield;
+      budget.spend(costs.lease);
+      yield* store.visitAttachedKeys(id, budget, (key) => throwIfDenied(permissions[access]({ key })));
+    }
+  };
+  await awaitRead(member, check, call);
+}
+
+/**
  * Returns the methods of etcdserverpb.Lease. With auth enabled, they reject anonymous callers
  * (GHSA-q8m4-xhhv-38mg).
  */
@@ -87,21 +111,22 @@ export function leaseService(context: ServiceContext): GrpcMethods {
     const body = { ID, TTL: Math.trunc(found.remainingTtl), grantedTTL: found.grantedTtl };
     if (!keys) return encodeResult(context, pb.LeaseTimeToLiveResponse, { body });
     const auth = requireNamed(call);
+    const isAdmin = member.auth.checkAdmin(auth) === undefined;
     const read: StoreRead<Message> = (store, budget) =>
       encodeList(encodeResult(context, pb.LeaseTimeToLiveResponse, { body }), leaseKeysField, (add) =>
         store.visitLeaseKeys(id, budget, (key) => {
           // Permissions are checked after the wait, against the keys that are attached now.
-          throwIfDenied(member.auth.checkRead({ key }, auth));
+          if (!isAdmin) throwIfDenied(member.auth.checkRead({ key }, auth));
           add(bytesOfByteString(key));
         }),
       );
     return await awaitRead(member, read, call);
   });
 
-  const leases = unary((bytes, call) => {
+  const leases = unary(async (bytes, call) => {
     pb.LeaseLeasesRequest.decode(bytes);
     requireServing(context, call);
-    requireNamed(call);
+    await authorizeLeaseKeys(context, call, 'read', 'all');
     const status = new ProtoWriter();
     const expiryOf = (id: LeaseId): number | undefined => member.leaseExpiryMillis(id);
     const read: StoreRead<Message> = (store, budget) =>
@@ -111,7 +136,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
           add(status.finish());
         }),
       );
-    return awaitRead(member, read, call);
+    return await awaitRead(member, read, call);
   });
 
   return new Map([
@@ -195,7 +220,7 @@ class KeepAliveStream implements CallEvents {
   async #renew(bytes: Uint8Array): Promise<Uint8Array> {
     const { member } = this.#context;
     const { ID } = pb.LeaseKeepAliveRequest.decode(bytes);
-    throwIfDenied(member.auth.checkNamed(this.#context.authenticate(this.#call)));
+    if (member.auth.enabled) await authorizeLeaseKeys(this.#context, this.#call, 'write', ID as LeaseId);
     // The header is read before the renewal, so that a client never sees a lease alive at a revision where it
     // was revoked.
     const header = currentHeader(member);

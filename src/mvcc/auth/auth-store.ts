@@ -5,7 +5,7 @@ import type { Backend } from '../backend.ts';
 import { endOf } from '../key-range.ts';
 import { type Budget, costs, finish, type Sliced, unlimited } from '../slices.ts';
 import { sortByBytes } from '../sort-table.ts';
-import type { KeyRange, LeaseId } from '../types.ts';
+import type { KeyRange } from '../types.ts';
 import {
   authStateName,
   decodeAuthState,
@@ -26,7 +26,6 @@ import {
   type User,
 } from './auth-types.ts';
 import {
-  checkLease,
   checkPermissions,
   type GuardedRequest,
   type LeaseKeys,
@@ -167,11 +166,6 @@ export class AuthStore {
   /** Checks that the caller has the root role. */
   checkAdmin(info: AuthInfo | undefined): AuthErrorCode | undefined {
     return this.#enabled ? this.#checkAdmin(info) : undefined;
-  }
-
-  /** Checks that the caller may renew or revoke the lease. */
-  checkLeaseWrite(id: LeaseId, info: AuthInfo | undefined, leases: LeaseKeys): AuthErrorCode | undefined {
-    return this.#enabled ? checkLease(id, this.permissionsOf(info), leases) : undefined;
   }
 
   /** Checks that the caller is not anonymous. */

@@ -94,11 +94,7 @@ export function checkTxn(
 /**
  * Authorizes revoking a lease or attaching a key to it, which requires write permission for all of its keys.
  */
-export function checkLease(
-  id: LeaseId,
-  permissions: Permissions,
-  leases: LeaseKeys,
-): AuthErrorCode | undefined {
+function checkLease(id: LeaseId, permissions: Permissions, leases: LeaseKeys): AuthErrorCode | undefined {
   if (id === noLease || permissions.admin() === undefined) return undefined;
   for (const key of leases.leaseKeys(id) ?? []) {
     const denied = permissions.write({ key });

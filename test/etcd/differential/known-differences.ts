@@ -96,6 +96,10 @@ export const knownDifferences: readonly KnownDifference[] = [
     ),
   },
   {
+    reason: 'listing leases needs read permission for all of their keys, as in 3.6.14',
+    align: onRejection(denied, ({ call, as }) => as !== 'root' && call === 'Lease.LeaseLeases'),
+  },
+  {
     reason: 'an invalid token is rejected even where 3.5 requires no token',
     align: onRejection(
       badToken,

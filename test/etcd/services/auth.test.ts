@@ -218,6 +218,16 @@ describe('Lease', () => {
     expect((await getKeys(1n, u)).keys).toEqual([encodeUtf8('k')]);
     await expect(getKeys(2n, u)).rejects.toThrow('7 etcdserver: permission denied');
     expect((await getKeys(2n, root)).keys).toEqual([encodeUtf8('secret')]);
+    const renew = (ID: bigint, caller: Caller) =>
+      services.open(leasePath('LeaseKeepAlive'), pb.LeaseKeepAliveRequest, [{ ID }], caller).ended;
+    const list = (caller: Caller) => services.call(leasePath('LeaseLeases'), leases, {}, caller);
+    await Promise.all([renew(1n, u), renew(99n, u), renew(2n, root), list(root)]);
+    await expect(list(u)).rejects.toThrow('7 etcdserver: permission denied');
+    // Read permission is enough to list a lease, but not to renew it.
+    const perm = { permType: 0, key: encodeUtf8('secret') };
+    await services.call(path('RoleGrantPermission'), roleGrant, { name: 'r', perm }, root);
+    expect((await list({ token: `Bearer ${u.token}` })).leases).toHaveLength(2);
+    await expect(renew(2n, u)).rejects.toThrow('7 etcdserver: permission denied');
     await expect(services.call(leasePath('LeaseRevoke'), revoke, { ID: 2n }, u)).rejects.toThrow(
       'permission denied',
     );

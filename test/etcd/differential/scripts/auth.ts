@@ -241,7 +241,8 @@ export const permissions: readonly Step[] = [
       .map((create_request): Step => ({ send: `w ${as}`, request: { create_request } })),
     { settle: true, quietMillis: 200 },
     { open: `k ${as}`, method: 'Lease.LeaseKeepAlive', as },
-    { send: `k ${as}`, request: { ID: 6 } },
+    // Each user renews a lease whose keys it may write, because 3.5.16 does not check that.
+    { send: `k ${as}`, request: { ID: as === 'spaced' ? 78 : 6 } },
     { settle: true },
   ]),
   // No token on streams.
