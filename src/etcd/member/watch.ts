@@ -165,6 +165,14 @@ export class MemberWatch implements Watch {
     });
   }
 
+  /** Delivers everything that is queued now. It must not be called while the store applies an entry. */
+  flush(): void {
+    for (const next of this.#undelivered.splice(0)) {
+      if (this.#closed) return;
+      next();
+    }
+  }
+
   cancel(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -223,10 +231,7 @@ export class MemberWatch implements Watch {
     this.#delivering = true;
     inMicrotask(() => {
       this.#delivering = false;
-      for (const next of this.#undelivered.splice(0)) {
-        if (this.#closed) return;
-        next();
-      }
+      this.flush();
     });
   }
 }

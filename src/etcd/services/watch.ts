@@ -66,6 +66,8 @@ interface StreamWatch {
 /**
  * One Watch call. Its watches share the stream's flow control: while the client does not read, a watch that
  * has new events is paused, and reads them from the store later. Watches without events stay synced.
+ *
+ * Each request is answered before the next is served, because clients match responses to requests by order.
  */
 class WatchStream implements CallEvents {
   readonly #context: ServiceContext;
@@ -146,12 +148,8 @@ class WatchStream implements CallEvents {
   #create(request: WatchCall & { readonly type: 'create' }): void {
     const { member } = this.#context;
     let auth: RequestAuth | undefined;
-    // A rejection is deferred like a successful creation. It has no watch ID, so clients rely on the order of
-    // responses.
     const reject = (cancelReason: string): void =>
-      queueMicrotask(() =>
-        this.#notify(member.store.revision, { watchId: -1, created: true, canceled: true, cancelReason }),
-      );
+      this.#notify(member.store.revision, { watchId: -1, created: true, canceled: true, cancelReason });
     if (request.startRevision < 0) {
       reject(compactedReason);
       return;
@@ -201,6 +199,7 @@ class WatchStream implements CallEvents {
     };
     this.#watches.set(id, entry);
     if (request.progressNotify) this.#scheduleProgress(entry);
+    watch.flush();
   }
 
   #freeId(): number {
@@ -211,6 +210,7 @@ class WatchStream implements CallEvents {
   #cancel(id: WatchId): void {
     const entry = this.#watches.get(id);
     if (entry === undefined) return;
+    entry.watch.flush();
     this.#drop(id, entry);
     this.#notify(this.#context.member.store.revision, { watchId: id, canceled: true });
   }
@@ -286,15 +286,13 @@ class WatchStream implements CallEvents {
    * RequestProgressAll). It is sent after the events that are already queued (etcd#15220).
    */
   #sendStreamProgress(): void {
-    const { member } = this.#context;
-    queueMicrotask(() => {
-      if (this.#ended || this.#watches.size === 0) return;
-      const { revision } = member.store;
-      for (const { watch, startRevision } of this.#watches.values()) {
-        if (!watch.synced || revision + 1 < startRevision) return;
-      }
-      this.#notify(revision, { watchId: -1 });
-    });
+    if (this.#watches.size === 0) return;
+    const { revision } = this.#context.member.store;
+    for (const { watch, startRevision } of this.#watches.values()) {
+      watch.flush();
+      if (!watch.synced || revision + 1 < startRevision) return;
+    }
+    this.#notify(revision, { watchId: -1 });
   }
 
   #scheduleProgress(entry: StreamWatch): void {

@@ -51,6 +51,39 @@ async function put(services: TestServices, key: string): Promise<void> {
 }
 
 describe('Watch', () => {
+  test('responds to any four requests in one write as it does to one at a time', async () => {
+    const services = new TestServices();
+    const requests = [create(7, 'a'), create(0, 'a'), create(8, 'a', -1), cancel(7), cancel(0), progress];
+    let sequences: Uint8Array[][] = [[]];
+    for (let i = 0; i < 4; i++)
+      sequences = sequences.flatMap((head) => requests.map((one) => [...head, one]));
+    const together = sequences.map(() => openWatch(services));
+    const apart = sequences.map(() => openWatch(services));
+    // Requests are served in order, so a response on another stream shows that the earlier ones are done.
+    const served = async () => {
+      const last = openWatch(services);
+      last.send(create(1, 'a'));
+      while (last.messages.length === 0) await settled();
+    };
+    for (const [at, call] of together.entries()) for (const request of sequences[at]) call.send(request);
+    for (let i = 0; i < 4; i++) {
+      for (const [at, call] of apart.entries()) call.send(sequences[at][i]);
+      await served();
+    }
+    expect(await Promise.all(together.map(received))).toEqual(await Promise.all(apart.map(received)));
+  });
+
+  test('sends the events of earlier writes before a progress response or a cancellation', async () => {
+    const services = new TestServices();
+    const call = openWatch(services);
+    call.send(create(7, 'a'));
+    for (const request of [progress, cancel(7)]) {
+      services.member.store.put({ key: 'a', value: encodeUtf8('v') });
+      call.send(request);
+    }
+    expect(await received(call)).toEqual(['7 created', '7 a@2', '-1', '7 a@3', '7 canceled']);
+  });
+
   test('supports any 64-bit watch ID', async () => {
     const services = new TestServices();
     const call = openWatch(services);
