@@ -102,7 +102,12 @@ export function initialMembersOfCluster(config: ClusterConfig, clusterId: string
 export function hasStarted(member: ClusterMember, config: ClusterConfig): boolean {
   if (member.started === true || member.clientUrls.length > 0) return true;
   if (config.state !== 'existing' || member.name === '') return false;
-  return !idSchemes.some((scheme) => initialMembersOf(config, scheme).some(({ id }) => id === member.id));
+  return !isInitialMember(member, config);
+}
+
+/** Reports whether `config` gives one of its members the ID of `member`, under either scheme. */
+export function isInitialMember(member: ClusterMember, config: ClusterConfig): boolean {
+  return idSchemes.some((scheme) => initialMembersOf(config, scheme).some(({ id }) => id === member.id));
 }
 
 export function peerUrlsOf({ peerUrls, peerAddress }: ConfiguredMember): readonly string[] {

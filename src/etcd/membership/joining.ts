@@ -7,6 +7,7 @@ import {
   findByPeerUrl,
   initialMembersOfCluster,
   hasStarted,
+  isInitialMember,
   peerUrlsOf,
   type ClusterConfig,
 } from './cluster.ts';
@@ -108,7 +109,8 @@ export async function findCluster(
 /**
  * Queries the other initial members before a member without data bootstraps (etcd's isMemberBootstrapped).
  * Returns their cluster if it is waiting for this member, whose IDs then apply. Unreachable peers are not
- * waited for, because one member has to start first.
+ * waited for, because one member has to start first. With `bootstrapOnly`, peers that were bootstrapped with
+ * another token are ignored, so that a cluster can be rebuilt at the same URLs. The two reject each other's links.
  *
  * @throws LostDataError if the member at this peer URL has started before
  */
@@ -129,8 +131,18 @@ export async function queryInitialMembers(
     return self.name === '' || initialMembersOfCluster(cluster, listing.clusterId).length > 0;
   });
   if (waiting !== undefined) return { ...waiting.listing, memberId: waiting.self.id };
-  if (started[0] !== undefined)
-    throw startedBeforeError(directory, name, started[0].self.id, started[0].peer);
+  for (const { peer, listing, self } of started) {
+    const isSameCluster =
+      initialMembersOfCluster(cluster, listing.clusterId).length > 0 ||
+      listing.members.some((member) => isInitialMember(member, cluster));
+    if (isSameCluster || cluster.bootstrapOnly !== true)
+      throw startedBeforeError(directory, name, self.id, peer);
+    platform.logger.warn('peer belongs to another cluster, bootstrapping a new one', {
+      peer,
+      peerClusterId: listing.clusterId,
+      remedy: 'restart the peer with an empty data directory and the same --initial-cluster-token',
+    });
+  }
   return undefined;
 }
 

@@ -26,7 +26,10 @@ export function checkAddition(health: ClusterHealth, addsVoter: boolean): EtcdEr
     const second = voters.length === 1 && started === 1;
     if (!second && started < majorityOf(voters.length + 1)) return notEnoughStartedMembersError();
   }
-  return connectedCount(health) < voters.length ? unhealthyError() : undefined;
+  // As in etcd, the new member counts as a voter that is down, even if it is a learner.
+  return voters.length > 1 && connectedCount(health) < majorityOf(voters.length + 1)
+    ? unhealthyError()
+    : undefined;
 }
 
 /**

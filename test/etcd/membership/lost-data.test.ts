@@ -183,7 +183,40 @@ describe.each(['new', 'existing'] as const)('an initial member that starts late,
   });
 });
 
+it('rebuilds a cluster at the same URLs under a new token, one member at a time', async () => {
+  const hosts = new Hosts();
+  await hosts.start('abc');
+  await hosts.put('a', 'old');
+  for (const name of 'abc') {
+    hosts.wipe(name);
+    await hosts.start(name, configOf('abc', { token: 'new' }));
+    expect(hosts.errors).toEqual({});
+  }
+  await hosts.put('a', 'new');
+  for (const name of 'abc') expect([hosts.has(name, 'old'), hosts.has(name, 'new')]).toEqual([false, true]);
+});
+
+it.each([true, false])('replaces one member of five by adding first (learner: %s)', async (learner) => {
+  const hosts = new Hosts();
+  for (const name of 'def') hosts.world.addHost(name);
+  await hosts.start('abcde', configOf('abcde'));
+  const add = () => hosts.call(() => hosts.members.a.memberAdd(['http://f:2380'], learner));
+  hosts.crash('de');
+  await hosts.run(15_000);
+  await expect(add()).rejects.toThrow('unhealthy cluster');
+  await hosts.start('d', configOf('abcde'));
+  expect(await add()).toMatchObject({ learner });
+});
+
 describe('lost data', () => {
+  it('is detected with a longer list of members under the same token', async () => {
+    const hosts = new Hosts();
+    await hosts.start('ab', configOf('ab'));
+    hosts.wipe('b');
+    await hosts.start('b', configOf('abc'));
+    expectRejected(hosts, 'b');
+  });
+
   it('is reported by a peer that has the publication in its log, but no longer in its backend', async () => {
     const hosts = new Hosts();
     hosts.backendCommitMillis = 600_000;
