@@ -72,6 +72,7 @@ const membershipErrors: Record<MembershipError, readonly [GrpcCode, string]> = {
   'member-not-found': ['not-found', 'etcdserver: member not found'],
   // etcd also reports a removed member as not found.
   'member-removed': ['not-found', 'etcdserver: member not found'],
+  'last-voter': ['unknown', 'etcdserver: re-configuration failed due to not enough started members'],
   'not-a-learner': ['failed-precondition', 'etcdserver: can only promote a learner member'],
   'too-many-learners': ['failed-precondition', 'etcdserver: too many learner members in cluster'],
 };
@@ -127,10 +128,7 @@ export const timeoutError = errorFactory('unavailable', 'etcdserver: request tim
 export const unhealthyError = errorFactory('unavailable', 'etcdserver: unhealthy cluster');
 /** etcd 3.5 and 3.6 map these errors to no gRPC status, so they are `unknown` on the wire. */
 export const tooManyRequestsError = errorFactory('unknown', 'etcdserver: too many requests');
-export const notEnoughStartedMembersError = errorFactory(
-  'unknown',
-  'etcdserver: re-configuration failed due to not enough started members',
-);
+export const notEnoughStartedMembersError = errorFactory(...membershipErrors['last-voter']);
 export const leaderTransferTimeoutError = errorFactory(
   'unknown',
   'etcdserver: request timed out, leader transfer took too long',

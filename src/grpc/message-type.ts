@@ -292,10 +292,6 @@ function writeOne(writer: ProtoWriter, { number, type }: Field, value: unknown):
     return;
   }
   switch (type) {
-    case 'int64Id':
-    case 'uint64Id':
-      writer.elementBig(number, value as bigint);
-      return;
     case 'bool':
       writer.elementInt(number, value === true ? 1 : 0);
       return;
@@ -306,7 +302,8 @@ function writeOne(writer: ProtoWriter, { number, type }: Field, value: unknown):
       writer.elementBytes(number, value as Uint8Array);
       return;
     default:
-      writer.elementInt(number, value as number);
+      if (typeof value === 'bigint') writer.elementBig(number, value);
+      else writer.elementInt(number, value as number);
   }
 }
 

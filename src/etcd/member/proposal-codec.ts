@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { Slab } from '../../base/slab.ts';
+import { EtcdError } from '../errors.ts';
 import { decode, encode } from '../storage/codec.ts';
 import type { Request, RequestAuth } from './request.ts';
 import { decodeDeleteRangeRequest, decodePutRequest, decodeTxnRequest } from '../wire/requests.ts';
@@ -32,6 +33,13 @@ export const incarnationMax = 2 ** 48;
  */
 const kinds = { other: 0, put: 1, 'delete-range': 2, txn: 3 } as const;
 const headerBytes = 14;
+const userNameBytesMax = 255;
+
+/** Returns the error if a log entry cannot hold the name of this user. */
+export function checkUserName(name: string): EtcdError | undefined {
+  if (encodeUtf8(name).length <= userNameBytesMax) return undefined;
+  return new EtcdError('invalid-argument', `user name is too long: use at most ${userNameBytesMax} bytes`);
+}
 
 /** Entries leave the log in order, so the entries that share a slab are freed together. */
 const slab = new Slab();
@@ -49,14 +57,15 @@ export function encodeProposal(
       ? kinds[request.type]
       : kinds.other;
   const payload = encoded ?? encodeRequest(request);
-  const user = auth === undefined ? undefined : encodeUtf8(auth.username);
+  // A certificate with an empty common name is anonymous.
+  const user = auth === undefined || auth.username === '' ? undefined : encodeUtf8(auth.username);
   const userBytes = user === undefined ? 0 : user.length + 6;
   const bytes = slab.take(headerBytes + userBytes + payload.length);
   bytes[0] = kind;
   putUint48(bytes, 1, incarnation);
   putUint48(bytes, 7, sequence);
   if (user !== undefined) {
-    assert(user.length > 0 && user.length < 256, 'user name must be 1 to 255 bytes long');
+    assert(user.length <= userNameBytesMax, 'user name must have passed checkUserName');
     bytes[13] = user.length;
     bytes.set(user, headerBytes);
     putUint48(bytes, headerBytes + user.length, auth!.authRevision);

@@ -13,7 +13,7 @@ import { type IsUnaffected, LinearizableReads } from './linearizable-reads.ts';
 import type { LocalState } from './local-state.ts';
 import { roundTicksMaxOf } from './options.ts';
 import { ProposalBatcher } from './proposal-batcher.ts';
-import { encodeProposal, incarnationMax } from './proposal-codec.ts';
+import { checkUserName, encodeProposal, incarnationMax } from './proposal-codec.ts';
 import { Proposals, type ProposeBatch } from './proposals.ts';
 import type { Applied, Request } from './request.ts';
 
@@ -114,6 +114,11 @@ export class RaftDriver {
     }
     if (platform.faults.rare('proposal.refused')) {
       done.failed(tooManyRequestsError());
+      return;
+    }
+    const invalidUser = auth && checkUserName(auth.username);
+    if (invalidUser !== undefined) {
+      done.failed(invalidUser);
       return;
     }
     const sequence = this.#nextSequence++;

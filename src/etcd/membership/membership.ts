@@ -46,6 +46,7 @@ export type MembershipError =
   | 'peer-url-exists'
   | 'member-not-found'
   | 'member-removed'
+  | 'last-voter'
   | 'not-a-learner'
   | 'too-many-learners';
 
@@ -118,7 +119,13 @@ export class Membership {
     const { type, member: id } = change;
     const known = this.#members.get(id);
     if (this.#removed.has(id)) return err('member-removed');
-    if (type === 'remove') return known === undefined ? err('member-not-found') : ok(undefined);
+    if (type === 'remove') {
+      if (known === undefined) return err('member-not-found');
+      // The last voter would stop permanently, and leave no member that can serve the data.
+      return this.members().some((other) => other.id !== id && !other.learner)
+        ? ok(undefined)
+        : err('last-voter');
+    }
     const context = decodeContext(must(change.context));
     if (context.promote === true) {
       if (known === undefined) return err('member-not-found');

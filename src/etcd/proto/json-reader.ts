@@ -56,10 +56,13 @@ export class JsonReader {
   readonly #text: string;
   #at = 0;
   /**
-   * The start of the current value. Positions are relative to it, because etcd's gateway parses each value
-   * separately.
+   * The current line and its offset. They count from the start of the current value, because etcd's gateway
+   * parses each value separately.
    */
-  #start = 0;
+  #line = 1;
+  #lineStart = 0;
+  /** The offset up to which line breaks have been counted. */
+  #counted = 0;
   /** The offset just after the first unpaired surrogate in the string that was read last. */
   #unpairedAt: number | undefined;
 
@@ -71,7 +74,9 @@ export class JsonReader {
   next(): JsonNode | undefined {
     this.#skipSpace();
     if (this.#at >= this.#text.length) return undefined;
-    this.#start = this.#at;
+    this.#line = 1;
+    this.#lineStart = this.#at;
+    this.#counted = this.#at;
     return this.#value(0);
   }
 
@@ -255,8 +260,12 @@ export class JsonReader {
   }
 
   #position(at: number): string {
-    const before = this.#text.slice(this.#start, at).split('\n');
-    return `${before.length}:${before.at(-1)!.length + 1}`;
+    while (this.#counted < at) {
+      if (this.#text[this.#counted++] !== '\n') continue;
+      this.#line++;
+      this.#lineStart = this.#counted;
+    }
+    return `${this.#line}:${at - this.#lineStart + 1}`;
   }
 }
 

@@ -130,14 +130,19 @@ function oneFromJson(field: TableField, node: JsonNode): unknown {
     case 'uint32':
       return Number(integer(field, node, 'uint32', 0n, 2n ** 32n - 1n));
     case 'int64':
-      return Number(integer(field, node, 'int64', -(2n ** 63n), 2n ** 63n - 1n));
+      return numberIfExact(integer(field, node, 'int64', -(2n ** 63n), 2n ** 63n - 1n));
     case 'uint64':
-      return Number(integer(field, node, 'uint64', 0n, 2n ** 64n - 1n));
+      return numberIfExact(integer(field, node, 'uint64', 0n, 2n ** 64n - 1n));
     case 'int64Id':
       return integer(field, node, 'int64', -(2n ** 63n), 2n ** 63n - 1n);
     default:
       return integer(field, node, 'uint64', 0n, 2n ** 64n - 1n);
   }
+}
+
+/** A larger value stays a bigint for the encoder, because 2^63 - 1 would be rounded to a negative int64. */
+function numberIfExact(value: bigint): number | bigint {
+  return Number.isSafeInteger(Number(value)) ? Number(value) : value;
 }
 
 /**

@@ -200,11 +200,11 @@ export const WatchCreateRequest = message('etcdserverpb.WatchCreateRequest', {
   progress_notify: bool(4),
   filters: repeated(enumeration(5, filterType)),
   prev_kv: bool(6),
-  watch_id: int64(7),
+  watch_id: int64Id(7),
   fragment: bool(8),
 });
 
-export const WatchCancelRequest = message('etcdserverpb.WatchCancelRequest', { watch_id: int64(1) });
+export const WatchCancelRequest = message('etcdserverpb.WatchCancelRequest', { watch_id: int64Id(1) });
 export const WatchProgressRequest = message('etcdserverpb.WatchProgressRequest', {});
 
 export const WatchRequest = message('etcdserverpb.WatchRequest', {
@@ -224,7 +224,7 @@ export const WatchRequest = message('etcdserverpb.WatchRequest', {
 
 export const WatchResponse = message('etcdserverpb.WatchResponse', {
   header,
-  watch_id: int64(2),
+  watch_id: int64Id(2),
   created: bool(3),
   canceled: bool(4),
   compact_revision: int64(5),

@@ -8,6 +8,7 @@ import type { Passwords } from '../auth/passwords.ts';
 import type { TokenProvider } from '../auth/token-provider.ts';
 import { fromAuthError, throwIfDenied } from '../errors.ts';
 import type { EtcdServer, StoreRead } from '../member/etcd-server.ts';
+import { checkUserName } from '../member/proposal-codec.ts';
 import { awaitRead } from '../member/sliced-reads.ts';
 import * as pb from '../proto/rpc.ts';
 import { encodeList, encodeResult, type MethodResult, requireServing, tableMethod } from './unary-method.ts';
@@ -65,6 +66,8 @@ function userMethods(context: ServiceContext, passwords: Passwords): MethodsByNa
       pb.AuthUserAddRequest,
       pb.AuthUserAddResponse,
       async ({ name, password, options }) => {
+        const invalid = checkUserName(name);
+        if (invalid !== undefined) throw invalid;
         const noPassword = options?.noPassword ?? false;
         // As in etcd, a hash sent by the client is ignored.
         return {

@@ -50,3 +50,14 @@ it('stops a member when Raft throws within a request', async () => {
   await cluster.until('the member stops', () => cluster.failures.size > 0);
   expect(cluster.failures.get(leader.name).message).toContain('unexpected exception in Raft: TypeError: bug');
 });
+
+it('fails only the proposal whose user name does not fit into a log entry', async () => {
+  const cluster = new StoreCluster(1);
+  const member = cluster.member(await cluster.elect());
+  const request = { type: 'put', request: { key: 'k', value: encodeUtf8('v') } };
+  const put = (username) =>
+    cluster.settle('put', () => member.propose(request, { auth: { username, authRevision: 1 } }));
+  await expect(put('x'.repeat(256))).rejects.toThrow('user name is too long');
+  expect(await put('x'.repeat(255))).toMatchObject({ revision: 2 });
+  expect(await put('')).toMatchObject({ revision: 3 });
+});

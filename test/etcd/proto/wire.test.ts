@@ -296,12 +296,17 @@ describe('the hand-written response codecs', () => {
     expect(pb.WatchResponse.decode(bytes)).toMatchObject({
       header: headerOf({ revision: 9, raftTerm: 3 }),
       ...expected,
+      watchId: -1n,
     });
     expect(responses.decodeWatchResponse(bytes)).toMatchObject(expected);
     fc.assert(
       fc.property(headerFields, fc.nat(), fc.boolean(), (at, watchId, fragment) => {
         const head = responses.encodeWatchHead(header, at, watchId, fragment);
-        expect(pb.WatchResponse.decode(head)).toMatchObject({ header: headerOf(at), watchId, fragment });
+        expect(pb.WatchResponse.decode(head)).toMatchObject({
+          header: headerOf(at),
+          watchId: BigInt(watchId),
+          fragment,
+        });
       }),
     );
   });
