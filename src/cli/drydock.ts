@@ -33,4 +33,7 @@ for (const stream of [process.stdout, process.stderr]) {
 const [flag, ...rest] = process.argv.slice(2);
 if (flag === '--version' || flag === '-V') process.stdout.write(`${versionText()}\n`);
 else if ((flag === '--help' || flag === '-h') && rest.length === 0) process.stdout.write(rootHelp());
-else await import('./run-program.ts');
+else {
+  (await import('./compile-cache.ts')).enableCompileCache();
+  await import('./run-program.ts');
+}

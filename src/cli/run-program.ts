@@ -5,6 +5,7 @@ import { Command, CommanderError } from 'commander';
 import { UserError } from '../base/user-error.ts';
 import { stderrColors } from '../host/terminal/colors.ts';
 import { commandTable } from './command-table.ts';
+import { flushCompileCache } from './compile-cache.ts';
 import { rootDescription, rootHelp, versionText } from './root-help.ts';
 import { requireSupportedSystem } from './system-support.ts';
 
@@ -83,6 +84,8 @@ if (requested === 'server-agent') (await import('./commands/server-agent.ts')).a
 
 // Loaded before the command runs, because an import may fail afterwards, such as when descriptors run out.
 const errors = requested === undefined ? undefined : await import('../host/environment-error.ts');
+
+flushCompileCache();
 
 try {
   await program.parseAsync();

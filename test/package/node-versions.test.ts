@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -31,6 +31,24 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
     const hash = await hashOn(20);
     expect(hash).toMatch(/^[0-9a-f]{16}$/);
     expect({ 24: await hashOn(24), 26: await hashOn(26) }).toEqual({ 24: hash, 26: hash });
+  });
+
+  const listScenarios = (cache) =>
+    promisify(execFile)(join(toolCache, 'node/24/bin/node'), [scriptPath('drydock'), 'sim', 'list'], {
+      env: { XDG_CACHE_HOME: cache, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' },
+    });
+
+  it('reuse compiled code, and run without a usable cache directory', async () => {
+    await listScenarios(join(cwd, 'cache'));
+    expect((await listScenarios(join(cwd, 'cache'))).stderr).toMatch(/run-program\.js was accepted/);
+    expect((await listScenarios('/dev/null')).stdout).toContain('leader-crash');
+  });
+
+  it("keep no compiled code in another user's directory", requires('root'), async () => {
+    const foreign = mkdtempSync(join(cwd, 'foreign-'));
+    chownSync(foreign, 65_534, 65_534);
+    await listScenarios(foreign);
+    expect(readdirSync(foreign)).toEqual([]);
   });
 
   it('give a guest Temporal on the simulated clock, and print no deprecation warning', async () => {

@@ -1,0 +1,35 @@
+/** Node's cache of compiled code, which exists from Node.js 22. */
+
+import { mkdirSync, statSync } from 'node:fs';
+import module from 'node:module';
+import { dirname, join } from 'node:path';
+
+import { cacheDirectory } from '../host/files/cache-directory.ts';
+
+const cache = module as { enableCompileCache?(directory: string): unknown; flushCompileCache?(): void };
+
+/** Caches the modules that are loaded from now on. Node's default directory is shared by all users, so it is not used. */
+export function enableCompileCache(): void {
+  if (cache.enableCompileCache === undefined) return;
+  try {
+    const directory = join(cacheDirectory(), 'drydock', 'compiled');
+    if (!isPrivate(directory)) return;
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    cache.enableCompileCache(directory);
+  } catch (error) {
+    // Without a writable home directory, the program only starts more slowly.
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
+  }
+}
+
+/** Saves the cache. Call it before setting V8 flags, because V8 rejects code that was saved under other flags. */
+export function flushCompileCache(): void {
+  cache.flushCompileCache?.();
+}
+
+/** Reports whether no other user owns a part of the path. Under `sudo -E`, root has another user's home directory. */
+function isPrivate(path: string): boolean {
+  const owner = statSync(path, { throwIfNoEntry: false })?.uid ?? 0;
+  if (owner !== 0 && owner !== process.getuid?.()) return false;
+  return dirname(path) === path || isPrivate(dirname(path));
+}
