@@ -35,6 +35,8 @@ export interface LeaderElectorOptions {
    */
   readonly identity: string;
   readonly timing?: LeaderElectionTiming;
+  /** Called after each attempt to acquire or renew the lease, with the error if the server rejected it. */
+  readonly onAttempt?: (rejection: ApiError | undefined) => void;
 }
 
 export interface LeaderCallbacks {
@@ -166,6 +168,7 @@ export class LeaderElector {
     const abandon = (): void => resolve(undefined);
     const timer = this.#platform.clock.setTimer(this.#timing.renewDeadlineMillis / 2, abandon);
     signal.addEventListener('abort', abandon);
+    let rejection: ApiError | undefined;
     try {
       // An abandoned attempt may still succeed or fail. The next attempt reads the result.
       const outcome = await Promise.race([this.#attempt(), timedOut]);
@@ -173,6 +176,7 @@ export class LeaderElector {
       this.#observe(outcome.lease);
       return outcome.held;
     } catch (error) {
+      if (error instanceof ApiError) rejection = error;
       const lease = this.#options.name;
       if (error instanceof ApiError || error instanceof NetworkError)
         this.#platform.logger.debug('lease attempt failed', { lease, error: error.message });
@@ -181,6 +185,7 @@ export class LeaderElector {
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', abandon);
+      this.#options.onAttempt?.(rejection);
     }
   }
 

@@ -1,9 +1,9 @@
 import { isApiError } from '../api/meta/status.ts';
-import { parseTime } from '../api/formats/time.ts';
 import type { ServiceAccount } from '../api/types/core.ts';
 import { must } from '../base/assert.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { serviceAccounts } from '../client/resources.ts';
+import { isMisdated, type TokenDates } from '../client/token-dates.ts';
 import type { Platform } from '../platform/platform.ts';
 import { isRequestError } from './request-error.ts';
 
@@ -17,6 +17,7 @@ const renewalCheckMillis = 60_000;
 
 /** The fields of an authentication.k8s.io/v1 TokenRequest that are used here. */
 interface TokenRequest {
+  readonly spec: { readonly expirationSeconds?: number };
   readonly status: { readonly token: string; readonly expirationTimestamp: string };
 }
 
@@ -28,7 +29,7 @@ export class ControllerAccounts {
   readonly #platform: Platform;
   readonly #client: ApiClient;
   readonly #pendingTokens = new Map<string, Promise<void>>();
-  readonly #tokens = new Map<string, { readonly token: string; readonly renewAtMillis: number }>();
+  readonly #tokens = new Map<string, TokenDates & { readonly token: string }>();
 
   /** `client` must be allowed to create service accounts and their tokens. */
   constructor(platform: Platform, client: ApiClient) {
@@ -41,7 +42,8 @@ export class ControllerAccounts {
    * most controllers are idle in most clusters.
    */
   ensureToken(name: string, signal: AbortSignal): Promise<void> | undefined {
-    if (this.#tokens.has(name)) return undefined;
+    const known = this.#tokens.get(name);
+    if (known !== undefined && !isMisdated(this.#platform.clock, known)) return undefined;
     let pending = this.#pendingTokens.get(name);
     if (pending === undefined) {
       pending = this.#renew(name, signal).finally(() => this.#pendingTokens.delete(name));
@@ -61,8 +63,9 @@ export class ControllerAccounts {
     const { clock } = this.#platform;
     while (!signal.aborted) {
       await clock.sleep(renewalCheckMillis, signal);
-      for (const [name, { renewAtMillis }] of this.#tokens)
-        if (renewAtMillis <= clock.monotonicMillis()) await this.#renew(name, signal);
+      for (const [name, { requestedAtMillis, lifetimeMillis }] of this.#tokens)
+        if (requestedAtMillis + lifetimeMillis * renewalFraction <= clock.monotonicMillis())
+          await this.#renew(name, signal);
     }
   }
 
@@ -70,10 +73,10 @@ export class ControllerAccounts {
     const { clock, logger } = this.#platform;
     while (!signal.aborted) {
       try {
-        const { token, expirationTimestamp } = await this.#request(name);
-        const lifetimeMillis = (parseTime(expirationTimestamp) ?? 0) - clock.wallMillis();
-        const renewAtMillis = clock.monotonicMillis() + lifetimeMillis * renewalFraction;
-        this.#tokens.set(name, { token, renewAtMillis });
+        const requestedAtMillis = clock.monotonicMillis();
+        const { spec, status } = await this.#request(name);
+        const lifetimeMillis = (spec.expirationSeconds ?? tokenSeconds) * 1000;
+        this.#tokens.set(name, { ...status, requestedAtMillis, lifetimeMillis });
         return;
       } catch (error) {
         if (!isRequestError(error)) throw error;
@@ -83,15 +86,15 @@ export class ControllerAccounts {
     }
   }
 
-  async #request(name: string): Promise<TokenRequest['status']> {
+  async #request(name: string): Promise<TokenRequest> {
     const accounts = this.#client.resource(serviceAccounts);
     const body = {
       apiVersion: 'authentication.k8s.io/v1',
       kind: 'TokenRequest',
       spec: { expirationSeconds: tokenSeconds },
     };
-    const requestToken = async (): Promise<TokenRequest['status']> =>
-      (await accounts.subresource<TokenRequest>('POST', name, 'token', { namespace, body })).status;
+    const requestToken = async (): Promise<TokenRequest> =>
+      await accounts.subresource<TokenRequest>('POST', name, 'token', { namespace, body });
     try {
       return await requestToken();
     } catch (error) {

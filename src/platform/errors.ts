@@ -50,6 +50,14 @@ export class NetworkError extends Error {
   }
 }
 
+/** Reports whether the message of a TLS error is about the validity period of a certificate. */
+export function isValidityFailure(message: string): boolean {
+  return /certificate (is not yet valid|has expired)/.test(message);
+}
+
+/** The remedy for wall clocks that disagree. */
+export const clockRemedy = 'synchronize the clocks of all hosts (timedatectl set-ntp true)';
+
 export class ProcessError extends Error {
   override readonly name = 'ProcessError';
   readonly code: 'ENOENT' | 'EACCES' | 'EOTHER';

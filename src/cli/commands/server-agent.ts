@@ -29,7 +29,8 @@ export function addServerAgentCommand(program: Command): void {
     process.stdin.unref();
     const server = must(readServerConfig(serverDirectory), 'the server has created its directory');
     const directory = agentDirectoryOf(serverDirectory);
-    const options = { ...settings, ...(await prepareServerAgent(directory, server)) };
+    const prepare = () => prepareServerAgent(directory, server);
+    const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
     const config = await openAgent(directory, options);
     await runUntilSignal(async (signal) => {
       await Promise.all([

@@ -12,7 +12,7 @@ import {
   type NodeCertificate,
   type NodeCertificateStore,
 } from '../certificates/node-certificates.ts';
-import { certificateExpiredError } from '../join/agent-rejoin.ts';
+import { invalidCertificateError } from '../join/agent-rejoin.ts';
 import type { AgentSettings } from '../settings.ts';
 import type { KnownServers } from './known-servers.ts';
 import type { ServerTracker } from './server-tracker.ts';
@@ -35,6 +35,8 @@ export interface MaintenanceAdapters {
   readonly certificates: NodeCertificateStore | undefined;
   /** Undefined if the cluster's CA cannot be rotated. */
   readonly trust?: NodeTrustStore | undefined;
+  /** Replaces the client certificate if it has expired or is not valid yet. `renew` requests one as the node. */
+  readonly ensureValidClient?: (renew: () => Promise<void>) => Promise<void>;
 }
 
 /** Renews an agent's certificates before they expire, follows CA rotations, and tracks the addresses of the API servers. */
@@ -53,18 +55,22 @@ export async function runAgentMaintenance(
     readonly tracker: ServerTracker;
     readonly renewPodTokens: () => Promise<void>;
   },
-  { certificates, trust }: MaintenanceAdapters,
+  { certificates, trust, ensureValidClient }: MaintenanceAdapters,
   signal: AbortSignal,
 ): Promise<void> {
   const { nodeName, kubeletListen } = settings;
   const address = kubeletListen.host;
   const renewIfDue = async (store: NodeCertificateStore, kind: NodeCertificate): Promise<void> => {
+    const requester = { clock, client: clients.node, store, nodeName, address };
+    // This comes first, because any renewal retires the connections that are still authenticated.
+    if (ensureValidClient !== undefined)
+      await ensureValidClient(() => obtainCertificate(requester, 'client', signal));
     const isDue = store.isDue(kind, clock.wallMillis()) || (kind === 'serving' && !store.serves(address));
     if (!isDue && !(store.isLegacy(kind) && (await isKubeletCaPublished(clients.node)))) return;
     const expiryMillis = store.expiryMillis('client') ?? Infinity;
     if (expiryMillis <= clock.wallMillis())
-      throw certificateExpiredError(nodeName, formatTime(expiryMillis), must(servers.all[0]));
-    await obtainCertificate({ clock, client: clients.node, store, nodeName, address }, kind, signal);
+      throw invalidCertificateError(nodeName, `expired on ${formatTime(expiryMillis)}`, must(servers.all[0]));
+    await obtainCertificate(requester, kind, signal);
     if (!signal.aborted) logger.info('renewed a node certificate', { kind });
   };
   const rotation =

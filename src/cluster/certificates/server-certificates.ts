@@ -1,6 +1,7 @@
 import type { Platform } from '../../platform/platform.ts';
 
-const pollMillis = 60 * 60 * 1000;
+/** A correction of the wall clock can make the certificates invalid at any time. */
+const pollMillis = 10_000;
 
 /** A server's own certificates. It issues them itself, because it has the key of the cluster CA. */
 export interface ServerCertificates {
@@ -9,7 +10,7 @@ export interface ServerCertificates {
   renew(): Promise<void>;
 }
 
-/** Renews a server's certificates before they expire. Its components present the new ones without a restart. */
+/** Renews a server's certificates when they are due. Its components present the new ones without a restart. */
 export async function renewServerCertificates(
   { clock, logger }: Platform,
   certificates: ServerCertificates,

@@ -48,15 +48,15 @@ export async function rejoinAsAgent(
 }
 
 /** Returns the error for an agent that needs a token to rejoin. `cause` is why the configured token did not work. */
-export function certificateExpiredError(
+export function invalidCertificateError(
   nodeName: string,
-  expiredAt: string,
+  problem: string,
   server: Address,
   cause?: Error,
 ): UserError {
   const attempt = cause === undefined ? '' : `, and it failed to rejoin (${cause.message})`;
   return new UserError(
-    `the certificate of node ${nodeName} expired on ${expiredAt}${attempt}: run \`drydock token create\` on a server, and start the agent once with that token: \`drydock agent --server ${httpsUrl(server)} --token TOKEN\`. The node keeps its name and its pods`,
+    `the certificate of node ${nodeName} ${problem}${attempt}: if this host's clock is wrong, correct it. Otherwise, run \`drydock token create\` on a server, and start the agent once with that token: \`drydock agent --server ${httpsUrl(server)} --token TOKEN\`. The node keeps its name and its pods`,
     { cause },
   );
 }

@@ -4,7 +4,7 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { signatureOf, signaturePrefix } from '../../api/tokens/cluster-info-signature.ts';
-import { NetworkError } from '../../platform/errors.ts';
+import { clockRemedy, isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import type { HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -160,7 +160,9 @@ async function fetchClusterInfo(
     if (platform.clock.monotonicMillis() > (lacksName ? nameDeadlineMillis : deadlineMillis)) {
       const remedy = lacksName
         ? `the server advertises another address. If the other hosts cannot reach that one, restart the server with --advertise-address ${server.host}; for a DNS name, a load balancer or NAT, start a server with --tls-san ${server.host}`
-        : `check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`;
+        : isValidityFailure(problem)
+          ? clockRemedy
+          : `check that \`drydock server\` is running there and that no firewall blocks port ${server.port}`;
       throw new UserError(`failed to fetch cluster-info from ${httpsUrl(server)} (${problem}): ${remedy}`);
     }
     await platform.clock.sleep(retryMillis);

@@ -1,12 +1,11 @@
 import { humanDuration } from '../../api/formats/duration.ts';
+import { clockRemedy } from '../../platform/errors.ts';
 import { backdateMillis } from '../../platform/credentials.ts';
 import type { Finding } from './finding.ts';
 import type { ClockOffset, HostReport } from './host-reports.ts';
 
 /** Smaller differences are not reported. From `backdateMillis` on, hosts reject each other's new certificates. */
 const toleratedMillis = 2000;
-
-export const clockRemedy = 'synchronize the clocks of all hosts (timedatectl set-ntp true)';
 
 /** Compares the clock of each host, and that of the host that runs the command, with the cluster's median. */
 export function findClockProblems(reports: readonly HostReport[]): readonly Finding[] {

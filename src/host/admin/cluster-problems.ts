@@ -9,12 +9,12 @@ import { compareStrings } from '../../base/order.ts';
 import { inParallel } from '../../base/parallel.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import * as resources from '../../client/resources.ts';
-import { NetworkError } from '../../platform/errors.ts';
+import { clockRemedy, isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import { checkOciRuntime } from '../runtime/oci-check.ts';
-import { clockRemedy, findClockProblems } from './clock-problems.ts';
+import { findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
 import type { Finding } from './finding.ts';
-import { isValidityFailure, queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
+import { queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
 import { findMetricProblems } from './metric-problems.ts';
 
 /** The time for querying all servers, for listing the nodes, and for querying all nodes. */
@@ -137,6 +137,8 @@ function nodeProblems(node: Node): readonly Finding[] {
     const bad = badConditions.get(type);
     // The conditions of a node that has stopped reporting are outdated.
     if (bad === undefined || status !== 'True' || ready?.status === 'Unknown') return [];
+    // This is expected where an agent cannot provide DNS, as under `drydock up` without root.
+    if (reason === 'ClusterDNSNotSupported') return [];
     return [{ what: 'node', host, found: `${type}: ${message ?? reason ?? status}`, ...bad }];
   });
   const runtime = checkOciRuntime(node.metadata.annotations?.['drydock.dev/isolation'] ?? '');

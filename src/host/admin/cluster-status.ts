@@ -182,7 +182,7 @@ async function findLocalServers(dataDirectory: string): Promise<Servers> {
   }
   const platform = createOsPlatform({
     hostname: 'drydock-status',
-    tls: await loadCertificate('kubernetes-admin', join(dataDirectory, 'pki', 'admin')),
+    tls: loadCertificate('kubernetes-admin', join(dataDirectory, 'pki', 'admin')),
   });
   const locations = Array.from({ length: plan.servers }, (_, i) => {
     const directory = join(dataDirectory, `server-${i + 1}`);

@@ -3,13 +3,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { humanDuration } from '../../api/formats/duration.ts';
+import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { createComponentPlatform } from '../component.ts';
 import { nodeCertificates, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
-import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
+import { hasUntimelyCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { validityOf, type Validity } from '../pki/validity.ts';
-import { clockRemedy } from './clock-problems.ts';
+import { clockRemedy } from '../../platform/errors.ts';
 import type { Finding } from './finding.ts';
 
 const daySeconds = 24 * 60 * 60;
@@ -49,19 +50,24 @@ export function certificateProblem(
   certificates: readonly (Validity & { readonly file: string })[],
 ): Finding | undefined {
   const what = 'certificate';
-  const early = certificates.find(({ ageSeconds }) => ageSeconds < 0);
+  const future = certificates.filter(({ ageSeconds }) => ageSeconds < 0);
+  const early = future.find(({ file }) => isCa(file)) ?? future[0];
   if (early !== undefined) {
+    // Only the CAs of earlier releases begin at the time of their creation.
+    const replacement = isCa(early.file)
+      ? 'If they are correct, wait until the CA is valid, or create the cluster again'
+      : 'A running server or agent then replaces the certificate, or logs why it cannot';
     return {
       what,
       verdict: 'failed',
       found: `${early.file} is not valid yet: it begins in ${humanDuration(-early.ageSeconds * 1000)}, so the host's clock is behind, or the issuer's clock was ahead`,
-      remedy: `${clockRemedy}. A running server or agent then replaces the certificate, or logs why it cannot`,
+      remedy: `${clockRemedy}. ${replacement}`,
     };
   }
   const [first] = certificates.toSorted((a, b) => a.remainingSeconds - b.remainingSeconds);
   if (first === undefined || first.remainingSeconds >= expiryWarningDays * daySeconds) return undefined;
   const { file, remainingSeconds } = first;
-  const remedy = `renew it with \`drydock certs ${file.endsWith('ca.crt') ? 'rotate-ca' : 'rotate'}\``;
+  const remedy = `renew it with \`drydock certs ${isCa(file) ? 'rotate-ca' : 'rotate'}\``;
   if (remainingSeconds >= 0) {
     const found = `${file} expires in ${Math.floor(remainingSeconds / daySeconds)} days`;
     return { what, verdict: 'lacking', found, remedy };
@@ -70,9 +76,18 @@ export function certificateProblem(
   return { what, verdict: 'failed', found, remedy: `if the host's clock is correct, ${remedy}` };
 }
 
+function isCa(file: string): boolean {
+  return file.endsWith('ca.crt');
+}
+
 /** Requests new client and serving certificates for an agent, authenticating with its current ones. */
 export async function renewAgentCertificates(agent: AgentConfig): Promise<void> {
   const { nodeName, pkiDirectory, kubeletListen, apiServers } = agent;
+  if (hasUntimelyCertificate(pkiDirectory)) {
+    throw new UserError(
+      `cannot renew the certificates of node ${nodeName}, because its client certificate is not valid at this time: ${clockRemedy}. The running agent then replaces it, or logs why it cannot`,
+    );
+  }
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
   const client = createApiClient(platform, {
     servers: apiServers,

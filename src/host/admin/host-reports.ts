@@ -3,7 +3,7 @@
 import { textOf } from '../../api/formats/json.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../../base/bytes.ts';
 import { parseObject } from '../../cluster/revocation/revocation-list.ts';
-import { NetworkError } from '../../platform/errors.ts';
+import { isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import type { Http, HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -35,11 +35,6 @@ interface Page {
   /** The body, or the cause of the failure. */
   readonly text: string;
   readonly clock?: ClockOffset;
-}
-
-/** Reports whether a TLS error is about the validity period of a certificate. */
-export function isValidityFailure(message: string): boolean {
-  return /certificate (is not yet valid|has expired)/.test(message);
 }
 
 export async function queryServerReport(

@@ -1,13 +1,14 @@
 /** Applies the settings with which an agent that has joined is started again. */
 
+import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 
-import { ApiError } from '../../api/meta/status.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import { must } from '../../base/assert.ts';
 import { UserError } from '../../base/user-error.ts';
 import { hasAddress, KnownServers } from '../../cluster/agent/known-servers.ts';
-import { certificateExpiredError, rejoinAsAgent } from '../../cluster/join/agent-rejoin.ts';
+import { invalidCertificateError, rejoinAsAgent } from '../../cluster/join/agent-rejoin.ts';
 import { discoverCluster, parseServerUrl, type DiscoveredCluster } from '../../cluster/join/discovery.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import { NetworkError } from '../../platform/errors.ts';
@@ -16,8 +17,8 @@ import { tryHttpGet } from '../../client/http-get.ts';
 import { createComponentPlatform } from '../component.ts';
 import { checkNewAddress } from '../machine-address.ts';
 import { discoveryAdapters, pinOf } from '../pki/ca-pin.ts';
-import { finishRenewals, loadCertificate } from '../pki/certificates.ts';
-import { nodeCertificateFiles } from '../pki/node-certificate-files.ts';
+import { finishRenewals, loadCertificate, reloadCertificates } from '../pki/certificates.ts';
+import { hasUntimelyCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { createRejoinProof } from '../pki/rejoin-proof.ts';
 import { resolveToken } from '../pki/shared-secret.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
@@ -60,14 +61,47 @@ export async function rejoinIfExpired(
 ): Promise<void> {
   const { nodeName, pkiDirectory } = config;
   finishRenewals(pkiDirectory);
-  const previous = await loadCertificate(nodeName, pkiDirectory);
-  const certificates = nodeCertificateFiles(pkiDirectory);
-  const expiryMillis = must(certificates.expiryMillis('client'));
-  if (Date.now() < expiryMillis) return;
+  const { validTo } = new X509Certificate(loadCertificate(nodeName, pkiDirectory).cert);
+  if (Date.now() >= Date.parse(validTo)) await rejoinWithToken(config, tokenText, agentId);
+}
+
+/**
+ * Replaces a running agent's client certificate if it has expired or is not valid yet. `renew` works while a connection
+ * from before is open. `reissue` is called only if a server rejects the certificate, because this host's clock may be
+ * the wrong one.
+ */
+export async function ensureValidClient(
+  pkiDirectory: string,
+  renew: () => Promise<void>,
+  reissue: () => Promise<unknown>,
+): Promise<void> {
+  if (!hasUntimelyCertificate(pkiDirectory)) return;
+  try {
+    await renew();
+  } catch (error) {
+    if (!isApiError(error, 'Unauthorized')) throw error;
+    await reissue();
+  }
+  await reloadCertificates();
+}
+
+/** Replaces a client certificate that has expired or is not valid yet. @throws UserError that says how to rejoin */
+export async function rejoinWithToken(
+  config: AgentConfig,
+  tokenText: string | undefined,
+  agentId: () => string,
+): Promise<void> {
+  const { nodeName, pkiDirectory } = config;
+  const previous = loadCertificate(nodeName, pkiDirectory);
+  const { validFrom, validTo } = new X509Certificate(previous.cert);
+  const problem =
+    Date.now() < Date.parse(validFrom)
+      ? `is not valid before ${formatTime(Date.parse(validFrom))}`
+      : `expired on ${formatTime(Date.parse(validTo))}`;
   const servers = new KnownServers(config).all;
-  const expired = (cause?: Error): UserError =>
-    certificateExpiredError(nodeName, formatTime(expiryMillis), must(servers[0]), cause);
-  if (tokenText === undefined) throw expired();
+  const invalid = (cause?: Error): UserError =>
+    invalidCertificateError(nodeName, problem, must(servers[0]), cause);
+  if (tokenText === undefined) throw invalid();
   try {
     const token = { pin: discoveryAdapters.pinOf(previous.ca), ...resolveToken(tokenText) };
     if (token.pin !== discoveryAdapters.pinOf(previous.ca))
@@ -77,7 +111,7 @@ export async function rejoinIfExpired(
   } catch (error) {
     if (!(error instanceof UserError || error instanceof ApiError || error instanceof NetworkError))
       throw error;
-    throw Date.now() < must(certificates.expiryMillis('client')) ? error : expired(error);
+    throw hasUntimelyCertificate(pkiDirectory) ? invalid(error) : error;
   }
 }
 
@@ -97,7 +131,7 @@ export async function rejoinIfLeftBehind(
   const token = parseJoinToken(tokenText);
   finishRenewals(pkiDirectory);
   const store = nodeTrustFiles(pkiDirectory);
-  const { ca } = await loadCertificate(nodeName, pkiDirectory);
+  const { ca } = loadCertificate(nodeName, pkiDirectory);
   const ownPin = pinOf(must(certificateBlocks(ca).find((one) => store.isIssuedBy('client', one))));
   if ([ownPin, ...readRetiredPins(pkiDirectory)].includes(token.pin)) return;
   const servers = new KnownServers(config).all;
@@ -119,7 +153,7 @@ async function rejoin(
   agentId: () => string,
 ): Promise<void> {
   const { nodeName, pkiDirectory } = config;
-  const previous = await loadCertificate(nodeName, pkiDirectory);
+  const previous = loadCertificate(nodeName, pkiDirectory);
   await rejoinAsAgent(
     cluster,
     token,

@@ -36,6 +36,7 @@ import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
 import { excludeClusterFromProxy } from './proxy-exclusions.ts';
+import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
 import { openKubeletRoot } from './kubelet-root.ts';
@@ -54,6 +55,9 @@ export type AgentStartOptions = RuntimeChoice & {
   readonly eviction: EvictionPolicy;
   /** If set, the node keeps its address even if the host loses it. */
   readonly advertiseAddress?: string;
+  readonly token?: string;
+  /** Replaces a client certificate that is not valid at this time. By default, the agent rejoins with `token`. */
+  readonly reissueClientCertificate?: () => Promise<unknown>;
 };
 
 /** Runs the agent in `directory` until `signal` aborts. @throws UserError */
@@ -70,6 +74,10 @@ export async function runAgent(
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
   addNodeCertificateMetrics(platform, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
+  const agentId = (): string => ensureAgentId(directory);
+  const reissue =
+    options.reissueClientCertificate ??
+    (() => rejoinWithToken(readAgentConfig(directory) ?? first, options.token, agentId));
   const runAt = async (host: string, stopping: AbortSignal): Promise<void> => {
     // A connection from an earlier address gets no response, so its next request would wait for the timeout.
     for (const identity of [platform, proxyIdentity]) identity.retireConnections();
@@ -114,7 +122,8 @@ export async function runAgent(
       certificates: nodeCertificateFiles(pkiDirectory),
       // The CA of `drydock up` cannot be rotated.
       trust: config.registration === 'planned' ? undefined : nodeTrustFiles(pkiDirectory),
-      agentId: () => ensureAgentId(directory),
+      ensureValidClient: (renew) => ensureValidClient(pkiDirectory, renew, reissue),
+      agentId,
       saveApiServers: (list) => updateAgentConfig(directory, config, list),
       openCsi: async (context) =>
         (await import('../../kubelet/volumes/csi/manager.ts')).openCsi({ ...context, mountsMayHang: true }),

@@ -1,5 +1,6 @@
 /** The identity with which the API server forwards requests to aggregated API servers. */
 
+import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 
 import type { RequestHeaderOptions } from '../../apiserver/authentication/request-header.ts';
@@ -7,6 +8,7 @@ import type { TlsMaterial } from '../../platform/network.ts';
 import { loadCertificate } from './certificates.ts';
 import { UserError } from '../../base/user-error.ts';
 import { deriveCa, derivedCas, ensureCaCertificate, type ClusterCa } from './derived-cas.ts';
+import { isValidNow } from './validity.ts';
 
 /** The common name of the client certificate, as in kubeadm. */
 const clientName = 'front-proxy-client';
@@ -46,16 +48,17 @@ export async function issueFrontProxyCertificate(
   return material;
 }
 
-/** Returns the stored client certificate. Issues one if it is missing, as after an upgrade, or corrupt. */
+/** Returns the stored client certificate. Issues one if it is missing, as after an upgrade, or invalid. */
 export async function ensureFrontProxyCertificate(
   pkiDirectory: string,
   cluster: ClusterCa,
 ): Promise<TlsMaterial> {
   await ensureCaCertificate(pkiDirectory, cluster, derivedCas.frontProxy);
   try {
-    return await loadCertificate(clientName, frontProxyDirectoryOf(pkiDirectory));
+    const stored = loadCertificate(clientName, frontProxyDirectoryOf(pkiDirectory));
+    if (isValidNow(new X509Certificate(stored.cert))) return stored;
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
-    return issueFrontProxyCertificate(pkiDirectory, cluster);
   }
+  return issueFrontProxyCertificate(pkiDirectory, cluster);
 }

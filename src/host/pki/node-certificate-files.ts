@@ -5,11 +5,14 @@ import { existsSync, readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 
+import { UserError } from '../../base/user-error.ts';
 import type { NodeCertificate, NodeCertificateStore } from '../../cluster/certificates/node-certificates.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
+import { clockRemedy } from '../../platform/errors.ts';
 import { nextSuffix, tlsFiles } from '../../platform/os/net/tls.ts';
 import { renameDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { loadRenewedCertificates } from './certificates.ts';
+import { isValidNow } from './validity.ts';
 
 const locations = {
   serving: { subdirectory: '', cert: tlsFiles.servingCert, key: tlsFiles.servingKey },
@@ -24,6 +27,7 @@ export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore
     createRequest: async (subject) =>
       (await import('../../platform/os/crypto/pki.ts')).requestCertificate(subject),
     save(kind, issued) {
+      requireValid(kind, new X509Certificate(issued.cert));
       const { subdirectory } = locations[kind];
       if (subdirectory !== '') {
         const ca = readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8');
@@ -45,6 +49,14 @@ export function nodeCertificateFiles(pkiDirectory: string): NodeCertificateStore
     },
     isLegacy: (kind) => isLegacyCertificate(pkiDirectory, kind),
   };
+}
+
+/** A certificate from a server with a wrong clock would lock the node out once that clock is corrected. */
+function requireValid(kind: NodeCertificate, certificate: X509Certificate): void {
+  if (isValidNow(certificate)) return;
+  throw new UserError(
+    `the new ${kind} certificate is valid from ${certificate.validFrom} to ${certificate.validTo}, but this host's clock shows ${new Date().toISOString()}: ${clockRemedy}`,
+  );
 }
 
 /** Replaces a certificate and its key. `finishRenewals` completes this after a crash. */
@@ -80,7 +92,16 @@ export function isLegacyCertificate(pkiDirectory: string, kind: NodeCertificate)
   return certificate?.subjectAltName !== undefined && certificate.verify(clusterCa.publicKey);
 }
 
-/** Reports whether 70 to 90% of the certificate's lifetime has passed. The jitter spreads out the nodes' renewals. */
+/** Reports whether the client certificate in a PKI directory has expired or is not valid yet. */
+export function hasUntimelyCertificate(pkiDirectory: string): boolean {
+  const certificate = readNodeCertificate(pkiDirectory, 'client');
+  return certificate !== undefined && !isValidNow(certificate);
+}
+
+/**
+ * Reports whether the certificate is not valid yet, or 70 to 90% of its lifetime has passed. The jitter spreads out the
+ * nodes' renewals.
+ */
 export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: number): boolean {
   const certificate = readNodeCertificate(pkiDirectory, kind);
   // Agents of `drydock up` from earlier releases have no serving certificate.
@@ -89,5 +110,5 @@ export function isDue(pkiDirectory: string, kind: NodeCertificate, nowMillis: nu
   const [from, to] = [Date.parse(validFrom), Date.parse(validTo)];
   // The jitter comes from the serial number, so that it is constant for each certificate.
   const renewalFraction = 0.7 + 0.2 * (Number.parseInt(serialNumber.slice(-4), 16) / 0xffff);
-  return nowMillis >= from + (to - from) * renewalFraction;
+  return nowMillis < from || nowMillis >= from + (to - from) * renewalFraction;
 }

@@ -13,3 +13,8 @@ export function validityOf({ validFrom, validTo }: X509Certificate): Validity {
     remainingSeconds: Math.floor((Date.parse(validTo) - nowMillis) / 1000),
   };
 }
+
+export function isValidNow(certificate: X509Certificate): boolean {
+  const { ageSeconds, remainingSeconds } = validityOf(certificate);
+  return ageSeconds >= 0 && remainingSeconds >= 0;
+}

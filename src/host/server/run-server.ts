@@ -13,6 +13,7 @@ import { domainOf } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
 import type { ConfiguredApiServer, ConfiguredScheduler } from '../../cluster/server/control-plane.ts';
 import { listenAddressesOf, startServer, type ServerAdapters } from '../../cluster/server/server.ts';
+import { serverComponents } from '../../cluster/settings.ts';
 import { runContained } from '../../platform/containment.ts';
 import { excludeFromProxy } from '../../platform/os/http/proxy-selection.ts';
 import { tuneForService } from '../../platform/os/engine-limits.ts';
@@ -23,10 +24,11 @@ import type { SnapshotSettings } from '../backup/snapshot-settings.ts';
 import { createComponentPlatform } from '../component.ts';
 import { isFile } from '../files/is-file.ts';
 import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
-import { finishRenewals, reloadCertificates } from '../pki/certificates.ts';
+import { finishRenewals, loadRenewedCertificates, reloadCertificates } from '../pki/certificates.ts';
 import { readClusterCa } from '../pki/derived-cas.ts';
 import { requireKeyOfStore } from '../pki/key-encryption-key.ts';
-import { isDue } from '../pki/node-certificate-files.ts';
+import { frontProxyDirectoryOf } from '../pki/front-proxy.ts';
+import { hasUntimelyCertificate, isDue } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
 import { revocationFileAdapters } from '../revocation/server-adapters.ts';
@@ -232,9 +234,14 @@ async function loadStoredPolicy(text: string, { logger }: Platform): Promise<Pol
 }
 
 function serverCertificateFiles(directory: string, config: ServerConfig): ServerCertificates {
+  const { pkiDirectory } = config;
+  // The clock may have been set between the issuing of these certificates and that of the server's own.
+  const others = ['admin', ...serverComponents].map((name) => join(pkiDirectory, name));
   return {
-    isDue: (nowMillis) => isDue(config.pkiDirectory, 'client', nowMillis),
-    renew: () => issueServerCertificates(directory, config),
+    isDue: (nowMillis) =>
+      isDue(pkiDirectory, 'client', nowMillis) ||
+      [...others, frontProxyDirectoryOf(pkiDirectory)].some(hasUntimelyCertificate),
+    renew: () => issueServerCertificates(directory, config).then(loadRenewedCertificates),
   };
 }
 

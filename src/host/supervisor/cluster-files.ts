@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,6 +26,7 @@ import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { needsKeyOfStore, requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
 import { ensureTokenKey } from '../pki/token-key.ts';
+import { isValidNow } from '../pki/validity.ts';
 import { integerOption } from '../options.ts';
 
 /** The unparsed flags of `drydock up` that define the cluster. */
@@ -134,7 +136,8 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     organization?: string,
     { hosts = [], holder }: { readonly hosts?: readonly string[]; readonly holder?: string } = {},
   ): Promise<TlsMaterial> => {
-    if (!existsSync(join(directory, tlsFiles.cert))) {
+    const isStored = existsSync(join(directory, tlsFiles.cert));
+    if (!isStored || !isValidNow(new X509Certificate(loadCertificate(commonName, directory).cert))) {
       const material = await issueCertificate(ca, {
         commonName,
         organizations: organization === undefined ? [] : [organization],
@@ -143,7 +146,7 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
       });
       await saveTlsMaterial(directory, material);
     }
-    const material = await loadCertificate(commonName, directory);
+    const material = loadCertificate(commonName, directory);
     if (material.ca !== ca.certificatePem) {
       throw new UserError(
         `the certificate in ${directory} was not issued by the CA in ${dataDirectory}/pki: remove that directory, and \`drydock up\` will issue a new one`,

@@ -3,6 +3,7 @@ import type { ServiceAccount } from '../../api/types/core.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { TokenProjection } from '../../api/types/volumes.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
+import { isMisdated, type TokenDates } from '../../client/token-dates.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { problemOf } from '../failures.ts';
 import { isApiError } from '../../api/meta/status.ts';
@@ -17,14 +18,10 @@ const defaultSeconds = 3600;
 
 type TokenOptions = Omit<TokenProjection, 'path'>;
 
-interface Token {
+interface Token extends TokenDates {
   readonly audience: string | undefined;
   readonly expirationSeconds: number;
   readonly text: string;
-  readonly expirationTimestamp: string;
-  /** When the token was requested, on the monotonic clock. */
-  readonly requestedAtMillis: number;
-  readonly lifetimeMillis: number;
 }
 
 interface TokenRequest {
@@ -60,6 +57,7 @@ export class PodTokens {
     if (
       cached !== undefined &&
       cached.requestedAtMillis >= this.#renewedAtMillis &&
+      !isMisdated(clock, cached) &&
       ageMillis < Math.min(cached.lifetimeMillis * refreshFraction, refreshMillisMax.value)
     )
       return cached.text;

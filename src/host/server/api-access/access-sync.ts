@@ -86,7 +86,7 @@ export class AccessSync {
   async prepare(): Promise<void> {
     const config = this.#config;
     // Report a damaged certificate before anything is derived from it.
-    await loadCertificate(config.name, config.pkiDirectory);
+    loadCertificate(config.name, config.pkiDirectory);
     await this.#save(this.#access);
     // A server without the CA key keeps working with the certificates that it has. `run` logs what it lacks.
     if (readClusterCa(config.pkiDirectory) === undefined) return;
@@ -276,7 +276,8 @@ export class AccessSync {
         continue;
       }
       const stop = new AbortController();
-      const hold = (each: AbortSignal): Promise<void> => runVirtualIp(platform, client, located, each);
+      const server = { client, apiListen: this.#config.apiListen };
+      const hold = (each: AbortSignal): Promise<void> => runVirtualIp(platform, server, located, each);
       const holding = runContained(platform, 'virtual-ip', hold, stop.signal);
       while (!signal.aborted && virtualIpOf(this.#access) === address) await applied.wait(Infinity, signal);
       stop.abort();

@@ -4,6 +4,9 @@ import { networkInterfaces } from 'node:os';
 
 import type { ApiClient } from '../../../client/api-client.ts';
 import { LeaderElector, type LeaderElectionTiming } from '../../../client/leader-elector.ts';
+import { runTogether } from '../../../client/run-together.ts';
+import { fetchMemberStatus } from '../../../cluster/server/member-status.ts';
+import { noSpaceError } from '../../../etcd/errors.ts';
 import { cmd } from '../../../linux/command-text.ts';
 import {
   hostPrefixOf,
@@ -16,7 +19,9 @@ import {
 } from '../../../linux/command-values.ts';
 import { NetworkCommandError, NetworkCommands } from '../../../linux/network-commands.ts';
 import { ProcessError } from '../../../platform/errors.ts';
+import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import { Wakeup } from '../../../platform/wakeup.ts';
 
 const lease = { namespace: 'kube-system', name: 'drydock-virtual-ip' };
 /** Shorter than the timing of other leases, because clients fail until the address has moved. */
@@ -62,10 +67,13 @@ function toInteger(ipv4: string): number {
   return ipv4.split('.').reduce((sum, byte) => (sum << 8) | Number(byte), 0);
 }
 
-/** Competes for the virtual IP until `signal` aborts, and has the address while it holds the lease. */
+/**
+ * Competes for the virtual IP until `signal` aborts, and has the address while it holds the lease. A full store rejects
+ * every write of the lease, so its Raft leader has the address then, and clients can still delete objects.
+ */
 export async function runVirtualIp(
   platform: Platform,
-  client: ApiClient,
+  { client, apiListen }: { readonly client: ApiClient; readonly apiListen: Address },
   { address, device }: VirtualIp,
   signal: AbortSignal,
 ): Promise<void> {
@@ -103,10 +111,33 @@ export async function runVirtualIp(
       logger.info('released the virtual IP', { address, device });
     }
   };
-  while (!signal.aborted) {
-    // The identity need not be unique per process, so that a server that was killed resumes without waiting.
-    const elector = new LeaderElector(platform, client, { ...lease, identity: hostname, timing });
-    await elector.run({ onStartedLeading }, signal);
-    if (hasFailed) await clock.sleep(failurePauseMillis, signal);
-  }
+  let elector: LeaderElector | undefined;
+  let isStoreFull = false;
+  const attempted = new Wakeup(clock);
+  const onAttempt = (rejection: Error | undefined): void => {
+    isStoreFull = rejection?.message.includes(noSpaceError().message) === true;
+    attempted.notify();
+  };
+  const compete = async (stopping: AbortSignal): Promise<void> => {
+    while (!stopping.aborted) {
+      // The identity need not be unique per process, so that a server that was killed resumes without waiting.
+      elector = new LeaderElector(platform, client, { ...lease, identity: hostname, timing, onAttempt });
+      await elector.run({ onStartedLeading }, stopping);
+      if (hasFailed) await clock.sleep(failurePauseMillis, stopping);
+    }
+  };
+  const holdWhileFull = async (stopping: AbortSignal): Promise<void> => {
+    for (let isHeld = false; isHeld || !stopping.aborted;) {
+      await attempted.wait(Infinity, stopping);
+      const member =
+        isStoreFull && !stopping.aborted ? await fetchMemberStatus(platform, apiListen) : undefined;
+      const isWanted = member !== undefined && member.leader === member.memberId;
+      if (isWanted && !isHeld)
+        logger.info('assigning the virtual IP while the store is full', { address, device });
+      if (isWanted) await attempt([assign, announce]);
+      else if (isHeld && elector?.isLeader !== true) await attempt(remove);
+      isHeld = isWanted;
+    }
+  };
+  await runTogether([compete, holdWhileFull], signal);
 }

@@ -38,6 +38,8 @@ export const signingAlgorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA
 const disk = new OsDisk();
 const dayMillis = 24 * 60 * 60 * 1000;
 const authorityDays = 3650;
+/** A clock that shows an earlier time is wrong, because this program is newer. */
+const plausibleMillisMin = Date.UTC(2026, 0);
 const certificateDays = 365;
 
 /** A certificate authority: its certificate and signing key. */
@@ -79,7 +81,7 @@ export async function createAuthority(directory: string, commonName = 'drydock-c
 /** Generates the certificate and the key of a CA, as PEM. */
 export async function generateAuthority(commonName: string): Promise<Pick<TlsMaterial, 'cert' | 'key'>> {
   const keys = await subtle.generateKey(signingAlgorithm, true, ['sign', 'verify']);
-  const { certificatePem } = await selfSignedAuthority(commonName, keys, validity(authorityDays));
+  const { certificatePem } = await selfSignedAuthority(commonName, keys, authorityValidity());
   return { cert: certificatePem, key: await keyToPem(keys.privateKey) };
 }
 
@@ -250,6 +252,12 @@ async function writeKeyPair(
 
 function generalName(host: string): { type: 'ip' | 'dns'; value: string } {
   return { type: isIP(host) === 0 ? 'dns' : 'ip', value: host };
+}
+
+/** A CA must stay valid when the clock that created it is corrected, because every host and client has a copy. */
+function authorityValidity(): ReturnType<typeof validity> {
+  const notAfter = new Date(Math.max(Date.now(), plausibleMillisMin) + authorityDays * dayMillis);
+  return { notBefore: new Date(0), notAfter };
 }
 
 function validity(days: number): { notBefore: Date; notAfter: Date } {

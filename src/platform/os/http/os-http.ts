@@ -47,6 +47,7 @@ import {
   examineCertificates,
   rejectDisallowedClients,
 } from '../net/tls.ts';
+import { reconnectUntimelyClients } from '../net/untimely-clients.ts';
 import type { TlsMaterial } from '../net/tls.ts';
 import { UnfinishedBodies } from '../../unfinished-bodies.ts';
 
@@ -140,6 +141,7 @@ export class OsHttp implements Http {
       recordSigners(server, tls);
     }
     if (options.examinesCertificates === true) examineCertificates(server);
+    if ('setTicketKeys' in server) reconnectUntimelyClients(server);
     server.keepAliveTimeout = serverIdleMillisMax;
     if (material !== 'none' && 'setSecureContext' in server)
       followTls(server, material, (latest) => serverTlsOptions(latest, protocols));
