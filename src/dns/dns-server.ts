@@ -7,8 +7,8 @@
  *
  * Invariants:
  * - D1: A response is a function of the caches at the time of the query. Responses are not cached.
- * - D2: Until the caches have synced, cluster names get SERVFAIL, never NXDOMAIN, which clients would treat
- *   as final.
+ * - D2: Until the caches have synced, queries for cluster names wait. If that takes too long they get SERVFAIL,
+ *   never NXDOMAIN, which clients would treat as final.
  * - D3: While the API server is unavailable, the last known records are served.
  * - D4: A response that does not fit in a datagram is truncated, so that the client retries over TCP.
  */
@@ -16,6 +16,7 @@
 import type { Containment } from '../platform/containment.ts';
 import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
+import type { NamespaceSockets } from '../platform/namespace-sockets.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ClusterZone } from './cluster-zone.ts';
@@ -28,14 +29,20 @@ import { Upstream } from './upstream.ts';
 const ttlSecondsDefault = 5;
 /** The number of ports to try for port 0. The system chooses a free UDP port, which may be taken for TCP. */
 const portAttemptsMax = 8;
+/** The maximum number of queries that wait for the caches. Further ones get no response. */
+const waitingMax = 4_096;
 
 export interface DnsServerOptions {
   readonly listen: Address;
   /** If undefined, queries are served and forwarded over TCP only. */
   readonly datagrams: Datagrams | undefined;
+  /** Opens the listening sockets, if they belong in another network namespace. */
+  readonly sockets?: NamespaceSockets;
   readonly zone: ClusterZone;
   /** Reports whether the zone's caches have synced. */
   readonly isReady: () => boolean;
+  /** Resolves when queries are no longer to wait for the caches. */
+  readonly startup?: Promise<void>;
   /** The host's resolvers, in the order in which they are tried. */
   readonly upstream: readonly Address[];
   readonly ttlSeconds?: number;
@@ -47,6 +54,7 @@ export class DnsServer {
   readonly #upstream: Upstream;
   #socket: DatagramSocket | undefined;
   #listener: Listener | undefined;
+  #waiting = 0;
 
   /** Listens on UDP and TCP. Rejects with a NetworkError if the address cannot be bound. */
   static async open(platform: Platform, options: DnsServerOptions): Promise<DnsServer> {
@@ -94,14 +102,16 @@ export class DnsServer {
   }
 
   async #listen(platform: Platform): Promise<void> {
-    const { listen, datagrams } = this.#options;
+    const { listen, sockets } = this.#options;
+    const { datagrams } = sockets ?? this.#options;
+    const { streams } = sockets ?? platform.network;
     const socket: DatagramSocket | undefined = await datagrams?.open(listen, (bytes, from) => {
       void this.#respond(bytes, 'udp').then((response) => {
         if (response !== undefined) socket?.send(response, from);
       });
     });
     this.#socket = socket;
-    this.#listener = await platform.network.streams.listen(
+    this.#listener = await streams.listen(
       socket?.address ?? listen,
       (stream) => new TcpSession(platform.clock, stream, (query) => this.#respond(query, 'tcp')),
     );
@@ -117,7 +127,14 @@ export class DnsServer {
       const reply = (response: DnsResponse): Uint8Array =>
         writeResponse(query, response, ttlSeconds, transport === 'udp' ? query.udpBytesMax : undefined);
       failure = reply({ code: 'SERVFAIL', answers: [] });
-      const local = this.#options.zone.resolve(query.name, query.type);
+      let local = this.#options.zone.resolve(query.name, query.type);
+      if (local !== undefined && !this.#options.isReady()) {
+        if (this.#waiting >= waitingMax) return undefined;
+        this.#waiting++;
+        await this.#options.startup;
+        this.#waiting--;
+        local = this.#options.zone.resolve(query.name, query.type);
+      }
       if (local === undefined) return (await this.#upstream.forward(message, transport)) ?? failure;
       if (!this.#options.isReady()) return failure;
       if (!('alias' in local)) return reply(local);

@@ -4,6 +4,7 @@ import type { Address } from '../platform/network.ts';
 import type { Reserved } from './node/allocatable.ts';
 import type { EvictionPolicy } from './eviction/eviction.ts';
 import type { MachineUsage } from './node/usage.ts';
+import type { DnsHealth } from './node/dns-health.ts';
 import type { ClusterDns } from './pod/sandbox-config.ts';
 import { defaultRestartBackoff } from './container/restart-backoff.ts';
 import type { BackoffLimits } from './container/restart-backoff.ts';
@@ -58,7 +59,9 @@ export interface KubeletOptions {
   /** The directory of static pod manifests. */
   readonly staticPods?: StaticPodSource;
   /** The cluster DNS configuration. If unset, pods use the node's resolvers. */
-  readonly clusterDns?: ClusterDns;
+  readonly clusterDns?: ClusterDns | undefined;
+  /** The state of the node's own DNS server, if it has one. */
+  readonly dnsHealth?: DnsHealth | undefined;
   /** The file that replaces the node's /etc/resolv.conf for pods. */
   readonly resolvConf?: string | undefined;
   /** Whether the operator's CNI plugin, instead of drydock's, connects the pods of an external runtime. */

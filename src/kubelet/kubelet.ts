@@ -101,6 +101,7 @@ export class Kubelet {
       nodeInformer,
       runtime,
       `${runtimeName}://${runtimeVersion}`,
+      events,
     );
     const staticPods =
       this.#options.staticPods === undefined
@@ -178,6 +179,7 @@ export class Kubelet {
       unenforced,
       hostIP: this.#options.advertise.host,
       clusterDns: this.#options.clusterDns,
+      dnsHealth: this.#options.dnsHealth,
       resolvConf: this.#options.resolvConf,
       serviceAddress: this.#options.serviceAddress,
       directories: this.#directories,

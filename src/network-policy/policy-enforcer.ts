@@ -21,19 +21,18 @@ import { namespaces, networkPolicies, pods } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
 import type { NetworkCommands } from '../linux/network-commands.ts';
-import type { NftRepairOptions } from '../linux/nft-writer.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Platform } from '../platform/platform.ts';
 import { policyObjects, replyObjects } from './policy-rules.ts';
-import { PolicyTable } from './policy-table.ts';
+import { PolicyTable, type PolicyTableOptions } from './policy-table.ts';
 
 /** Changes within this interval are batched into one sync. */
 const minSyncMillis = 100;
 /** The delay before a sync that threw is retried. The previous rules stay in force. */
 const retryMillis = 5_000;
 
-export interface PolicyEnforcerOptions extends NftRepairOptions {
+export interface PolicyEnforcerOptions extends PolicyTableOptions {
   readonly client: ApiClient;
   readonly nodeName: string;
   readonly commands: NetworkCommands;

@@ -1,12 +1,18 @@
 import { cmd, joinLines, joinScripts } from '../linux/command-text.ts';
 import type { CommandText } from '../linux/command-text.ts';
+import type { IpAddress } from '../linux/command-values.ts';
 import { NetworkCommandError, type NetworkCommands } from '../linux/network-commands.ts';
-import { nftFamilies, type NftFamily } from '../linux/nft-family.ts';
+import { familyOf, nftFamilies, type NftFamily } from '../linux/nft-family.ts';
 import { noObjects, ScriptLines } from '../linux/nft-objects.ts';
 import type { NftObjects } from '../linux/nft-objects.ts';
 import { NftWriter, type NftRepairOptions } from '../linux/nft-writer.ts';
 import type { Platform } from '../platform/platform.ts';
 import { tableName } from './policy-rules.ts';
+
+export interface PolicyTableOptions extends NftRepairOptions {
+  /** The address of the built-in DNS server. Pods can always query it, because no policy could select it. */
+  readonly nameserver?: IpAddress | undefined;
+}
 
 /**
  * Tracks the last written table and applies changes to it incrementally.
@@ -23,15 +29,19 @@ export class PolicyTable {
   /** Set if every packet is checked. */
   #replies: NftObjects | undefined;
 
-  constructor(platform: Platform, commands: NetworkCommands, repair: NftRepairOptions = {}) {
+  constructor(
+    platform: Platform,
+    commands: NetworkCommands,
+    { nameserver, ...repair }: PolicyTableOptions = {},
+  ) {
     this.#commands = commands;
     this.#writer = new NftWriter(platform, {
       ...repair,
       commands,
       table: tableName,
       subject: 'NetworkPolicies',
-      fullScript: () => tableScript(this.#objects, this.#replies),
-      savedScript: () => tableScript(this.#objects, this.#replies ?? this.#renderReplies()),
+      fullScript: () => tableScript(this.#objects, this.#replies, nameserver),
+      savedScript: () => tableScript(this.#objects, this.#replies ?? this.#renderReplies(), nameserver),
       beforeRepair: () => void (this.#replies ??= this.#renderReplies()),
     });
   }
@@ -72,15 +82,28 @@ export class PolicyTable {
   }
 }
 
-function tableScript(objects: NftObjects, replies: NftObjects | undefined): CommandText {
+function tableScript(
+  objects: NftObjects,
+  replies: NftObjects | undefined,
+  nameserver: IpAddress | undefined,
+): CommandText {
   const lines = new ScriptLines();
   lines.change(noObjects, objects);
   lines.change(noObjects, replies ?? noObjects);
   return joinScripts([
     ...nftFamilies.map((family) => baseTableScript(family, replies !== undefined)),
     ...(replies === undefined ? [] : nftFamilies.map(replyChainsScript)),
+    ...(nameserver === undefined ? [] : [allowDnsScript(nameserver, replies !== undefined)]),
     lines.text(),
   ]);
+}
+
+/** Matches the address that the pod used, because the host has translated it by then. */
+function allowDnsScript(nameserver: IpAddress, checksReplies: boolean): CommandText {
+  const { table } = familyOf(nameserver);
+  const isDns = cmd`meta l4proto { tcp, udp } ct original ${table} daddr ${nameserver} ct original proto-dst 53`;
+  const chains = [cmd`forward-egress`, ...(checksReplies ? [cmd`forward-reply-egress`] : [])];
+  return joinLines(chains.map((chain) => cmd`insert rule ${table} ${tableName} ${chain} ${isDns} accept`));
 }
 
 /**
@@ -111,7 +134,7 @@ table ${table} ${tableName} {
     type filter hook input priority 10;
     ${exempt}
     meta l4proto { icmp, ipv6-icmp } accept
-    # Always allow the node's DNS server. Otherwise a policy that allows DNS would have to list every node.
+    # Always allow a DNS server on the node. Otherwise a policy that allows DNS would have to list every node.
     th dport 53 accept
     ${table} saddr vmap @egress-pods
   }

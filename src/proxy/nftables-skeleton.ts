@@ -1,7 +1,7 @@
 import { cmd, joinScripts, joinValues } from '../linux/command-text.ts';
 import type { CommandText } from '../linux/command-text.ts';
 import { outermostPrefixes } from '../linux/command-values.ts';
-import type { IpAddress, IpPrefix } from '../linux/command-values.ts';
+import type { IpPrefix } from '../linux/command-values.ts';
 import { familyOf, nftFamilies } from '../linux/nft-family.ts';
 import type { NftFamily } from '../linux/nft-family.ts';
 import { tableName } from './nftables-rules.ts';
@@ -17,8 +17,6 @@ export interface NftablesCidrs {
   readonly podCidrs: readonly IpPrefix[];
   /** The Service CIDRs. Traffic to an unallocated ClusterIP is dropped. */
   readonly serviceCidrs: readonly IpPrefix[];
-  /** An address in the Service CIDRs at which the node itself serves DNS. */
-  readonly localDns?: IpAddress | undefined;
 }
 
 /**
@@ -48,11 +46,6 @@ function familyScript({ table, address, loopback }: NftFamily, networks: Nftable
       : cmd`${table} daddr @cluster-ips ${table} saddr != { ${joinValues(pods, ', ')} } jump mark-for-masquerade`;
   const dropUnknown =
     services.length === 0 ? cmd`` : cmd`${table} daddr { ${joinValues(services, ', ')} } drop`;
-  const { localDns } = networks;
-  const allowDns =
-    localDns !== undefined && familyOf(localDns).table === table
-      ? cmd`${table} daddr ${localDns} th dport 53 return; `
-      : cmd``;
   return cmd`add table ${table} ${tableName}
 delete table ${table} ${tableName}
 table ${table} ${tableName} {
@@ -81,7 +74,7 @@ table ${table} ${tableName} {
     ${toNode} meta l4proto . th dport vmap @no-endpoint-nodeports
   }
   chain find-unknown {
-    ${allowDns}${table} daddr @cluster-ips goto refuse
+    ${table} daddr @cluster-ips goto refuse
     ${dropUnknown}
   }
 

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
+import { deferred } from '../../src/base/deferred.ts';
 import { ObjectStore } from '../../src/client/object-store.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { recordTypes, writeQuery } from '../../src/dns/dns-message.ts';
@@ -132,7 +133,7 @@ describe('cluster DNS', () => {
 describe('a DNS server', () => {
   const serverName = 'kube-dns.kube-system.svc.cluster.local';
 
-  async function open(zone, { upstream = [], containment } = {}) {
+  async function open(zone, { upstream = [], containment, ...more } = {}) {
     const platform = createOsPlatform({ hostname: 'dns', logger: silent });
     const server = await DnsServer.open(
       { ...platform, containment: containment ?? platform.containment },
@@ -142,6 +143,7 @@ describe('a DNS server', () => {
         zone,
         isReady: () => true,
         upstream,
+        ...more,
       },
     );
     onTestFinished(() => server.close());
@@ -168,6 +170,18 @@ describe('a DNS server', () => {
     });
     services.set('kube-system/kube-dns', serviceOf({ clusterIP: '10.96.0.10' }, 'kube-dns'));
     expect(await resolver.resolve4(serverName)).toEqual(['10.96.0.10']);
+  });
+
+  it('holds a query during startup, and responds from the synced caches', async () => {
+    const [services, startup] = [new ObjectStore(), deferred()];
+    const isReady = vi.fn(() => false);
+    const { resolver } = await open(zoneWith(services), { isReady, startup: startup.promise });
+    const addresses = resolver.resolve4('web.default.svc.cluster.local');
+    await vi.waitFor(() => expect(isReady).toHaveBeenCalled(), 10_000);
+    services.set('default/web', serviceOf({ clusterIP: '10.96.0.80' }));
+    isReady.mockReturnValue(true);
+    startup.resolve();
+    expect(await addresses).toEqual(['10.96.0.80']);
   });
 
   it('reaches an IPv4 upstream server that follows an IPv6 one', async () => {

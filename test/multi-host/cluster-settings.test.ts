@@ -161,7 +161,7 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
     await succeed(h2, 'snapshot', 'save', '/var/lib/snapshot');
     for (const host of [h2, h1]) await cluster.processOf(host).stop();
     await succeed(h2, 'uninstall', '--yes', '--container-runtime-endpoint', containerd.socket);
-    expect(await networkOf(h2)).not.toMatch(/10\.96\.0\.10|kube-proxy/);
+    expect(await networkOf(h2)).not.toMatch(/10\.96\.0\.10|kube-proxy|drydock-dns/);
     await succeed(h2, 'snapshot', 'restore', '/var/lib/snapshot', '--token', cluster.token('server'));
     expect(storedOn(h2)).toMatchObject({ network, admission });
     await expect(cluster.startServer(h2, ['--flannel-backend', 'vxlan'])).rejects.toThrow(
@@ -182,6 +182,6 @@ describe('the settings of a whole cluster', { ...requires('test-hosts', 'contain
     expect(await outputOf('lookup', script, { image: 'host' })).toMatch(
       /^10\.96\.0\.1 .*nameserver 10\.96\.0\.53\n/s,
     );
-    expect((await networkOf(h1)).match(/(?<=^table ).*/gm)).toEqual(['ip drydock0']);
+    expect((await networkOf(h1)).match(/(?<=^table ).*/gm)).toEqual(['ip drydock0', 'ip drydock-dns']);
   });
 });

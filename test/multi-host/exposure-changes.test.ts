@@ -74,7 +74,7 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
     await h2.run('nft', [counter]);
     const send = `const packet = Buffer.alloc(69); packet[0] = 8; packet[6] = 220;
       require('dgram').createSocket('udp4').send(packet, 8472, '${h2.address}', () => process.exit())`;
-    const inPod = `ip netns exec "$(ls /run/netns)" "$@"`;
+    const inPod = `ip netns exec "$(ls -I drydock0-dns /run/netns)" "$@"`;
     await h5.run(process.execPath, ['-e', send]);
     expect(await h4.run('sh', ['-c', inPod, 'sh', process.execPath, '-e', send])).toMatchObject({ code: 0 });
     await h4.run(process.execPath, ['-e', send]);
@@ -154,7 +154,7 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
     expect(
       await output(
         h2,
-        `ip netns exec "$(ls /run/netns)" busybox wget -qO- http://${status.podIP}/large | wc -c`,
+        `ip netns exec "$(ls -I drydock0-dns /run/netns)" busybox wget -qO- http://${status.podIP}/large | wc -c`,
       ),
     ).toBe('3000000\n');
   });

@@ -264,9 +264,8 @@ async function runNode(
     timing: { ...timingOf[settings.failover].kubelet, ...adapters.kubeletTiming },
     // With a pod network, nftables routes the ClusterIPs. Only the userspace proxy listens on the loopback.
     serviceAddress: network.isRelayed ? relayAddress : (clusterIP) => clusterIP,
-    // Containers with their own network namespace cannot reach the node's loopback.
-    ...(network.dns !== undefined &&
-      (!network.isRelayed || containerd === undefined) && { clusterDns: network.dns }),
+    clusterDns: network.dns,
+    dnsHealth: network.dnsHealth,
   });
   onKubelet(kubelet);
   const proxyPlatform = { ...platform, metrics: proxyMetrics };

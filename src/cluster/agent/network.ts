@@ -1,4 +1,6 @@
+import type { Node } from '../../api/types/node.ts';
 import type { ApiClient } from '../../client/api-client.ts';
+import type { Informer } from '../../client/informer.ts';
 import { nodes } from '../../client/resources.ts';
 import { Informers } from '../../client/shared-informer.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
@@ -28,10 +30,9 @@ import { must } from '../../base/assert.ts';
 import { hasExternalCni } from '../cluster-network.ts';
 import type { AgentSettings } from '../settings.ts';
 import {
-  assignAddressCommand,
-  dnsAddressOf,
-  localDnsAddressOf,
-  openDns,
+  openLoopbackDns,
+  openPodNetworkDns,
+  removePodNetworkDns,
   type DnsAdapters,
   type NodeDns,
 } from './node-dns.ts';
@@ -96,27 +97,24 @@ export async function openAgentNetwork(
     return openRelayedNetwork(platform, options, adapters);
   const monitor = new NftMonitor(platform, commands);
   const host = { commands, monitor, stateDirectory: `${adapters.dataDirectory}/network` };
+  const informers = new Informers(client, platform);
+  const cluster = { ...host, nodes: informers.get(nodes) };
   const { flannelBackend = 'auto' } = network;
   const { podNetworkBackend: chosen = 'auto' } = adapters;
   const bridge =
     flannelBackend === 'none'
       ? undefined
-      : await openBridge(platform, host, options, chosen === 'auto' ? flannelBackend : chosen);
+      : await openBridge(platform, cluster, options, chosen === 'auto' ? flannelBackend : chosen);
   const hasRunningPods =
     bridge === undefined
       ? (await must(options.containerd).listPodSandbox()).some(({ state }) => state === 'Ready')
       : (await bridge.pods.list()).size > 0;
+  const { nameserver, ...dns } = await openPodNetworkDns(platform, adapters, options, cluster, bridge?.pods);
   const enforcePolicies = (signal: AbortSignal): Promise<void> =>
-    new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods }).run(signal);
-  const localDns = localDnsAddressOf(options);
-  if (localDns !== undefined) await commands.ip([assignAddressCommand(localDns)]);
-  const gateway = network.disableCoredns === true ? undefined : bridge?.pods.gateways[0];
-  const dnsHost = localDns ?? gateway ?? dnsAddressOf(options);
-  const dns = await openDns(platform, adapters, options, dnsHost, (clusterIP) => clusterIP);
+    new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods, nameserver }).run(signal);
   const cidrs = {
     podCidrs: bridge?.pods.podCidrs ?? [must(parseIpPrefix(clusterCidr))],
     serviceCidrs: [new AddressBlock(serviceCidr).cidr],
-    localDns,
   };
   return {
     ...bridge,
@@ -126,6 +124,7 @@ export async function openAgentNetwork(
       network.disableKubeProxy === true ? undefined : new NftablesBackend(platform, { ...host, ...cidrs }),
     tasks: [
       ...dns.tasks,
+      (signal) => informers.run(signal),
       (signal) => monitor.run(signal),
       ...(bridge?.tasks ?? []),
       ...(network.disableNetworkPolicy === true ? [] : [enforcePolicies]),
@@ -139,8 +138,7 @@ async function openRelayedNetwork(
   adapters: NetworkAdapters,
 ): Promise<AgentNetwork> {
   const { serviceAddress, nodeAddress } = options;
-  const dnsHost = serviceAddress(dnsAddressOf(options));
-  const dns = await openDns(platform, adapters, options, dnsHost, serviceAddress);
+  const dns = await openLoopbackDns(platform, adapters, options, options.containerd !== undefined);
   const backend = new UserspaceBackend(platform, {
     serviceAddress,
     nodePortHost: nodeAddress,
@@ -156,8 +154,14 @@ async function openBridge(
     commands,
     monitor,
     stateDirectory,
-  }: { readonly commands: NetworkCommands; readonly monitor: NftMonitor; readonly stateDirectory: string },
-  { podCidr, client, nodeName, nodeAddress }: AgentNetworkOptions,
+    nodes: nodeInformer,
+  }: {
+    readonly nodes: Informer<Node>;
+    readonly commands: NetworkCommands;
+    readonly monitor: NftMonitor;
+    readonly stateDirectory: string;
+  },
+  { podCidr, nodeName, nodeAddress }: AgentNetworkOptions,
   podNetworkBackend: PodNetworkBackend,
 ): Promise<Pick<AgentNetwork, 'annotations' | 'repair' | 'tasks'> & { readonly pods: BridgeNetwork }> {
   const address = parseIpAddress(nodeAddress);
@@ -165,23 +169,22 @@ async function openBridge(
   // With `auto`, a node in another subnet may join while a pod runs.
   const routeMtu = podNetworkBackend === 'host-gw' ? undefined : underlay?.tunnelMtu;
   const pods = await BridgeNetwork.open({ podCidrs: [podCidr], routeMtu, commands, logger: platform.logger });
-  const informers = new Informers(client, platform);
   const savedRoutes = new SavedState(platform, stateDirectory, 'routes.json');
   const annotations = backendAnnotations(podNetworkBackend, underlay?.subnet);
   const own = address === undefined ? undefined : { annotations, address };
-  const routes = new NodeRoutes(platform, nodeName, pods, informers.get(nodes), savedRoutes, own);
+  const routes = new NodeRoutes(platform, nodeName, pods, nodeInformer, savedRoutes, own);
   return {
     pods,
     annotations,
     repair: (runtime, signal) =>
       repairPodNetwork(platform, { commands, monitor, network: pods, routes, runtime }, signal),
-    tasks: [(signal) => informers.run(signal), (signal) => routes.run(signal)],
+    tasks: [(signal) => routes.run(signal)],
   };
 }
 
 /**
  * Opens the pod network that a stopped agent left behind, so that the caller can stop its pods. `remove`
- * deletes the bridge, the routes, the DNS address, and the rules for Services and NetworkPolicies. Returns
+ * deletes the bridge, the routes, cluster DNS, and the rules for Services and NetworkPolicies. Returns
  * undefined if the pods use loopback addresses.
  */
 export async function openLeftoverNetwork(
@@ -199,8 +202,7 @@ export async function openLeftoverNetwork(
   const remove = async (): Promise<void> => {
     await pods?.remove();
     await commands.nft(joinScripts(tables.map(deleteTableScript)));
-    const localDns = localDnsAddressOf(node);
-    if (localDns !== undefined) await commands.ip([cmd`address flush dev lo to ${localDns}`]);
+    await removePodNetworkDns(commands, node);
   };
   return { pods, remove };
 }

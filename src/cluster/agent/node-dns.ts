@@ -2,21 +2,32 @@
 
 import { must } from '../../base/assert.ts';
 import type { ApiClient } from '../../client/api-client.ts';
-import { endpointSlices, services } from '../../client/resources.ts';
-import { Informers } from '../../client/shared-informer.ts';
-import { ClusterZone } from '../../dns/cluster-zone.ts';
 import { DnsServer } from '../../dns/dns-server.ts';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
+import type { BridgeNetwork } from '../../kubelet/network/bridge-network.ts';
+import { DnsHealth } from '../../kubelet/node/dns-health.ts';
 import type { ClusterDns } from '../../kubelet/pod/sandbox-config.ts';
-import { cmd, type CommandText } from '../../linux/command-text.ts';
-import { parseIpAddress, type IpAddress } from '../../linux/command-values.ts';
+import { cmd } from '../../linux/command-text.ts';
+import { parseIpAddress, parseIpPrefix, type IpAddress } from '../../linux/command-values.ts';
+import type { NetworkCommands } from '../../linux/network-commands.ts';
+import { deleteTableScript } from '../../linux/nft-family.ts';
 import type { Datagrams } from '../../platform/datagrams.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { Wakeup } from '../../platform/wakeup.ts';
 import { domainOf, hasExternalCni } from '../cluster-network.ts';
 import type { AgentSettings } from '../settings.ts';
+import { bridgeLink, removeVethLink, vethLink } from './dns/dns-link.ts';
+import { createDnsRecords } from './dns/dns-records.ts';
+import { dnsPort, dnsTable } from './dns/dns-tables.ts';
+import { NamespaceServer, type NamespaceServerOptions } from './dns/namespace-server.ts';
 
-const dnsPort = 53;
+const bindRetryMillis = 2_000;
+/**
+ * Makes resolvers retry for at least 20 s, which outlasts the restart of a single node. musl reads the first timeout, as
+ * the limit of all attempts together. glibc and Go read the last, as the limit of each, and 5 s is their default.
+ */
+const retryOptions = ['attempts:5', 'timeout:20', 'timeout:5'];
 /** By convention, cluster DNS has the tenth address of the service CIDR. */
 const dnsAddressIndex = 10;
 /** The customary address of Kubernetes' NodeLocal DNSCache. */
@@ -27,23 +38,32 @@ export interface DnsAdapters {
   readonly datagrams: Datagrams | undefined;
   /** Returns the host's DNS servers, except for `ownAddress`, on which the cluster DNS listens. */
   readonly upstreamDnsServers: (ownAddress: string) => readonly string[];
+  /** Required on a node with nftables. */
+  readonly socketsIn?: NamespaceServerOptions['socketsIn'];
 }
 
 type DnsSettings = Pick<AgentSettings, 'serviceCidr' | 'network'>;
 
+interface DnsOptions extends DnsSettings, Pick<AgentSettings, 'podCidr' | 'clusterCidr' | 'nodeName'> {
+  readonly client: ApiClient;
+  readonly nodeAddress: string;
+}
+
 export interface NodeDns {
   readonly dns?: ClusterDns;
+  /** Absent if the operator runs the DNS server. */
+  readonly dnsHealth?: DnsHealth;
   readonly tasks: readonly ((signal: AbortSignal) => Promise<void>)[];
 }
 
 /** Returns the DNS address that is the same for all nodes. */
-export function dnsAddressOf({ serviceCidr, network }: DnsSettings): IpAddress {
+function dnsAddressOf({ serviceCidr, network }: DnsSettings): IpAddress {
   return must(parseIpAddress(network?.clusterDns ?? new AddressBlock(serviceCidr).at(dnsAddressIndex)));
 }
 
 /**
  * Returns the address that a node with nftables assigns to itself for its DNS server, which therefore needs
- * neither the bridge nor a service proxy. Returns undefined if that server is disabled, or listens on the bridge.
+ * neither the bridge nor a service proxy. Returns undefined if that server is disabled, or pods use their gateway.
  */
 export function localDnsAddressOf(settings: DnsSettings): IpAddress | undefined {
   const { network = {} } = settings;
@@ -54,56 +74,103 @@ export function localDnsAddressOf(settings: DnsSettings): IpAddress | undefined 
   return network.disableKubeProxy === true ? nodeLocalAddress : dnsAddressOf(settings);
 }
 
-/** Returns the `ip` command that assigns the address. Its scope keeps the host from choosing it as a source. */
-export function assignAddressCommand(address: IpAddress): CommandText {
-  return cmd`address replace ${address} dev lo scope host`;
+/** Starts the DNS server of a node with nftables. `pods` is undefined if the node has no bridge. */
+export async function openPodNetworkDns(
+  platform: Platform,
+  { datagrams, upstreamDnsServers, socketsIn }: DnsAdapters,
+  options: DnsOptions,
+  host: Pick<NamespaceServerOptions, 'commands' | 'monitor' | 'nodes'>,
+  pods: BridgeNetwork | undefined,
+): Promise<NodeDns & { readonly nameserver?: IpAddress }> {
+  const { client, network, nodeName, nodeAddress, podCidr, clusterCidr = podCidr } = options;
+  const domain = domainOf(network);
+  if (network?.disableCoredns === true)
+    return { dns: { servers: [dnsAddressOf(options)], domain }, tasks: [] };
+  const local = localDnsAddressOf(options);
+  const link =
+    pods === undefined
+      ? vethLink(host.commands, must(local), parseIpAddress(nodeAddress), must(parseIpPrefix(clusterCidr)))
+      : bridgeLink(pods, local);
+  const { nameserver } = link;
+  const records = createDnsRecords(platform, {
+    client,
+    domain,
+    serverAddress: nameserver,
+    serviceAddress: (clusterIP) => clusterIP,
+    upstream: upstreamDnsServers(nameserver),
+  });
+  const health = new DnsHealth(platform.logger);
+  const server = new NamespaceServer(platform, {
+    ...host,
+    link,
+    nodeName,
+    domain,
+    records,
+    health,
+    datagrams,
+    socketsIn: must(socketsIn),
+  });
+  await server.prepare();
+  return {
+    nameserver,
+    dns: { servers: [nameserver], domain, options: retryOptions },
+    dnsHealth: health,
+    tasks: [records.run, (signal) => server.run(signal)],
+  };
 }
 
-/**
- * Starts the node's DNS server at `host`, unless the operator runs one there. If its port is unavailable, pods use the
- * node's resolvers instead.
- */
-export async function openDns(
+/** Undoes `openPodNetworkDns`, except for a namespace on the bridge, which is removed with the bridge. */
+export async function removePodNetworkDns(commands: NetworkCommands, settings: DnsSettings): Promise<void> {
+  await commands.nft(deleteTableScript(dnsTable));
+  if (hasExternalCni(settings.network)) await removeVethLink(commands);
+  const local = localDnsAddressOf(settings);
+  if (local !== undefined) await commands.ip([cmd`address flush dev lo to ${local}`]);
+}
+
+/** Starts the DNS server of a node with the userspace proxy, on port 53 of a loopback address. */
+export async function openLoopbackDns(
   platform: Platform,
   { datagrams, upstreamDnsServers }: DnsAdapters,
-  { client, network }: DnsSettings & { readonly client: ApiClient },
-  host: string,
-  serviceAddress: (clusterIP: string) => string,
+  options: DnsOptions & { readonly serviceAddress: (clusterIP: string) => string },
+  usesContainerd: boolean,
 ): Promise<NodeDns> {
-  const domain = domainOf(network);
-  if (network?.disableCoredns === true) return { dns: { servers: [host], domain }, tasks: [] };
-  const informers = new Informers(client, platform);
-  const [serviceInformer, sliceInformer] = [informers.get(services), informers.get(endpointSlices)];
-  try {
-    const server = await DnsServer.open(platform, {
-      listen: { host, port: dnsPort },
-      datagrams,
-      zone: new ClusterZone({
-        domain,
-        services: serviceInformer.lister,
-        slices: sliceInformer.lister,
-        serviceAddress,
-        serverAddress: host,
-      }),
-      isReady: () => serviceInformer.synced && sliceInformer.synced,
-      upstream: upstreamDnsServers(host).map((server) => ({ host: server, port: dnsPort })),
-    });
-    const run = async (signal: AbortSignal): Promise<void> => {
-      try {
-        await informers.run(signal);
-      } finally {
-        await server.close();
-      }
-    };
-    return { dns: { servers: [host], domain }, tasks: [run] };
-  } catch (error) {
-    if (!(error instanceof NetworkError)) throw error;
-    platform.logger.info(
-      'failed to start cluster DNS, pods must find Services through environment variables',
-      {
-        problem: error.message,
+  const { client, network, serviceAddress } = options;
+  const [host, domain] = [serviceAddress(dnsAddressOf(options)), domainOf(network)];
+  const dns = { servers: [host], domain };
+  const dnsHealth = new DnsHealth(platform.logger);
+  const unsupported = (cause: string): NodeDns => {
+    dnsHealth.fail(`${cause}, so pods use the node's resolvers`, 'ClusterDNSNotSupported');
+    return { dnsHealth, tasks: [] };
+  };
+  if (usesContainerd) return unsupported('the pods of containerd cannot reach the userspace proxy');
+  if (network?.disableCoredns === true) return { dns, tasks: [] };
+  const upstream = upstreamDnsServers(host);
+  const records = createDnsRecords(platform, {
+    client,
+    domain,
+    serverAddress: host,
+    serviceAddress,
+    upstream,
+  });
+  const listen = (): Promise<DnsServer | NetworkError> =>
+    DnsServer.open(platform, { ...records, listen: { host, port: dnsPort }, datagrams }).catch(
+      (error: unknown) => {
+        if (error instanceof NetworkError) return error;
+        throw error;
       },
     );
-    return { tasks: [] };
-  }
+  let server = await listen();
+  if (server instanceof NetworkError && server.code === 'EACCES')
+    return unsupported(`only root may bind port ${dnsPort}`);
+  const serve = async (signal: AbortSignal): Promise<void> => {
+    while (server instanceof NetworkError) {
+      dnsHealth.fail(server.message);
+      if (!(await platform.clock.sleep(bindRetryMillis, signal))) return;
+      server = await listen();
+    }
+    dnsHealth.recover();
+    await new Wakeup(platform.clock).wait(Infinity, signal);
+    await server.close();
+  };
+  return { dns, dnsHealth, tasks: [records.run, serve] };
 }

@@ -13,6 +13,8 @@ import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
+import { searchPath } from '../../linux/network-commands.ts';
+import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
 import { tuneForService } from '../../platform/os/engine-limits.ts';
@@ -117,6 +119,7 @@ export async function runAgent(
       podNetworkBackend: options.podNetworkBackend,
       externalAddress: options.nodeExternalIp,
       datagrams: new OsDatagrams(),
+      socketsIn: (namespacePath) => osNamespaceSockets(namespacePath, searchPath),
       upstreamDnsServers: (own) => upstreamServers(own, options.resolvConf),
       opensTunnels: true,
       certificates: nodeCertificateFiles(pkiDirectory),

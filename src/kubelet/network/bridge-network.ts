@@ -20,7 +20,7 @@ import { Batcher } from '../../base/batcher.ts';
 import { fnv1a32 } from '../../base/hash.ts';
 import { cmd, joinLines, joinScripts } from '../../linux/command-text.ts';
 import type { CommandText } from '../../linux/command-text.ts';
-import { parseAbsolutePath, parseMacAddress, parseName } from '../../linux/command-values.ts';
+import { parseAbsolutePath, parseIpAddress, parseMacAddress, parseName } from '../../linux/command-values.ts';
 import type { AbsolutePath, IpAddress, IpPrefix, MacAddress, Name } from '../../linux/command-values.ts';
 import { NetworkCommandError } from '../../linux/network-commands.ts';
 import type { NetworkCommands } from '../../linux/network-commands.ts';
@@ -50,6 +50,8 @@ const namespaceDirectory = '/run/netns';
 const batchPodsMax = 16;
 const defaultBridge = must(parseName('drydock0'));
 const podInterface = must(parseName('eth0'));
+/** Stands for a pod's UID in the names of the DNS server's namespace and link. */
+const dnsUid = 'dns';
 
 export interface BridgeNetworkOptions {
   /** The node's pod CIDRs, primary first, with at most one per IP family. */
@@ -127,6 +129,21 @@ export class BridgeNetwork implements PodNetwork {
     return await asRuntimeError(`failed to set up the network of pod ${uid}`, plugged);
   }
 
+  /** Attaches the namespace of the node's DNS server like a pod, or repairs its link. `list` omits it. */
+  async attachDns(): Promise<{ readonly address: IpAddress; readonly namespacePath: AbsolutePath }> {
+    const bridge = this.#bridge;
+    const port = (await this.#interfaces()).find(({ uid }) => uid === dnsUid);
+    const { ips, namespacePath } = await this.attach(dnsUid, []);
+    const address = must(parseIpAddress(ips[0]));
+    // A new link has the address of its predecessor, but another MAC address.
+    await this.#commands.ip([
+      port === undefined
+        ? cmd`neighbor flush to ${address} dev ${bridge}`
+        : cmd`link set ${portName(bridge, port.host)} master ${bridge} up`,
+    ]);
+    return { address, namespacePath: must(parseAbsolutePath(namespacePath)) };
+  }
+
   /** Like `attach`, for a namespace that the container runtime created, as in CNI. */
   async plug(
     uid: Name,
@@ -197,10 +214,12 @@ export class BridgeNetwork implements PodNetwork {
       this.#interfaces(),
     );
     return new Map(
-      interfaces.map(({ uid, host }) => [
-        uid,
-        { ips: this.#ipsOf(host), namespacePath: `${namespaceDirectory}/${this.#bridge}-${uid}` },
-      ]),
+      interfaces
+        .filter(({ uid }) => uid !== dnsUid)
+        .map(({ uid, host }) => [
+          uid,
+          { ips: this.#ipsOf(host), namespacePath: `${namespaceDirectory}/${this.#bridge}-${uid}` },
+        ]),
     );
   }
 
@@ -237,7 +256,7 @@ export class BridgeNetwork implements PodNetwork {
 
   /** Removes the bridge, its pods' namespaces, and all routes and rules. */
   async remove(): Promise<void> {
-    for (const uid of (await this.list()).keys()) await this.detach(uid);
+    for (const uid of [...(await this.list()).keys(), dnsUid]) await this.detach(uid);
     await this.setRoutes([]);
     await this.#commands.ip([cmd`link delete ${this.#bridge}`]);
     await this.#commands.nft(

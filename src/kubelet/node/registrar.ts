@@ -2,6 +2,7 @@ import { isApiError } from '../../api/meta/status.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { Backoff } from '../../client/backoff.ts';
+import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Informer } from '../../client/informer.ts';
 import { nodes } from '../../client/resources.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -29,10 +30,12 @@ export class NodeRegistrar {
   readonly #informer: Informer<Node>;
   readonly #runtime: Runtime;
   readonly #runtimeVersion: string;
+  readonly #events: EventRecorder;
   readonly #health: RuntimeHealth;
   readonly #wakeup: Wakeup;
   readonly #backoff: Backoff;
   #reportedAtMillis = Number.NEGATIVE_INFINITY;
+  #recordedDnsProblem: string | undefined;
   /** Returns additional conditions to report. A Ready condition in the result replaces the default one. */
   conditions: () => readonly NodeConditionState[] = () => [];
   devices: Pick<DeviceInventory, 'capacity' | 'allocatable'> | undefined;
@@ -44,7 +47,9 @@ export class NodeRegistrar {
     informer: Informer<Node>,
     runtime: Runtime,
     runtimeVersion: string,
+    events: EventRecorder,
   ) {
+    this.#events = events;
     this.#platform = platform;
     this.#options = options;
     this.#nodes = options.client.resource(nodes);
@@ -58,6 +63,7 @@ export class NodeRegistrar {
       maxMillis: options.timing.statusUpdateMillis,
     });
     const notify = (): void => this.notify();
+    if (options.dnsHealth !== undefined) options.dnsHealth.changed = notify;
     informer.addHandler({
       ...(options.registerNode === false && { added: notify }),
       updated: notify,
@@ -96,6 +102,7 @@ export class NodeRegistrar {
   async #reconcile(cached: Node | undefined): Promise<Node> {
     const node = await this.#reconcileSpec(cached ?? (await this.#register()));
     const { clock } = this.#platform;
+    this.#recordDnsChange(node);
     const images = await this.#imagesOf(node);
     const conditions = this.#withHealth(this.conditions());
     const own = nodeStatus(this.#options, this.#runtimeVersion, node.status, clock.wallMillis(), conditions);
@@ -123,7 +130,18 @@ export class NodeRegistrar {
     return written;
   }
 
-  #withHealth(conditions: readonly NodeConditionState[]): readonly NodeConditionState[] {
+  #recordDnsChange(node: Node): void {
+    const problem = this.#options.dnsHealth?.problem;
+    if (problem === this.#recordedDnsProblem) return;
+    this.#recordedDnsProblem = problem;
+    if (problem === undefined)
+      this.#events.record(node, 'Normal', 'ClusterDNSReady', 'cluster DNS is available again');
+    else this.#events.record(node, 'Warning', 'ClusterDNSUnavailable', problem);
+  }
+
+  #withHealth(measured: readonly NodeConditionState[]): readonly NodeConditionState[] {
+    const { dnsHealth } = this.#options;
+    const conditions = dnsHealth === undefined ? measured : [dnsHealth.condition, ...measured];
     const { condition } = this.#health;
     return condition === undefined || conditions.some(({ type }) => type === condition.type)
       ? conditions

@@ -12,6 +12,8 @@ export interface ClusterDns {
   readonly servers: readonly string[];
   /** The cluster domain, such as `cluster.local`. */
   readonly domain: string;
+  /** Resolver options in addition to `ndots`. */
+  readonly options?: readonly string[];
 }
 
 /** A resolver configuration. */
@@ -95,20 +97,27 @@ function hostPortsOf({ spec }: Pod): readonly HostPort[] {
   );
 }
 
+export function usesClusterDns({ dnsPolicy = 'ClusterFirst', hostNetwork = false }: Pod['spec']): boolean {
+  return dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
+}
+
 /** Returns the pod's resolver configuration, or undefined to use the node's. */
 function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dns | undefined {
-  const { dnsPolicy = 'ClusterFirst', dnsConfig, hostNetwork = false } = spec;
-  const isCluster = dnsPolicy === 'ClusterFirstWithHostNet' || (dnsPolicy === 'ClusterFirst' && !hostNetwork);
+  const { dnsPolicy, dnsConfig, hostNetwork = false } = spec;
   const none: Dns = { servers: [], searches: [], options: [] };
   let base = hostNetwork ? undefined : host.upstreamDns;
   if (host.isConfigured === true) base = host.hostDns;
   const hostDns = base ?? host.hostDns;
   if (dnsPolicy === 'None') {
     base = none;
-  } else if (isCluster && clusterDns !== undefined) {
+  } else if (usesClusterDns(spec) && clusterDns !== undefined) {
     const { servers, domain } = clusterDns;
     const searches = [`${metadata.namespace ?? 'default'}.svc.${domain}`, `svc.${domain}`, domain];
-    base = { servers, searches: [...searches, ...hostDns.searches], options: ['ndots:5'] };
+    base = {
+      servers,
+      searches: [...searches, ...hostDns.searches],
+      options: ['ndots:5', ...(clusterDns.options ?? [])],
+    };
   }
   if (dnsConfig === undefined) return base;
   const { servers, searches, options } = base ?? hostDns;

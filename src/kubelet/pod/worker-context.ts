@@ -12,6 +12,7 @@ import type { Runtime, RuntimeVersion } from '../runtime/runtime.ts';
 import type { LazyCsi } from '../volumes/csi/lazy-csi.ts';
 import type { PodAdmission } from './admission.ts';
 import type { NodeObjects } from './objects.ts';
+import type { DnsHealth } from '../node/dns-health.ts';
 import type { ClusterDns } from './sandbox-config.ts';
 
 /** The dependencies that all pod workers of a node share. */
@@ -35,6 +36,7 @@ export interface PodWorkerContext {
   readonly unenforced: RuntimeVersion['unenforced'];
   readonly hostIP: string;
   readonly clusterDns: ClusterDns | undefined;
+  readonly dnsHealth: DnsHealth | undefined;
   readonly resolvConf: string | undefined;
   readonly serviceAddress: (clusterIP: string) => string;
   /**

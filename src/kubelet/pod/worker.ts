@@ -25,7 +25,7 @@ import { lostContainers } from './final-states.ts';
 import type { PodObjects } from './objects.ts';
 import { uidSegmentOf } from './paths.ts';
 import { PodProbers } from './probers.ts';
-import { podSandboxConfigOf } from './sandbox-config.ts';
+import { podSandboxConfigOf, usesClusterDns } from './sandbox-config.ts';
 import { buildPodStatus, isTerminal, resourcesIn } from './status.ts';
 import type { PodFailure } from './status.ts';
 import { PodStatusWriter } from './status-writer.ts';
@@ -499,6 +499,9 @@ export class PodWorker {
 
   async #runSandbox(): Promise<void> {
     const { runtime, clusterDns, timing, platform, creatingSandboxes } = this.#context;
+    const dnsProblem = this.#context.dnsHealth?.problem;
+    if (dnsProblem !== undefined && usesClusterDns(this.#pod.spec))
+      this.#events.record('Warning', 'MissingClusterDNS', `Service names may not resolve: ${dnsProblem}`);
     creatingSandboxes.add(this.#pod.metadata.uid);
     try {
       const resolver = await readHostResolver(platform.disk, this.#context.resolvConf);

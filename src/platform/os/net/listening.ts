@@ -19,9 +19,9 @@ export function disconnectClients(server: Server): void {
 
 /**
  * Binds `server` and returns a Listener whose `close` also closes every accepted connection. Rejects with a
- * NetworkError that names the address and the remedy.
+ * NetworkError that names the address and the remedy. With `received`, it takes over that server's socket instead.
  */
-export async function listenOn(server: Server, address: Address): Promise<Listener> {
+export async function listenOn(server: Server, address: Address, received?: Server): Promise<Listener> {
   server.maxConnections = connectionsMax;
   const sockets = new Set<Socket>();
   const secured = new Set<Socket>();
@@ -53,7 +53,7 @@ export async function listenOn(server: Server, address: Address): Promise<Listen
       ? { path: address.host }
       : { host: address.host, port: address.port };
     // When a server fails, all its clients connect to another at once. Node's default queue holds 511.
-    server.listen({ ...target, backlog: connectionsMax }, () => {
+    server.listen(received ?? target, connectionsMax, () => {
       server.off('error', fail);
       resolve();
     });

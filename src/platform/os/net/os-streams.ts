@@ -1,4 +1,4 @@
-import { createConnection, createServer, isIP } from 'node:net';
+import { createConnection, createServer, isIP, type Server } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 
@@ -14,6 +14,12 @@ import { addressText, connectError, tryDial } from '../system-errors.ts';
 
 const connectMillisDefault = 5_000;
 
+export function createStreamServer(accept: (stream: ByteStream) => StreamEvents): Server {
+  return createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
+    forwardEvents(socket, accept(new SocketStream(socket)));
+  });
+}
+
 /** Implements Streams with TCP and Unix sockets. */
 export class OsStreams implements Streams {
   readonly #tls: TlsMaterial | undefined;
@@ -23,10 +29,7 @@ export class OsStreams implements Streams {
   }
 
   listen(address: Address, accept: (stream: ByteStream) => StreamEvents): Promise<Listener> {
-    const server = createServer({ allowHalfOpen: true, noDelay: true }, (socket) => {
-      forwardEvents(socket, accept(new SocketStream(socket)));
-    });
-    return listenOn(server, address);
+    return listenOn(createStreamServer(accept), address);
   }
 
   connect(address: Address, events: StreamEvents, options: StreamConnectOptions = {}): Promise<ByteStream> {

@@ -1,0 +1,49 @@
+import { deferred } from '../../../base/deferred.ts';
+import type { ApiClient } from '../../../client/api-client.ts';
+import { endpointSlices, services } from '../../../client/resources.ts';
+import { Informers } from '../../../client/shared-informer.ts';
+import { ClusterZone } from '../../../dns/cluster-zone.ts';
+import type { DnsServerOptions } from '../../../dns/dns-server.ts';
+import type { Platform } from '../../../platform/platform.ts';
+import { dnsPort } from './dns-tables.ts';
+
+/** How long after the start queries wait for the caches. A longer wait is an outage, and they then fail at once. */
+const startupMillisMax = 60_000;
+
+interface DnsRecordsOptions {
+  readonly client: ApiClient;
+  readonly domain: string;
+  readonly serverAddress: string;
+  readonly serviceAddress: (clusterIP: string) => string;
+  readonly upstream: readonly string[];
+}
+
+/** The sources of a node's DNS responses. They outlive the server's sockets. */
+export interface DnsRecords extends Required<
+  Pick<DnsServerOptions, 'zone' | 'isReady' | 'startup' | 'upstream'>
+> {
+  readonly run: (signal: AbortSignal) => Promise<void>;
+}
+
+export function createDnsRecords(
+  platform: Platform,
+  { client, upstream, ...zone }: DnsRecordsOptions,
+): DnsRecords {
+  const informers = new Informers(client, platform);
+  const [serviceInformer, sliceInformer] = [informers.get(services), informers.get(endpointSlices)];
+  const startup = deferred<void>();
+  return {
+    zone: new ClusterZone({ ...zone, services: serviceInformer.lister, slices: sliceInformer.lister }),
+    isReady: () => serviceInformer.synced && sliceInformer.synced,
+    startup: startup.promise,
+    upstream: upstream.map((host) => ({ host, port: dnsPort })),
+    async run(signal) {
+      const timer = platform.clock.setTimer(startupMillisMax, () => startup.resolve());
+      void informers.waitForSync(signal).then((isSynced) => {
+        timer.cancel();
+        if (isSynced) startup.resolve();
+      });
+      await informers.run(signal);
+    },
+  };
+}
