@@ -10,7 +10,7 @@ import type { IsReserved } from '../proxy/address-conflicts.ts';
 import type { StoreMembership } from './server/store.ts';
 
 /** These are reserved even while nothing uses them, because a host that joins later probably will. */
-const defaultPorts = { api: 6443, peer: 2380, kubelet: 10_250 };
+export const defaultPorts = { api: 6443, peer: 2380, kubelet: 10_250 };
 
 /** Returns the ports that no load balancer gets, each with its user. Rejects with an ApiError. */
 export async function findReservedPorts(

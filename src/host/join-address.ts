@@ -25,7 +25,7 @@ async function describeUnreachable(server: Address): Promise<string> {
   const advertises = `a server of the cluster advertises ${formatAddress(server)}`;
   return (await isOwnAddress(server.host))
     ? `${advertises}, but this host has that address too: ${moveServerRemedy}`
-    : `${advertises}, which this host cannot reach: open TCP port ${server.port} in its firewall, or ${moveServerRemedy}`;
+    : `${advertises}, which this host cannot reach: open TCP port ${server.port} in its firewall (see \`drydock check\` there), or ${moveServerRemedy}`;
 }
 
 /**

@@ -170,7 +170,7 @@ async function findUnreachablePort(
     [peerAddress, { ...peerAddress, port: probe.apiPort }].map(async (address) => {
       const problem = await probePort(platform, address, probe.nonce);
       if (problem === undefined) return [];
-      return `it cannot reach this host at ${formatAddress(address)} (${problem}): open TCP ports ${peerAddress.port} and ${probe.apiPort} in this host's firewall, or specify another address with --advertise-address`;
+      return `it cannot reach this host at ${formatAddress(address)} (${problem}): open TCP ports ${peerAddress.port} and ${probe.apiPort} in this host's firewall (see \`drydock check --server URL\`), or specify another address with --advertise-address`;
     }),
   );
   return problems.flat()[0];

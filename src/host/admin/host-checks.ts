@@ -46,7 +46,7 @@ export async function checkHost(serverUrl: string | undefined): Promise<readonly
     ...checkKernel(),
     ...(await checkIsolation()),
     ...checkImageTools(),
-    ...(await checkFirewalls()),
+    ...(await checkFirewalls(serverUrl)),
     await checkVxlan(),
     ...(await checkPorts()),
     ...(serverUrl === undefined ? [] : [await checkClock(serverUrl)]),

@@ -20,7 +20,7 @@ import type { Address } from '../../platform/network.ts';
 import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
-import { findBlockingFirewalls } from '../firewall/find-firewalls.ts';
+import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
 import { readMachineUsage } from '../machine-usage.ts';
@@ -149,7 +149,7 @@ export async function runAgent(
     saveAddress: (host) => updateAgentConfig(directory, first, { kubeletListen: { host, port } }),
   };
   if (first.podNetwork === 'cluster' && !hasExternalCni(first.network)) {
-    for (const { problem, remedy } of (await findBlockingFirewalls({ podCidr: first.podCidr })) ?? [])
+    for (const { problem, remedy } of (await examineFirewalls({ podCidr: first.podCidr }))?.blocking ?? [])
       platform.logger.warn('a firewall drops the traffic of pods', { problem, remedy });
   }
   // Two agents with one data directory would stop each other's pods.

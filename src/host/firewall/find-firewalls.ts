@@ -1,4 +1,4 @@
-/** Finds the firewalls on this host that drop the traffic of pods, all of which is forwarded. It changes nothing. */
+/** Finds the firewalls on this host that drop the cluster's traffic. It changes nothing. */
 
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
@@ -7,111 +7,96 @@ import { promisify } from 'node:util';
 import { AddressBlock } from '../../kubelet/network/address-block.ts';
 import { parseIpPrefix, prefixContains } from '../../linux/command-values.ts';
 import { searchPath } from '../../linux/network-commands.ts';
-import { drops, type ForwardChain } from './forward-rules.ts';
+import { cidrsOf } from '../server/fixed-settings.ts';
+import { tracePacket, type BaseChain, type Rule } from './filter-rules.ts';
 import { readIptablesRules } from './iptables-rules.ts';
 import { readNftablesRules } from './nftables-rules.ts';
+import { describeBlocking, unknownCidr, type BlockingFirewall } from './remedies.ts';
+import { bridge, requiredFlows, type HostPorts } from './traffic.ts';
 
-const clusterCidrDefault = '10.244.0.0/16';
-const bridge = 'drydock0';
-const ownTables = new Set([bridge, 'kube-proxy', 'network-policy']);
+const ownTables = new Set([bridge, 'drydock-dns', 'kube-proxy', 'network-policy']);
 const outputBytesMax = 64 * 1024 * 1024;
 
-export interface BlockingFirewall {
-  readonly problem: string;
-  readonly remedy: string;
-}
-
-/** What this host knows about the addresses of pods. An agent knows only its own part of the cluster's range. */
-export interface PodRanges {
+/** What this host knows about its cluster. An agent knows only its own part of the pods' range. */
+interface KnownNetwork {
   readonly clusterCidr?: string | undefined;
   readonly podCidr?: string | undefined;
+  /** Without it, only forwarding is examined. */
+  readonly host?: HostPorts | undefined;
 }
 
-/** Returns undefined if the rules cannot be read, which needs root. Only IPv4 rules are examined. */
-export async function findBlockingFirewalls(
-  ranges: PodRanges,
-): Promise<readonly BlockingFirewall[] | undefined> {
+interface FirewallReport {
+  readonly blocking: readonly BlockingFirewall[];
+  /** The number of rules that may drop the traffic, but have a condition that the model does not know. */
+  readonly skippedRules: number;
+}
+
+/** Returns undefined if the rules cannot be read, which needs root. */
+export async function examineFirewalls(network: KnownNetwork): Promise<FirewallReport | undefined> {
   const tables = await outputOf('nft', 'list', 'tables');
   if (tables === undefined) return undefined;
-  const chains: ForwardChain[] = [];
-  for (const [, family = '', name = ''] of tables.matchAll(/^table (ip|inet) (\S+)$/gm)) {
-    if (ownTables.has(name)) continue;
-    const json = await outputOf('nft', '--json', '--terse', 'list', 'table', family, name);
-    // Some versions of nft print invalid JSON for expressions that they cannot translate.
-    try {
-      chains.push(...readNftablesRules(json ?? '{}'));
-    } catch (error) {
-      if (!(error instanceof SyntaxError)) throw error;
-      return undefined;
-    }
+  const chains: BaseChain[] = [];
+  for (const [, family = '', name = ''] of tables.matchAll(/^table (ip|ip6|inet) (\S+)$/gm)) {
+    const found = ownTables.has(name) ? [] : await readTable(family, name);
+    if (found === undefined) return undefined;
+    chains.push(...found);
   }
-  // Listing a legacy table would create it, so only one that exists is listed.
-  if (/^filter$/m.test(await readFile('/proc/net/ip_tables_names', 'utf8').catch(() => ''))) {
-    const text =
-      (await outputOf('iptables-legacy', '-w', '5', '-S')) ?? (await outputOf('iptables', '-w', '5', '-S'));
-    if (text !== undefined) chains.push(readIptablesRules(text));
+  for (const family of ['ip', 'ip6']) {
+    // Listing a legacy table would create it, so only one that exists is listed.
+    if (!/^filter$/m.test(await readFile(`/proc/net/${family}_tables_names`, 'utf8').catch(() => '')))
+      continue;
+    chains.push(
+      ...((await readIptables(`${family}tables-legacy`)) ?? (await readIptables(`${family}tables`)) ?? []),
+    );
   }
-  return blockingFirewallsOf(chains, ranges);
+  return examineChains(chains, network);
 }
 
-export function blockingFirewallsOf(
-  chains: readonly ForwardChain[],
-  { clusterCidr, podCidr }: PodRanges,
-): readonly BlockingFirewall[] {
-  const known = [podCidr, ...(clusterCidr?.split(',') ?? [])].find((cidr) =>
-    /^(?!127\.)\d+\./.test(cidr ?? ''),
-  );
-  const block = new AddressBlock(known ?? clusterCidrDefault);
-  const isDefault = prefixContains(parseIpPrefix(clusterCidrDefault)!, block.cidr);
+async function readTable(family: string, name: string): Promise<readonly BaseChain[] | undefined> {
+  let chains: readonly BaseChain[] | undefined;
+  // Some versions of nft print invalid JSON for expressions that they cannot translate.
+  try {
+    chains = readNftablesRules((await outputOf('nft', '--json', 'list', 'table', family, name)) ?? '');
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  const hasOwnChains = chains?.some((chain) => chain.name !== chain.hook.toUpperCase()) === true;
+  if (family === 'inet' || name !== 'filter' || hasOwnChains) return chains;
+  // nft does not show the options of iptables' extensions, such as the ports of `multiport`.
+  const program = `${family}tables-nft`;
+  return (await readIptables(program)) ?? chains;
+}
+
+async function readIptables(program: string): Promise<readonly BaseChain[] | undefined> {
+  const text = await outputOf(program, '-w', '5', '-S');
+  return text?.includes('-P INPUT') === true ? readIptablesRules(program, text) : undefined;
+}
+
+export function examineChains(
+  chains: readonly BaseChain[],
+  { clusterCidr, podCidr, host }: KnownNetwork,
+): FirewallReport {
+  const known = [podCidr, clusterCidr].find((cidr) => cidr?.startsWith('127.') === false);
+  const cidrDefault = cidrsOf({}, known ?? host?.address ?? '').clusterCidr;
+  const pods = new AddressBlock(known ?? cidrDefault);
   const cidr =
-    clusterCidr?.split(',').find((each) => !each.includes(':')) ??
-    (isDefault ? clusterCidrDefault : 'CLUSTER_CIDR');
-  const addresses = { saddr: block.at(2), daddr: block.at(block.lastHost) };
-  const packets = [
-    { ...addresses, iifname: bridge, oifname: '' },
-    { ...addresses, iifname: '', oifname: bridge },
-  ];
-  return chains
-    .filter((chain) => packets.some((packet) => drops(chain, packet)))
-    .map((chain) => describe(chain, cidr));
-}
-
-function describe({ table, name, chains }: ForwardChain, cidr: string): BlockingFirewall {
-  const isIptables =
-    table === undefined || (table.family === 'ip' && table.name === 'filter' && name === 'FORWARD');
-  const iptables = table === undefined ? 'iptables-legacy' : 'iptables-nft';
-  const place = isIptables
-    ? `${iptables}, chain FORWARD`
-    : `nftables, table ${table.family} ${table.name}, chain ${name}`;
-  const targets = (chains.get(name) ?? []).map(({ verdict }) =>
-    typeof verdict === 'string' ? '' : verdict.chain,
-  );
-  const found = (owner: string, commands: readonly string[], afterwards = ''): BlockingFirewall => ({
-    problem: `${owner} drops forwarded traffic (${place})`,
-    remedy: `pods cannot reach anything: run \`${commands.join(' && ')}\`${afterwards}`,
-  });
-  if (table?.name === 'firewalld' || targets.includes('FORWARD_direct')) {
-    return found('firewalld', [
-      `firewall-cmd --permanent --zone=trusted --add-source=${cidr}`,
-      'firewall-cmd --reload',
-    ]);
+    clusterCidr ?? (prefixContains(parseIpPrefix(cidrDefault)!, pods.cidr) ? cidrDefault : unknownCidr);
+  const flows = requiredFlows(pods, host);
+  const blocking: BlockingFirewall[] = [];
+  const skipped = new Set<Rule>();
+  for (const chain of chains) {
+    const family = typeof chain.table === 'string' ? chain.table.split('tables')[0] : chain.table.family;
+    const traces = flows
+      .filter(
+        ({ hook, packet }) => hook === chain.hook && family !== (packet.family === 'ipv4' ? 'ip6' : 'ip'),
+      )
+      .map((flow) => ({ ...flow, ...tracePacket(chain, flow.packet) }));
+    for (const rule of traces.flatMap((trace) => trace.skipped))
+      if (rule.verdict !== 'accept') skipped.add(rule);
+    const dropped = traces.filter(({ isDropped }) => isDropped);
+    if (dropped.length > 0) blocking.push(describeBlocking(chain, dropped, cidr));
   }
-  if (targets.some((target) => target.startsWith('ufw-')))
-    return found('ufw', [`ufw route allow from ${cidr}`, `ufw route allow to ${cidr}`]);
-  if (isIptables) {
-    const commands = ['-s', '-d'].map((side) => `${iptables} -I FORWARD ${side} ${cidr} -j ACCEPT`);
-    return targets.some((target) => target.startsWith('DOCKER'))
-      ? found(
-          'Docker',
-          commands,
-          ' after every boot, or set "ip-forward-no-drop": true in /etc/docker/daemon.json (Docker 28) and reboot',
-        )
-      : found('a firewall', commands, ', and save the rules');
-  }
-  const commands = ['saddr', 'daddr'].map(
-    (side) => `nft insert rule ${table.family} ${table.name} ${name} ip ${side} ${cidr} accept`,
-  );
-  return found('a firewall', commands, ', and add these rules to /etc/nftables.conf');
+  return { blocking, skippedRules: skipped.size };
 }
 
 /** Returns undefined if the program is missing or fails. */
