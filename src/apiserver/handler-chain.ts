@@ -29,6 +29,8 @@ import type { User } from './authentication/user.ts';
 import type { Seat } from './flow-control/fair-queues.ts';
 import { StepPacer } from '../platform/step-pacer.ts';
 import { checkBody, isCheapToDecode } from './limits/body-limits.ts';
+import { isTemplateController } from './limits/controller-users.ts';
+import { managerOf } from './requests/write-options.ts';
 import { LargeRequests, largeWriteBytes, tenantOf } from './limits/large-requests.ts';
 import type { RequestInfo } from './requests/request-info.ts';
 
@@ -184,7 +186,8 @@ export class HandlerChain {
       if (request.isBodyTooLarge === true || request.body.length > requestBodyBytesMax)
         throw requestEntityTooLarge(requestBodyBytesMax);
       const runStep = this.#pacer.runnerOf(flowOf(info, user), () => `${info.method} ${info.path}`);
-      const limits = this.#parts.router.bodyLimitsOf(info);
+      const isController = isTemplateController(user, managerOf(request.headers['user-agent']));
+      const limits = this.#parts.router.bodyLimitsOf(info, isController);
       if (
         limits !== undefined &&
         Math.max(request.body.length, limits.stored?.byteLength ?? 0) >= largeWriteBytes.value

@@ -129,7 +129,7 @@ export class Router {
   }
 
   /** Returns the limits of a request's body, or undefined if no handler of this server decodes it. */
-  bodyLimitsOf(info: RequestInfo): BodyLimits | undefined {
+  bodyLimitsOf(info: RequestInfo, isController: boolean): BodyLimits | undefined {
     if (!info.isResource || info.method === 'GET' || info.method === 'HEAD' || isLongRunning(info))
       return undefined;
     const { registries, aggregator } = this.#parts;
@@ -139,7 +139,7 @@ export class Router {
     if (resource === undefined) return info.group.includes('.') ? customLimits : messageLimits;
     const stored =
       info.name === undefined ? undefined : registries.of(resource).cached(info.namespace, info.name);
-    return bodyLimitsOf(info, resource, stored);
+    return bodyLimitsOf(info, resource, stored, isController);
   }
 
   /** Returns the handler's response. Throws, or rejects with, ApiError or EtcdError. */

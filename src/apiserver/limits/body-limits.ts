@@ -8,7 +8,7 @@ import type { HttpRequest } from '../../platform/http.ts';
 import type { ResourceRequest } from '../requests/request-info.ts';
 import type { EncodedObject } from '../serialization/encoded-object.ts';
 import { mediaTypeOf } from '../serialization/negotiation.ts';
-import { growthStep, tooManyValues, valuesMaxOf } from './object-limits.ts';
+import { growthStep, statusValuesMaxOf, tooManyValues, valuesMaxOf } from './object-limits.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import { readYaml } from '../../api/yaml/request-body.ts';
 import { decodeUtf8 } from '../../base/bytes.ts';
@@ -19,6 +19,8 @@ export interface BodyLimits {
   readonly valuesMax: number;
   /** The object that the request changes. A body may be as large as this, whatever `valuesMax` is. */
   readonly stored?: EncodedObject | undefined;
+  /** The resource whose status the request writes. A body may then have a full status beside `stored`. */
+  readonly statusOf?: Resource | undefined;
 }
 
 /** For reviews, options and other bodies that are not stored. A review may list thousands of groups. */
@@ -38,15 +40,23 @@ const jsonPatchValuesMin = 50_000;
 /** More values than fit into a stored object. */
 const countedValuesMax = 800_000;
 
-/** Returns the limits of a request for a stored resource. */
+/** Returns the limits of a request for a stored resource. For `isController`, see controller-users.ts. */
 export function bodyLimitsOf(
   { verb, subresource }: ResourceRequest,
   resource: Resource,
   stored: EncodedObject | undefined,
+  isController: boolean,
 ): BodyLimits {
   const hasObject = verb === 'create' || verb === 'update' || verb === 'patch';
   if (!hasObject || messageSubresources.has(subresource)) return { ...messageLimits, stored };
-  return { bytesMax: requestBodyBytesMax, valuesMax: valuesMaxOf(resource) + extraValuesMax, stored };
+  if (isController) return { bytesMax: requestBodyBytesMax, valuesMax: countedValuesMax, stored };
+  const statusOf = subresource === 'status' ? resource : undefined;
+  return {
+    bytesMax: requestBodyBytesMax,
+    valuesMax: valuesMaxOf(resource) + extraValuesMax,
+    stored,
+    statusOf,
+  };
 }
 
 /** For a resource that is not known yet, because its definition may have been created a moment ago. */
@@ -56,12 +66,16 @@ export const customLimits: BodyLimits = {
 };
 
 /** Checks a body before it is decoded. Throws ApiError RequestEntityTooLarge. */
-export function checkBody(request: HttpRequest, { bytesMax, valuesMax, stored }: BodyLimits): void {
+export function checkBody(request: HttpRequest, { bytesMax, valuesMax, stored, statusOf }: BodyLimits): void {
   if (request.body.length > bytesMax) throw requestEntityTooLarge(bytesMax);
   const isJsonPatch = mediaTypeOf(request.headers['content-type']) === 'application/json-patch+json';
   const max = isJsonPatch ? Math.max(valuesMax, jsonPatchValuesMin) : valuesMax;
   const count = upperBoundOfValues(request, max);
   if (count <= max || count <= roundTripValuesMax(stored?.object, max)) return;
+  if (statusOf !== undefined && stored !== undefined) {
+    const others = countValues({ ...stored.object, status: undefined });
+    if (count <= others + statusValuesMaxOf(statusOf, stored.object)) return;
+  }
   // Input that nests too deeply gets 400 at any size, as from the decoders.
   if (startsLikeJson(request.body) && measureJson(request.body).depthMax > nestingMax)
     throw badRequest(`the body of this request exceeded max depth of ${nestingMax}`);

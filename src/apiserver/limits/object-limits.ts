@@ -25,6 +25,13 @@ const containersMax = 500;
 
 /** How far a stored object that exceeds its limit may still grow. */
 export const growthStep = 1_000;
+/**
+ * This many values of bookkeeping do not count, so that an object at its limit can still be bound, adopted,
+ * restarted and deleted.
+ */
+const bookkeepingValuesMax = 100;
+/** What a container's status may have beyond the parts that repeat its spec. */
+const containerStatusValuesMax = 50;
 
 const valuesMaxByKind: ReadonlyMap<string, number> = new Map([
   ['ControllerRevision', documentValuesMax],
@@ -45,28 +52,68 @@ export function valuesMaxOf({ kind, isCustom }: Kind): number {
   return isCustom === true ? documentValuesMax : (valuesMaxByKind.get(kind) ?? builtinValuesMax);
 }
 
+/** Returns the number of values that the status of a stored object may have. */
+export function statusValuesMaxOf(kind: Kind, stored: object | undefined): number {
+  const max = valuesMaxOf(kind);
+  if (kind.kind !== 'Pod' || kind.isCustom === true) return max;
+  // A container's status repeats its mounts, and its resources twice.
+  return max + countContainers(stored) * containerStatusValuesMax + 2 * countValues(specOf(stored));
+}
+
 /**
  * Limits the values of an object. Its status is counted separately, so that it can always be reported. Throws
  * ApiError RequestEntityTooLarge.
+ *
+ * @returns whether the object exceeds `max`, and is accepted only because `current` does too
  */
-export function checkObjectSize(kind: Kind, object: object, current?: object): void {
-  const max = valuesMaxOf(kind);
-  checkPart(`an object of kind ${kind.kind}`, contentOf(object), current && contentOf(current), max);
-  checkPart('metadata.labels', metadataOf(object)['labels'], metadataOf(current)['labels'], labelsMax);
-  if (kind.isCustom !== true) {
-    checkPart('spec.selector', specOf(object)['selector'], specOf(current)['selector'], labelsMax);
-    const containers = countContainers(object);
-    if (containers > containersMax && containers > countContainers(current))
-      throw requestEntityTooLargeBecause(`a pod may have at most ${containersMax} containers`);
-  }
-  checkPart('status', mapOf(object)['status'], mapOf(current)['status'], max);
+export function checkObjectSize(
+  kind: Kind,
+  object: object,
+  current?: object,
+  max = valuesMaxOf(kind),
+): boolean {
+  const count = countContent(object);
+  if (count > max && !isAllowedGrowth(count, countContent(current), max))
+    throw tooManyValues(`an object of kind ${kind.kind}`, max);
+  if (kind.isCustom === true) checkLabels(object, current);
+  else checkBuiltinParts(object, current);
+  const [status, statusBefore] = [mapOf(object)['status'], mapOf(current)['status']];
+  if (exceeds(status, statusBefore, max))
+    checkPart('status', status, statusBefore, statusValuesMaxOf(kind, current));
   if (hasTooManyManagedFields(object, current))
     throw tooManyValues('metadata.managedFields', managedValuesMax);
+  return count > max;
+}
+
+/**
+ * Like `checkObjectSize`, for the write of a controller (controller-users.ts). A new object has no limit of its
+ * own, because the stored template bounds it. An update has one, because a ReplicaSet accumulates the annotations
+ * of its Deployment.
+ */
+export function checkDependentSize(kind: Kind, object: object, current?: object): boolean {
+  const max = Math.max(valuesMaxOf(kind), builtinValuesMax);
+  return current !== undefined && checkObjectSize(kind, object, current, max);
 }
 
 /** Reports whether the managedFields of `object` exceed their limit. */
 export function hasTooManyManagedFields(object: object, current?: object): boolean {
   return exceeds(metadataOf(object)['managedFields'], metadataOf(current)['managedFields'], managedValuesMax);
+}
+
+/** Also checks templates, because the objects that controllers create from them are not checked. */
+function checkBuiltinParts(object: unknown, current: unknown): void {
+  checkLabels(object, current);
+  checkPart('spec.selector', specOf(object)['selector'], specOf(current)['selector'], labelsMax);
+  if (countContainers(object) > Math.max(containersMax, countContainers(current)))
+    throw requestEntityTooLargeBecause(`a pod may have at most ${containersMax} containers`);
+  const template = templateOf(object);
+  if (template !== undefined) checkBuiltinParts(template, templateOf(current));
+}
+
+function checkLabels(object: unknown, current: unknown): void {
+  const count = countLabels(object);
+  if (count > labelsMax && !isAllowedGrowth(count, countLabels(current), labelsMax))
+    throw tooManyValues('metadata.labels', labelsMax);
 }
 
 function checkPart(subject: string, part: unknown, before: unknown, max: number): void {
@@ -76,11 +123,15 @@ function checkPart(subject: string, part: unknown, before: unknown, max: number)
 function exceeds(part: unknown, before: unknown, max: number): boolean {
   if (part === before) return false;
   const count = countValues(part);
-  if (count <= max) return false;
-  const countBefore = countValues(before);
-  // A stored object may exceed the limit, because of defaults or because an earlier release accepted it. It may
-  // then grow by labels and finalizers up to the next multiple of the step, but never beyond that.
-  return countBefore <= max || count > Math.ceil(countBefore / growthStep) * growthStep;
+  return count > max && !isAllowedGrowth(count, countValues(before), max);
+}
+
+/**
+ * A stored object may exceed a limit, because of defaults, or because a controller or an earlier release created
+ * it. It may then grow up to the next multiple of the step, but never beyond that.
+ */
+function isAllowedGrowth(count: number, countBefore: number, max: number): boolean {
+  return countBefore > max && count <= Math.ceil(countBefore / growthStep) * growthStep;
 }
 
 export function tooManyValues(subject: string, max: number): Error {
@@ -89,12 +140,39 @@ export function tooManyValues(subject: string, max: number): Error {
   );
 }
 
-/** Counts the containers of a pod, or of the pod template within an object. */
-function countContainers(object: unknown): number {
-  const spec = specOf(object);
-  const template = spec['jobTemplate'] ?? spec['template'] ?? mapOf(object)['template'];
-  if (template !== undefined) return countContainers(template);
-  const { containers, initContainers, ephemeralContainers } = spec;
+/** Counts the values of an object apart from its status, managedFields and bookkeeping. */
+function countContent(object: object | undefined): number {
+  const metadata = { ...metadataOf(object), managedFields: undefined };
+  const content = { ...object, status: undefined, metadata };
+  return countValues(content) - Math.min(bookkeepingValuesMax, countBookkeeping(content));
+}
+
+function countLabels(object: unknown): number {
+  const { labels } = metadataOf(object);
+  return countValues(labels) - Math.min(bookkeepingValuesMax, countReservedKeys(labels));
+}
+
+/** Counts the values that components and kubectl add to an existing object, such as `spec.nodeName`. */
+function countBookkeeping(object: unknown): number {
+  if (object === undefined) return 0;
+  const metadata = metadataOf(object);
+  return (
+    Object.keys(metadata).length +
+    Object.keys(specOf(object)).length +
+    countValues(metadata['finalizers']) +
+    countValues(metadata['ownerReferences']) +
+    countReservedKeys(metadata['labels']) +
+    countReservedKeys(metadata['annotations']) +
+    countBookkeeping(templateOf(object))
+  );
+}
+
+function countReservedKeys(map: unknown): number {
+  return Object.keys(mapOf(map)).filter((key) => key.includes('kubernetes.io/')).length;
+}
+
+function countContainers(pod: unknown): number {
+  const { containers, initContainers, ephemeralContainers } = specOf(pod);
   return listOf(containers).length + listOf(initContainers).length + listOf(ephemeralContainers).length;
 }
 
@@ -102,10 +180,11 @@ function specOf(object: unknown) {
   return mapOf(mapOf(object)['spec']);
 }
 
-function metadataOf(object: object | undefined) {
+function metadataOf(object: unknown) {
   return mapOf(mapOf(object)['metadata']);
 }
 
-function contentOf(object: object): object {
-  return { ...object, status: undefined, metadata: { ...metadataOf(object), managedFields: undefined } };
+function templateOf(object: unknown): unknown {
+  const spec = specOf(object);
+  return spec['jobTemplate'] ?? spec['template'] ?? mapOf(object)['template'];
 }

@@ -13,7 +13,8 @@ import type { AdmissionChain, AdmissionRequest } from '../admission/attributes.t
 import { Conversions } from './conversions.ts';
 import type { Kinds } from './conversions.ts';
 import type { CompanionWrites } from './companion-writes.ts';
-import { checkObjectSize, hasTooManyManagedFields } from '../limits/object-limits.ts';
+import { isTemplateController } from '../limits/controller-users.ts';
+import { checkDependentSize, checkObjectSize, hasTooManyManagedFields } from '../limits/object-limits.ts';
 import { objectVersionOf } from './object-version.ts';
 import { uuid } from './uuid.ts';
 import { withoutRepeatedOwners } from './owner-references.ts';
@@ -89,7 +90,7 @@ export class Preparation {
     options: UpdateOptions,
   ): Promise<ApiObject> {
     const { runStep } = options;
-    const defaulted = await runStep(() => this.#withDefaults(this.#asNew(body, name, namespace)));
+    const defaulted = await runStep(() => this.#withDefaults(this.#asNew(body, name, namespace), options));
     const given = await this.#withManagedFields(undefined, defaulted, options);
     const { name: givenName = '', generateName = '' } = body.metadata;
     const displayName = givenName === '' ? generateName : givenName;
@@ -111,7 +112,7 @@ export class Preparation {
     const place = { operation: 'UPDATE', subresource, namespace, name } as const;
     const old = view.of(current);
     const metadata = preserveSystemMetadata(next.metadata, current.metadata);
-    const defaulted = await runStep(() => this.#withDefaults({ ...next, metadata }, current));
+    const defaulted = await runStep(() => this.#withDefaults({ ...next, metadata }, options, current));
     const given = await this.#withManagedFields(current, defaulted, options);
     if (options.isAdmitted === true) return runSliced(runStep, this.#prepareUpdate(given, current, options));
     const mutated = view.into(
@@ -135,12 +136,14 @@ export class Preparation {
   }
 
   /** Applies defaults to an object that is within the size limits of its kind. */
-  #withDefaults(object: ApiObject, current?: ApiObject): ApiObject {
+  #withDefaults(object: ApiObject, { user, fieldManager }: WriteOptions, current?: ApiObject): ApiObject {
     const resource = this.#resource;
-    if (resource.isCustom !== true) checkObjectSize(resource, object, current);
+    const checkSize = isTemplateController(user, fieldManager) ? checkDependentSize : checkObjectSize;
+    const isOversized = resource.isCustom !== true && checkSize(resource, object, current);
     const defaulted = resource.strategy.applyDefaults(object, current);
-    // The defaults of a custom resource can multiply its size.
-    if (resource.isCustom === true) checkObjectSize(resource, defaulted, current);
+    // The defaults of a custom resource can multiply its size. Those of an oversized object could raise its
+    // limit with every update.
+    if (resource.isCustom === true || isOversized) checkSize(resource, defaulted, current);
     return defaulted;
   }
 

@@ -29,7 +29,9 @@ export function podSpecForNode(nodeName: string, spec: PodSpec): PodSpec {
   const { nodeAffinity, ...affinity } = spec.affinity ?? {};
   const required = nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
   const matchFields = [{ key: 'metadata.name', operator: 'In' as const, values: [nodeName] }];
-  const terms = required?.nodeSelectorTerms.map((term) => ({ ...term, matchFields })) ?? [{ matchFields }];
+  // An empty term matches no node. Filling in many of them would multiply the size of the pod.
+  const given = required?.nodeSelectorTerms.filter((term) => Object.keys(term).length > 0);
+  const terms = given?.map((term) => ({ ...term, matchFields })) ?? [{ matchFields }];
   return {
     ...spec,
     affinity: {

@@ -25,8 +25,14 @@ function withoutHash({ metadata = {}, spec }: PodTemplateSpec): unknown {
   return { metadata: { ...metadata, labels: Object.fromEntries(labels) }, spec };
 }
 
-/** Returns a label selector for the objects that store the template, whatever their hash. */
+/** A template may have more labels than the API server accepts in a query. */
+const selectorLabelsMax = 20;
+
+/** Returns a label selector that matches at least the objects that store the template, whatever their hash. */
 export function templateSelector({ metadata }: PodTemplateSpec, hashLabel: string): string {
   const labels = Object.entries(metadata?.labels ?? {}).filter(([key]) => key !== hashLabel);
-  return labels.map(([key, value]) => `${key}=${value}`).join(',');
+  return labels
+    .slice(0, selectorLabelsMax)
+    .map(([key, value]) => `${key}=${value}`)
+    .join(',');
 }
