@@ -21,7 +21,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
       load: async () => (await import('./commands/init.ts')).addInitCommand,
     },
     check: {
-      summary: 'check whether this host can run a server and an agent',
+      summary: 'check this host, or with --cluster a running cluster',
       load: async () => (await import('./commands/check.ts')).addCheckCommand,
     },
     server: {

@@ -58,6 +58,7 @@ program.hook('preAction', async (_, action) => {
 const hostCommands = new Set([
   'server',
   'agent',
+  'check',
   'status',
   'console',
   'token',

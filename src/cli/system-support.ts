@@ -6,7 +6,6 @@ import { UserError } from '../base/user-error.ts';
 const linuxCommands = [
   'up',
   'init',
-  'check',
   'server',
   'agent',
   'kubeconfig',

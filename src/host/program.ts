@@ -9,6 +9,9 @@ export const packageDirectory = findPackageRoot(import.meta.dirname);
 /** Where the install script (src/tools/release/install.sh) puts the program. */
 export const installDirectory = '/usr/local/lib/drydock';
 
+/** The Node annotation with the path of the agent's Node.js, on which `drydock check --cluster` runs its pods. */
+export const nodejsAnnotation = 'drydock.dev/nodejs';
+
 /** Reports whether the install script installed this program. npm manages its own installations. */
 export function isInstalledFromArchive(): boolean {
   return existsSync(installDirectory) && realpathSync(installDirectory) === packageDirectory;

@@ -10,3 +10,14 @@ it("isolates containers with the PATH of Debian's non-root users", requires('use
   const { stdout } = await runCommand('env', [path, process.execPath, drydock, 'check'], tmpdir());
   expect(stdout).toMatch(/isolation: (oci|(user-)?namespaces): /);
 });
+
+it.each([
+  ['--kubeconfig file', '--kubeconfig requires --cluster'],
+  ['--timeout 60', '--timeout requires --cluster'],
+  ['--cluster --timeout soon', 'invalid --timeout "soon"'],
+  ['--cluster --selector a=(', 'invalid --selector "a=("'],
+  ['--cluster --server https://127.0.0.1:1', '--server cannot be used with --cluster'],
+])('rejects check %s', async (flags, message) => {
+  const output = await runCommand(process.execPath, [drydock, 'check', ...flags.split(' ')], tmpdir());
+  expect(output).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
+});

@@ -50,6 +50,18 @@ describe('drydock up', () => {
     expect(work.nodeCount).toBe(2);
   });
 
+  it('passes check --cluster, which removes its objects', { timeout: 120_000 }, async () => {
+    const { code, stdout } = await cluster.run('check', '--cluster', '--kubeconfig', summary.kubeconfig);
+    expect(code, stdout).toBe(0);
+    for (const what of ['pod', 'logs', 'traffic', 'Service'])
+      expect(stdout).toMatch(new RegExp(`^ok +${what}: .* on agent-1 and agent-2$`, 'm'));
+    const labelSelector = 'drydock.dev/check';
+    expect((await client.resource(resources.namespaces).list({ labelSelector })).items).toEqual([]);
+    expect((await client.resource(resources.persistentVolumes).list()).items).toEqual([]);
+    // The pods that removed the volumes are collected after them.
+    await expect.poll(pods, { timeout: 30_000 }).toHaveLength(3);
+  });
+
   it('rejects a second start on the same ports, and names the port and the remedy', async () => {
     const { code, stderr } = await cluster.run('up', '--once', '--base-port', '17440', '--data-dir', 'other');
     expect(code).toBe(1);

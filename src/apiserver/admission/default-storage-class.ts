@@ -14,6 +14,10 @@ interface Claim extends ApiObject {
   readonly spec?: { readonly storageClassName?: string };
 }
 
+export function defaultClassOf<T extends ApiObject>(classes: readonly T[]): T | undefined {
+  return defaultOf(classes, defaultAnnotations);
+}
+
 /** Assigns the default StorageClass to a claim that specifies none. */
 export function defaultStorageClass({ objects }: AdmissionContext): AdmissionPlugin {
   return {
@@ -22,7 +26,7 @@ export function defaultStorageClass({ objects }: AdmissionContext): AdmissionPlu
       const claim = object as Claim;
       const named = claim.metadata.annotations?.[classAnnotation] ?? claim.spec?.storageClassName;
       if (named !== undefined) return claim;
-      const found = defaultOf(await objects.list(storageClasses), defaultAnnotations);
+      const found = defaultClassOf(await objects.list(storageClasses));
       if (found === undefined) return claim;
       return { ...claim, spec: { ...claim.spec, storageClassName: found.metadata.name } } as Claim;
     },

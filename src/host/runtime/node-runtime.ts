@@ -15,7 +15,7 @@ import { isProcessAlive } from '../../platform/os/process/process-stat.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { writeFileAtomically } from '../files/atomic-file.ts';
 import { readTextIfExists } from '../files/config-file.ts';
-import { packageVersion } from '../program.ts';
+import { nodejsAnnotation, packageVersion } from '../program.ts';
 import { checkOciRuntime } from './oci-check.ts';
 import type { RuntimeName } from './runtime-name.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -39,7 +39,7 @@ export function containerdNode(runtime: CriRuntime): NodeRuntime {
     runtime,
     cgroupDriver: runtime.cgroupDriver,
     labels: { 'drydock.dev/isolation': 'containerd', 'drydock.dev/seccomp': 'true' },
-    annotations: { 'drydock.dev/isolation': description },
+    annotations: { 'drydock.dev/isolation': description, [nodejsAnnotation]: process.execPath },
   };
 }
 
@@ -110,7 +110,7 @@ export async function openNodeRuntime(
         'drydock.dev/isolation': isolation.level,
         'drydock.dev/seccomp': String(isolation.supportsSeccomp),
       },
-      annotations: { 'drydock.dev/isolation': isolation.description },
+      annotations: { 'drydock.dev/isolation': isolation.description, [nodejsAnnotation]: process.execPath },
     };
   } catch (error) {
     throw error instanceof ProcessError ? new UserError(error.message, { cause: error }) : error;

@@ -18,7 +18,7 @@ import type { RunResult, RunTask } from '../../../../bench/scheduling/runs/task.
 import { comparePolicies, selectMetrics } from '../../../../bench/scheduling/statistics/comparison.ts';
 import { meanOf } from '../../../../bench/scheduling/statistics/summary.ts';
 import { nodeEngine } from '../../../../sim/runner/node-engine.ts';
-import { UserError } from '../../../base/user-error.ts';
+import { interruptibly } from '../../interruptibly.ts';
 import { readKubeconfig } from '../../../host/files/kubeconfig-file.ts';
 import type { EnvironmentOptions } from './environment-options.ts';
 import { renderMeans, renderTable } from './result-tables.ts';
@@ -52,7 +52,7 @@ export async function runTasksInEnvironments(
     },
     runsPoliciesLive: !isReplaced,
     engine: nodeEngine,
-    interruptibly,
+    interruptibly: (run) => interruptibly('the live run', run),
     onStart(label, environment, { timeScale, expectedMillis }) {
       const unit = environment === 'sim' ? 'simulated seconds' : 'seconds';
       const seconds = Math.ceil(expectedMillis / 1000);
@@ -112,25 +112,4 @@ function clusterNotes(all: readonly EnvironmentRun[]): readonly string[] {
     ];
     return `${label}: ${facts.join('; ')}.`;
   });
-}
-
-/**
- * Turns SIGINT, SIGTERM and SIGHUP into an abort, so that a live run removes its objects and processes. Further signals
- * are ignored meanwhile, because every step of the cleanup has a time limit.
- */
-async function interruptibly<T>(run: (signal: AbortSignal) => Promise<T>): Promise<T> {
-  const stop = new AbortController();
-  const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  const onSignal = (): void => {
-    if (!stop.signal.aborted) process.stderr.write('stopping the run and removing its objects\n');
-    stop.abort(new UserError('the live run was interrupted', { exitCode: 130 }));
-  };
-  for (const name of signals) process.on(name, onSignal);
-  try {
-    const result = await run(stop.signal);
-    stop.signal.throwIfAborted();
-    return result;
-  } finally {
-    for (const name of signals) process.off(name, onSignal);
-  }
 }
