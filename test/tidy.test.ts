@@ -37,7 +37,7 @@ const allowedImports: Readonly<Record<string, readonly string[]>> = {
   'src/api': [],
   'src/wal': inSrc('platform'),
   'src/grpc': inSrc('platform'),
-  'src/etcd': inSrc('raft wal mvcc grpc platform'),
+  'src/etcd': inSrc('raft wal mvcc grpc streaming platform'),
   'src/streaming': inSrc('platform'),
   'src/apiserver': inSrc('etcd api streaming platform'),
   'src/client': inSrc('api platform'),

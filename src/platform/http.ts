@@ -42,9 +42,11 @@ export interface HttpServeOptions {
   /**
    * Allows responses to take over the connection (`HttpResponse.upgrade`). Upgrade requests then have no
    * body, and a connection that is not taken over closes after the response. If unset, upgrade requests are
-   * served as ordinary requests.
+   * served as ordinary requests. With `websocket`, so are upgrades to other protocols.
    */
-  readonly upgrades?: boolean;
+  readonly upgrades?: boolean | 'websocket';
+  /** Lets a listener with TLS and `http2` also accept connections without TLS. The simulator ignores it. */
+  readonly acceptsPlainText?: boolean;
   /**
    * Reports more about client certificates: their `fingerprint`, and untrusted certificates as an `identity`
    * with an empty `signedBy`. The simulator supports neither.

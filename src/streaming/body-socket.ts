@@ -10,12 +10,13 @@ export type SendChunk = (socket: WebSocket, chunk: Uint8Array) => boolean;
 
 /**
  * Returns a response that streams `body` over a WebSocket, as browsers request for watches and logs.
- * `headers` comes from `webSocketHeaders`.
+ * `headers` comes from `webSocketHeaders`. `receive` is called with each message of the client.
  */
 export function bodyInWebSocket(
   headers: HttpResponse['headers'],
   body: HttpResponse['body'],
   send: SendChunk,
+  receive: (message: Uint8Array) => void = () => {},
 ): HttpResponse {
   const chunks = body instanceof Uint8Array ? [body].values() : body[Symbol.asyncIterator]();
   let wake = (): void => {};
@@ -41,7 +42,7 @@ export function bodyInWebSocket(
     body: emptyBytes,
     upgrade: (stream) => {
       const socket = new WebSocket(stream, () => ({
-        message: () => {},
+        message: receive,
         drained: () => wake(),
         closed: () => {
           isClosed = true;

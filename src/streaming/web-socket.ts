@@ -10,8 +10,8 @@ import { UnreadBytes } from './unread-bytes.ts';
  * This directory implements the protocols of upgraded HTTP connections: the server side of WebSocket,
  * SPDY/3.1 (which kubectl and kubelets use for exec, attach and port forwarding), and yamux.
  *
- * It provides only framing over a platform ByteStream. The API server and the kubelet give the streams their
- * meaning.
+ * It provides only framing over a platform ByteStream. The API server, the kubelet and the store give the
+ * streams their meaning.
  *
  * Invariants:
  * - S1: Backpressure is propagated: a relay reads only what its other side can accept.
@@ -83,6 +83,7 @@ export class WebSocket implements StreamEvents {
   readonly #received = new UnreadBytes();
   #parts: Uint8Array[] = [];
   #isClosing = false;
+  #isSendingFragments = false;
 
   constructor(stream: ByteStream, events: (socket: WebSocket) => WebSocketEvents) {
     this.#stream = stream;
@@ -98,6 +99,13 @@ export class WebSocket implements StreamEvents {
   /** Like `send`, but sends UTF-8 bytes as a text message. */
   sendText(...parts: readonly Uint8Array[]): boolean {
     return this.#isClosing || this.#write(opcodes.text, concatBytes(parts));
+  }
+
+  /** Sends a part of a text message. No other message may be sent before its last part. */
+  sendTextFragment(part: Uint8Array, isLast: boolean): boolean {
+    const opcode = this.#isSendingFragments ? opcodes.continuation : opcodes.text;
+    this.#isSendingFragments = !isLast;
+    return this.#isClosing || this.#write(opcode, part, isLast);
   }
 
   /** Sends a close frame and closes the connection. Earlier messages are still delivered. */
@@ -198,11 +206,11 @@ export class WebSocket implements StreamEvents {
     return false;
   }
 
-  #write(opcode: number, payload: Uint8Array): boolean {
+  #write(opcode: number, payload: Uint8Array, isLast = true): boolean {
     const { length } = payload;
     const head = new Uint8Array(length < 126 ? 2 : length < 65_536 ? 4 : 10);
     const view = new DataView(head.buffer);
-    head[0] = 0x80 | opcode;
+    head[0] = isLast ? 0x80 | opcode : opcode;
     if (head.length === 2) head[1] = length;
     else if (head.length === 4) {
       head[1] = 126;

@@ -11,6 +11,12 @@ export interface AccessOptions {
 /** etcd's defaults: all origins and all host names. */
 export const openAccess: AccessOptions = { origins: new Set(['*']), hosts: new Set(['*']) };
 
+const forbiddenOrigin: HttpResponse = {
+  status: 403,
+  headers: { 'content-type': 'text/plain; charset=utf-8' },
+  body: encodeUtf8('this origin may not open a WebSocket: add it to --cors\n'),
+};
+
 /** Adds CORS headers, and rejects unknown Host headers to prevent DNS rebinding (CVE-2018-5702). */
 export function controlAccess(
   handle: HttpHandler,
@@ -22,6 +28,9 @@ export function controlAccess(
     if (!secure && !hosts.has('*') && !hosts.has(host)) return misdirected(host);
     const { origin } = request.headers;
     const allowed = origins.has('*') ? '*' : origin !== undefined && origins.has(origin) ? origin : undefined;
+    // Browsers do not apply CORS to WebSockets. Some other clients send the server's own origin.
+    const isForeign = origin !== undefined && origin.replace(/^https?:\/\//, '') !== request.headers['host'];
+    if (allowed === undefined && isForeign && 'sec-websocket-key' in request.headers) return forbiddenOrigin;
     const headers: Record<string, string> =
       allowed === undefined
         ? {}

@@ -40,6 +40,8 @@ export interface EtcdServiceOptions extends ClientServingOptions {
 export interface ListenAddress extends Address {
   /** Whether the address uses `clientTls`, if that is set. Defaults to true, except for metrics. */
   readonly secure?: boolean;
+  /** Whether a secure address of `listenClient` also accepts connections without TLS. */
+  readonly acceptsPlainText?: boolean;
 }
 
 /** Configures how a member serves clients. */
@@ -159,7 +161,10 @@ export class EtcdService {
       const unread = new UnreadResponses(platform);
       const endpoints = new HttpEndpoints(member, methods, metrics, byCertificate, options.gateway, unread);
       const tls = options.clientTls ?? 'none';
-      const handle = controlAccess(endpoints.handle, options.access ?? openAccess, tls !== 'none');
+      const handlerOf = (secure: boolean): HttpHandler =>
+        controlAccess(endpoints.handle, options.access ?? openAccess, secure && tls !== 'none');
+      // HTTP/2 has one handler for all addresses. Browsers, which the host check is for, use it only with TLS.
+      const handle = handlerOf(options.listenClient.some(({ secure = true }) => secure));
       const httpAddresses = options.listenClientHttp ?? [];
       const server = new GrpcServer(platform, {
         methods,
@@ -177,11 +182,18 @@ export class EtcdService {
       // As in etcd, clients are not served before publication. Until then the local state may be older than
       // what they saw before the restart.
       if (!(await member.published)) return service;
-      for (const { secure = true, ...address } of httpAddresses)
-        listeners.push(await platform.network.http.serve(address, handle, { tls: secure ? tls : 'none' }));
-      for (const { secure = true, ...address } of options.listenClient) {
-        const serving: HttpServeOptions = { tls: secure ? tls : 'none', http2: server.accept };
-        const http1 = httpAddresses.length === 0 ? handle : onlyGrpc;
+      for (const { secure = true, ...address } of httpAddresses) {
+        const serving: HttpServeOptions = { tls: secure ? tls : 'none', upgrades: 'websocket' };
+        listeners.push(await platform.network.http.serve(address, handlerOf(secure), serving));
+      }
+      for (const { secure = true, acceptsPlainText = false, ...address } of options.listenClient) {
+        const serving: HttpServeOptions = {
+          tls: secure ? tls : 'none',
+          acceptsPlainText,
+          http2: server.accept,
+          upgrades: 'websocket',
+        };
+        const http1 = httpAddresses.length === 0 ? handlerOf(secure && !acceptsPlainText) : onlyGrpc;
         listeners.push(await platform.network.http.serve(address, http1, serving));
         const { host, port } = address;
         platform.logger.info('ready to serve client requests', { host, port });

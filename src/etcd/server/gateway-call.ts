@@ -128,13 +128,9 @@ export class GatewayCall implements ServerCall {
     }
   }
 
-  /**
-   * Handles an exception from the method. Ends the call with INTERNAL, and lets a streaming method release
-   * its resources.
-   */
-  crashed(error: unknown): void {
+  /** Ends the call with an error that the method did not report, and lets the method release its resources. */
+  abort(status: GrpcStatus): void {
     const wasOpen = !this.ended;
-    const status = unexpectedStatus(error);
     this.end(status);
     if (wasOpen) this.#notifyCancelled(status.message);
   }

@@ -2,15 +2,17 @@ import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Message } from '../../grpc/message.ts';
 import type { Metadata } from '../../grpc/metadata.ts';
 import type { GrpcMethod, GrpcMethods } from '../../grpc/service.ts';
-import { grpcCode, type GrpcStatus } from '../../grpc/status.ts';
+import { grpcCode, type GrpcStatus, unexpectedStatus } from '../../grpc/status.ts';
 import type { UnreadResponses } from '../../grpc/unread-responses.ts';
 import { decodeBase64 } from '../../base/base64.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { noContainment, type Containment } from '../../platform/containment.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import { type HttpResponse, type HttpServerRequest, requestBodyBytesMax } from '../../platform/http.ts';
+import { bodyInWebSocket } from '../../streaming/body-socket.ts';
 import type { MethodType } from '../../grpc/message-type.ts';
 import { GatewayCall, deadlineExceeded } from './gateway-call.ts';
+import { type Handshake, readHandshake, sendLines } from './gateway-socket.ts';
 import { fromJson } from '../proto/json.ts';
 import { jsonChunkBytes, jsonChunks, jsonText } from '../proto/json-chunks.ts';
 import { JsonError, JsonReader } from '../proto/json-reader.ts';
@@ -32,6 +34,10 @@ const firstMessageMillis = 1000;
 const timeoutMillisMin = 0.1;
 /** Headers with this prefix become metadata. */
 const metadataPrefix = 'grpc-metadata-';
+const messageTooLarge: GrpcStatus = {
+  code: grpcCode.resourceExhausted,
+  message: `WebSocket messages may have at most ${requestBodyBytesMax} bytes`,
+};
 
 interface Binding {
   readonly type: MethodType;
@@ -42,7 +48,7 @@ interface Binding {
 /**
  * etcd's JSON gateway (grpc-gateway): `POST /v3/kv/put {"key":"Zm9v"}` calls the same methods as gRPC. A
  * streamed response is a series of `{"result":…}` lines, which may end with an `{"error":…}` line. The
- * requests of a client stream are concatenated in the body.
+ * requests of a client stream are concatenated in the body, or sent one by one over a WebSocket.
  */
 export class Gateway {
   readonly #platform: { readonly clock: Clock; readonly containment: Containment };
@@ -67,6 +73,8 @@ export class Gateway {
   async handle(request: HttpServerRequest): Promise<HttpResponse> {
     const binding = this.#bindings.get(request.path.split('?', 1)[0]!);
     if (binding === undefined) return errorResponse({ code: grpcCode.notFound, message: 'Not Found' });
+    const handshake = readHandshake(request);
+    if (handshake !== undefined) return this.#upgrade(binding, handshake, request.remoteHost);
     if (request.method !== 'POST') {
       return errorResponse({ code: grpcCode.unimplemented, message: 'Method Not Allowed' });
     }
@@ -97,9 +105,9 @@ export class Gateway {
       .disconnectSignal?.()
       .addEventListener('abort', () => call.cancel('client disconnected'), { once: true });
     try {
-      invoke(binding, call, messages);
+      invoke(binding, call, messages, true);
     } catch (error) {
-      call.crashed(error);
+      call.abort(unexpectedStatus(error));
     }
     const { type } = binding;
     const first = call.next();
@@ -107,8 +115,7 @@ export class Gateway {
       const waited = new Promise<undefined>((resolve) => {
         this.#platform.clock.setTimer(firstMessageMillis, () => resolve(undefined));
       });
-      const lines = new Lines(call, first, (message) => this.#toJson(type, message, '{"result":', '}\n'));
-      return streamResponse(lines, await Promise.race([first, waited]));
+      return streamResponse(this.#lines(type, call, first), await Promise.race([first, waited]));
     }
     const result = await first;
     if ('code' in result) return errorResponse(result);
@@ -116,6 +123,34 @@ export class Gateway {
       return streamResponse(new Lines(call, first, (message) => this.#toJson(type, message, '', '')), result);
     call.held.close();
     return { status: 200, headers: responseHeaders, body: this.#toJson(type, result, '', '') };
+  }
+
+  /** Serves a call over a WebSocket, which closes when the call ends. Each message holds whole requests. */
+  #upgrade(binding: Binding, { request, response }: Handshake, remoteHost: string): HttpResponse {
+    const { type, path } = binding;
+    const metadata = new HeaderMetadata(request);
+    const call = new GatewayCall(path, metadata, remoteHost, this.#platform, undefined, this.#unread);
+    let isComplete = false;
+    return bodyInWebSocket(response, this.#lines(type, call, call.next()), sendLines, (message) => {
+      if (isComplete || call.ended) return;
+      isComplete = !type.clientStreams;
+      try {
+        if (message.length > requestBodyBytesMax) call.abort(messageTooLarge);
+        else invoke(binding, call, readMessages(type, message), isComplete);
+      } catch (error) {
+        if (error instanceof JsonError)
+          call.abort({ code: grpcCode.invalidArgument, message: error.message });
+        else call.abort(unexpectedStatus(error));
+      }
+    });
+  }
+
+  /** Returns the responses of a call as lines. Only those of a stream are wrapped in `result` or `error`. */
+  #lines(type: MethodType, call: GatewayCall, first: Promise<Next>): Lines {
+    if (!type.serverStreams)
+      return new Lines(call, first, (message) => this.#toJson(type, message, '', '\n'));
+    const toLine = (message: Message): JsonBody => this.#toJson(type, message, '{"result":', '}\n');
+    return new Lines(call, first, toLine, (error) => ({ error }));
   }
 
   /** Converts a response to JSON between `before` and `after`. A large one is converted as it is read. */
@@ -154,17 +189,22 @@ function readMessages({ request, clientStreams }: MethodType, body: Uint8Array):
   return messages.length === 0 && !clientStreams ? [request.encode({})] : messages;
 }
 
-function invoke({ method }: Binding, call: GatewayCall, messages: readonly Uint8Array[]): void {
+/** Passes requests to the method, and opens its stream with the first ones. */
+function invoke(
+  { method }: Binding,
+  call: GatewayCall,
+  messages: readonly Uint8Array[],
+  areLast: boolean,
+): void {
   if ('handle' in method) {
     method.handle(messages[0]!, call);
     return;
   }
-  const events = method.open(call);
-  call.events = events;
+  const events = (call.events ??= method.open(call));
   for (const message of messages) {
     if (!call.ended) events.message(message);
   }
-  if (!call.ended) events.halfClosed();
+  if (areLast && !call.ended) events.halfClosed();
 }
 
 /** Builds a streamed response. An error before the first message also sets the HTTP status. */
@@ -173,7 +213,7 @@ function streamResponse(lines: Lines, firstResult: Next | undefined): HttpRespon
   return {
     status: failed ? httpStatuses[firstResult.code]! : 200,
     headers: failed ? jsonHeaders : responseHeaders,
-    body: { [Symbol.asyncIterator]: () => lines },
+    body: lines,
   };
 }
 
@@ -188,6 +228,7 @@ type JsonBody = Uint8Array | AsyncGenerator<Uint8Array, void>;
  */
 class Lines implements AsyncIterator<Uint8Array, undefined> {
   readonly #toLine: (message: Message) => JsonBody;
+  readonly #wrapError: (status: GrpcStatus) => object;
   readonly #call: GatewayCall;
   #first: Promise<Next> | undefined;
   /** The rest of a large message's line. */
@@ -195,7 +236,13 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
   #done = false;
   #isEvicted = false;
 
-  constructor(call: GatewayCall, first: Promise<Next>, toLine: (message: Message) => JsonBody) {
+  constructor(
+    call: GatewayCall,
+    first: Promise<Next>,
+    toLine: (message: Message) => JsonBody,
+    wrapError = (status: GrpcStatus): object => status,
+  ) {
+    this.#wrapError = wrapError;
     this.#toLine = toLine;
     this.#call = call;
     this.#first = first;
@@ -205,6 +252,10 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
       this.#rest = undefined;
       call.cancel(evictedReason);
     };
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
   }
 
   async next(): Promise<IteratorResult<Uint8Array, undefined>> {
@@ -234,7 +285,7 @@ class Lines implements AsyncIterator<Uint8Array, undefined> {
     this.#done = true;
     this.#call.held.close();
     if (next.code === grpcCode.ok) return { done: true, value: undefined };
-    return line(`{"error":${JSON.stringify(next)}}`);
+    return line(JSON.stringify(this.#wrapError(next)));
   }
 
   async return(): Promise<IteratorResult<Uint8Array, undefined>> {

@@ -1,5 +1,11 @@
 import { Agent as HttpAgent, createServer, request as httpRequest } from 'node:http';
-import type { ClientRequest, IncomingMessage, RequestOptions, ServerResponse } from 'node:http';
+import type {
+  ClientRequest,
+  IncomingMessage,
+  RequestOptions,
+  ServerOptions,
+  ServerResponse,
+} from 'node:http';
 import { Agent as HttpsAgent, createServer as createTlsServer, request as httpsRequest } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
@@ -36,6 +42,7 @@ import { proxyError } from './proxy-tunnel.ts';
 import { serveRequest, serveUpgrade } from './served-request.ts';
 import { takeOver } from '../net/socket-stream.ts';
 import { connectError, tryDial } from '../system-errors.ts';
+import { WebSocketOnlyRequest } from './web-socket-upgrades.ts';
 import { divertHttp2 } from './http2-sniffer.ts';
 import {
   noMaterialError,
@@ -114,18 +121,20 @@ export class OsHttp implements Http {
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       serveRequest(service, request, response);
     };
-    const { tls, http2 } = options;
+    const { tls, http2, upgrades = false } = options;
+    const parsing: ServerOptions =
+      upgrades === 'websocket' ? { ...headLimit, IncomingMessage: WebSocketOnlyRequest } : headLimit;
     const protocols = http2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'];
     const material = tls === 'mutual' ? this.#material() : tls;
     const server =
       material === 'none'
-        ? createServer(headLimit, onRequest)
+        ? createServer(parsing, onRequest)
         : createTlsServer(
-            { ...headLimit, ...serverTlsOptions(latestOf<TlsMaterial>(material), protocols) },
+            { ...parsing, ...serverTlsOptions(latestOf<TlsMaterial>(material), protocols) },
             onRequest,
           );
     rejectMalformedRequests(server);
-    if (options.upgrades === true) {
+    if (upgrades !== false) {
       server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
         void serveUpgrade(service, request, socket, head);
       });
@@ -135,6 +144,7 @@ export class OsHttp implements Http {
         server,
         tls === 'none' ? 'connection' : 'secureConnection',
         containStream(containment, http2),
+        options.acceptsPlainText,
       );
     if (typeof tls === 'object') {
       rejectDisallowedClients(server, tls.policy);
