@@ -64,6 +64,8 @@ export interface TlsMaterial {
   readonly key: string;
   /** A separate certificate for incoming connections. */
   readonly serving?: { readonly cert: string; readonly key: string };
+  /** A separate certificate for outgoing links. */
+  readonly dialling?: { readonly cert: string; readonly key: string };
   readonly policy?: TlsPolicy;
   /** Later versions, which new connections use. The simulator ignores them. */
   readonly updates?: Updates<TlsMaterial>;

@@ -132,23 +132,25 @@ describe('etcd flags that drydock does not implement', () => {
     expect(warningsFor('--discovery-dial-timeout=2s', '--proxy-failure-wait=5000')).toHaveLength(2);
   });
 
-  it('are rejected with a reason if the user would rely on them', () => {
-    for (const [args, message] of [
-      [['--pre-vote=false'], /^--pre-vote false: pre-vote is always enabled/],
-      [
-        ['--discovery', 'http://d'],
-        /^--discovery http:\/\/d: discovery is not supported; list all initial members/,
-      ],
-      [['--discovery-srv=example.com'], /discovery is not supported/],
-      [['--enable-v2'], /^--enable-v2 true: the v2 API is not implemented/],
-      [['--socket-reuse-port'], /^--socket-reuse-port true: port sharing is not supported/],
-      [['--enable-log-rotation'], /logrotate/],
-      [['--experimental-memory-mlock'], /Node cannot lock memory/],
-      [['--feature-gates', 'Bogus=true'], /unrecognized feature gate: Bogus/],
-      [['--feature-gates', 'LeaseCheckpoint=false'], /LeaseCheckpoint is always true in drydock/],
-    ] as const) {
-      expect(() => read(...args), args.join(' ')).toThrow(message);
-    }
+  it.each([
+    '--pre-vote=false',
+    '--discovery-srv=example.com',
+    '--enable-v2',
+    '--socket-reuse-port',
+    '--local-address=127.0.0.1',
+    '--experimental-memory-mlock',
+    '--enable-distributed-tracing',
+    '--peer-skip-client-san-verification=false',
+    '--feature-gates=StopGRPCServiceOnDefrag=true,',
+    '--feature-gates=FastLeaseKeepAlive=true,PriorityRequest=true',
+    '--feature-gates=LeaseCheckpoint=false',
+    '--feature-gates=AllAlpha=true',
+  ])('are reported as unused: %s', (flag) => {
+    expect(warningsFor(flag)).toEqual([expect.stringContaining(' has no effect: ')]);
+  });
+
+  it('include only the feature gates of etcd', () => {
+    expect(() => read('--feature-gates', 'Bogus=true')).toThrow(/unrecognized feature gate: Bogus/);
     expect(read('--feature-gates', 'InitialCorruptCheck=false,LeaseCheckpoint=true')).toMatchObject({
       'initial-corrupt-check': false,
     });
@@ -196,6 +198,9 @@ peer-transport-security:
   trusted-ca-file: ca.crt
   allowed-cn: member
 self-signed-cert-validity: 1
+experimental-snapshot-catch-up-entries: 7
+socket-options:
+  reuse-port: true
 `,
       '--name',
       'other',
@@ -204,6 +209,8 @@ self-signed-cert-validity: 1
       name: 'm1',
       'data-dir': undefined,
       'wal-dir': '/wal',
+      'snapshot-catchup-entries': '7',
+      'socket-reuse-port': true,
       'snapshot-count': '500',
       'strict-reconfig-check': false,
       'grpc-keepalive-min-time': '7000ms',
@@ -224,7 +231,6 @@ self-signed-cert-validity: 1
       ['name: [', /etcd\.conf\.yml: /],
       ['initial-cluster-state: maybe', /initial-cluster-state is "maybe", expected new or existing/],
       ['proxy: on', /the v2 proxy is not implemented/],
-      ['pre-vote: false', /always enabled/],
     ] as const) {
       expect(() => readFile(text), text).toThrow(message);
     }
@@ -313,10 +319,8 @@ describe('drydock etcd', () => {
         [['--initial-cluster-state', 'maybe'], /Allowed choices are new, existing/],
         [['--client-cert-auth=maybe'], /invalid --client-cert-auth "maybe": expected true or false/],
         [['--listen-client-urls', 'https://127.0.0.1:1'], /https URLs require --cert-file/],
-        [
-          ['--listen-client-urls', 'http://127.0.0.1:1,https://127.0.0.1:2'],
-          /all URLs must use the same scheme/,
-        ],
+        [['--discovery-srv=example.com'], /discovery is not supported; list all initial members/],
+        [['--enable-log-rotation', '--log-rotation-config-json=[]'], /expected an object/],
         [['--unknown'], /unknown option '--unknown'/],
         [['extra'], /too many arguments/],
       ] as const) {

@@ -2,8 +2,18 @@
 import '../../src/platform/os/crypto/reflect-metadata.ts';
 
 import { PemConverter, X509Certificate as PeculiarCertificate, X509CrlGenerator } from '@peculiar/x509';
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
+import { once } from 'node:events';
 import { request } from 'node:http';
+import { connect as http2Connect } from 'node:http2';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect as tlsConnect, type TLSSocket } from 'node:tls';
@@ -130,6 +140,36 @@ describe('listener and logging flags', () => {
     );
   });
 
+  it('rotate the log, and report the values that are not used as given', async () => {
+    const log = join(directory, 'rotated.log');
+    writeFileSync(log, '\n'.repeat(2 ** 20));
+    const [ports, other] = [await freePorts(), await freePorts()];
+    const member = await startMember({
+      ports,
+      flags: [
+        `--log-outputs=systemd/journal,${log}`,
+        '--enable-log-rotation',
+        '--log-rotation-config-json={"MaxSize": 1, "localtime": true}',
+        `--listen-peer-urls=https://127.0.0.1:${other.peer},http://127.0.0.1:${ports.peer}`,
+        '--discovery-srv=example.com',
+        '--bcrypt-cost=99',
+        '--snapshot-count=0',
+        '--quota-backend-bytes=-5',
+      ],
+    });
+    await gateway(member, '/v3/kv/put', put);
+    await expect
+      .poll(() => readdirSync(directory).filter((name) => name.startsWith('rotated-')))
+      .toHaveLength(1);
+    for (const text of [
+      'localtime',
+      `${other.peer} has no effect`,
+      'discovery-srv has no effect',
+      'using 10',
+    ])
+      expect(member.output).toContain(text);
+  });
+
   it('select log outputs, and flags without effect are logged', async () => {
     const log = join(directory, 'member.log');
     const config = join(directory, 'etcd.conf.yml');
@@ -230,6 +270,31 @@ describe('TLS', () => {
     });
   });
 
+  it('can be mixed with plain client URLs, even on one port', async () => {
+    const [ports, other] = [await freePorts(), await freePorts()];
+    const urls = [
+      `http://127.0.0.1:${other.client}`,
+      `https://127.0.0.1:${other.peer}`,
+      `http://127.0.0.1:${ports.client}`,
+      `https://127.0.0.1:${ports.client}`,
+    ];
+    const flags = [`--listen-client-urls=${urls.join()}`, '--client-cert-auth', '--host-whitelist=127.0.0.1'];
+    const member = await startMember({ ports, flags: [...flagsOf('server'), ...flags] });
+    await expect.poll(() => member.output.match(/ready to serve/g), { timeout: 10_000 }).toHaveLength(3);
+    const tls = pemOf('member');
+    for (const url of urls) {
+      expect(await call(`${url}/health`, { tls }), url).toMatchObject({ status: 200 });
+      const session = http2Connect(url, tls);
+      const [headers] = await once(session.request({ ':path': '/health' }), 'response');
+      session.destroy();
+      expect(headers[':status'], url).toBe(200);
+    }
+    await expect(call(`${urls[3]}/health`, { tls: { ca: tls.ca } })).rejects.toThrow();
+    await expect(call(`http://127.0.0.1:${other.peer}/health`)).rejects.toThrow();
+    for (const port of [other.client, ports.client])
+      expect(await sendRequest(port, '/health', { host: 'other.example' })).toMatchObject({ status: 421 });
+  });
+
   it('uses only the allowed versions and cipher suites', async () => {
     const flags = ['--tls-max-version=TLS1.2', '--cipher-suites=TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384'];
     const member = await startMember({ scheme: 'https', flags: [...flagsOf('server'), ...flags] });
@@ -298,15 +363,17 @@ describe('TLS', () => {
   it('rejects a peer whose common name is not allowed', async () => {
     const ports = [await freePorts(), await freePorts(), await freePorts()];
     const initialCluster = ports.map(({ peer }, i) => `m${i}=https://127.0.0.1:${peer}`).join(',');
-    const member = (i: number, certificate: string): Promise<EtcdProcess> =>
+    const member = (i: number, certificate: string, more: readonly string[] = []): Promise<EtcdProcess> =>
       createMember({
         name: `m${i}`,
         ports: must(ports[i]),
         peerScheme: 'https',
         initialCluster,
-        flags: [...flagsOf(certificate, 'peer-'), '--peer-cert-allowed-cn=member,another'],
+        flags: [...flagsOf(certificate, 'peer-'), '--peer-cert-allowed-cn=member,another', ...more],
       });
-    const allowed = [await member(0, 'member'), await member(1, 'member')];
+    // The name is that of the certificate which a member dials with.
+    const clientPair = flagsOf('member', 'peer-client-').slice(0, 2);
+    const allowed = [await member(0, 'member'), await member(1, 'server', clientPair)];
     const out = await member(2, 'other');
     const outside = out.start().catch(() => 'ended');
     await Promise.all(allowed.map((each) => each.start()));

@@ -16,13 +16,8 @@ import { Wal } from '../../wal/wal.ts';
 import { UserError } from '../../base/user-error.ts';
 import { aborted, runUntilSignal } from '../../host/component.ts';
 import { addEtcdCheckCommand } from './etcd-check.ts';
-import {
-  addEtcdFlags,
-  readEtcdFlags,
-  readUrls,
-  withDoubleDashes,
-  type EtcdUrl,
-} from '../flags/etcd/flags.ts';
+import { addEtcdFlags, readEtcdFlags, withDoubleDashes } from '../flags/etcd/flags.ts';
+import { readListenUrls } from '../flags/etcd/listen-urls.ts';
 import { createLogger } from '../flags/etcd/log.ts';
 import { addEtcdSnapshotCommand } from './etcd-snapshot.ts';
 import { hostsOf, readClientTls, readPeerTls } from '../flags/etcd/tls.ts';
@@ -78,50 +73,41 @@ Examples:
 async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   tuneForService();
   const warnings: string[] = [];
-  const flags = readEtcdFlags(command, (warning) => warnings.push(warning));
+  const warn = (warning: string): void => void warnings.push(warning);
+  const flags = readEtcdFlags(command, warn);
   const name = String(flags.name);
-  const clientUrls = readUrls('listen-client-urls', String(flags['listen-client-urls']));
-  const clientHttpUrls = readUrls('listen-client-http-urls', String(flags['listen-client-http-urls'] ?? ''));
-  const peerUrls = readUrls('listen-peer-urls', String(flags['listen-peer-urls']));
-  const metricsUrls = readUrls('listen-metrics-urls', String(flags['listen-metrics-urls'] ?? ''));
-  const isSecure = (flag: string, urls: readonly EtcdUrl[]): boolean => {
-    if (urls.length === 0) throw usageError(`--${flag} requires at least one URL`);
-    if (urls.some((url) => url.secure !== urls[0]!.secure)) {
-      throw usageError(`invalid --${flag}: all URLs must use the same scheme, http or https`);
-    }
-    return urls[0]!.secure;
-  };
-  // A Unix socket without TLS may be combined with any scheme, because file permissions protect it.
-  const withoutPlainSockets = (urls: readonly EtcdUrl[]): readonly EtcdUrl[] =>
-    urls.filter(({ secure, address }) => secure || !isUnixSocket(address));
-  const networkUrls = withoutPlainSockets(clientUrls);
-  const clientSecure = isSecure('listen-client-urls', networkUrls.length > 0 ? networkUrls : clientUrls);
-  if (withoutPlainSockets(clientHttpUrls).some((url) => url.secure !== clientSecure)) {
-    throw usageError(
-      '--listen-client-http-urls and --listen-client-urls must use the same scheme, http or https',
-    );
-  }
-  if (!clientSecure && metricsUrls.some((url) => url.secure)) {
-    throw usageError(
-      'https in --listen-metrics-urls requires https in --listen-client-urls, because they share a certificate',
-    );
-  }
+  const listenUrls = readListenUrls(flags, warn);
+  const { clientUrls, clientHttpUrls, peerUrls, metricsUrls } = listenUrls;
+  const servedUrls = [...clientUrls, ...clientHttpUrls, ...metricsUrls];
   const dataDirectory = resolve(String(flags['data-dir'] ?? `${name}.etcd`));
   const walDirectory = resolve(String(flags['wal-dir'] ?? defaultWalDirectory(dataDirectory)));
   const plainDisk = new OsDisk();
   // Check this before --auto-tls writes its certificates into the directory.
   await rejectEtcdDirectory(plainDisk, dataDirectory, walDirectory);
   const hasData = await Wal.exists(plainDisk, walDirectory);
-  const clientTls = clientSecure
-    ? await readClientTls(flags, dataDirectory, hostsOf([...clientUrls, ...clientHttpUrls]))
+  const serviceOptions = readServiceOptions(flags, {
+    name,
+    dataDirectory,
+    walDirectory,
+    hasData,
+    warn,
+    ...listenUrls,
+  });
+  const clientTls = servedUrls.some(({ secure }) => secure)
+    ? await readClientTls(flags, dataDirectory, hostsOf(servedUrls))
     : undefined;
-  const peerTls = isSecure('listen-peer-urls', peerUrls)
+  if (clientTls?.clientCertificates === 'asked')
+    warn(
+      'unlike in etcd, --trusted-ca-file alone admits clients without a certificate: add --client-cert-auth',
+    );
+  const peerTls = peerUrls.some(({ secure }) => secure)
     ? await readPeerTls(flags, dataDirectory, hostsOf(peerUrls))
     : undefined;
-  const logger = createLogger(flags);
+  const logger = createLogger(flags, warn);
   for (const warning of warnings) logger.warn(warning);
   for (const [flag, urls] of [
     ['listen-client-urls', clientUrls],
+    ['listen-client-http-urls', clientHttpUrls],
     ['listen-peer-urls', peerUrls],
   ] as const) {
     for (const { secure: encrypted, text, address } of urls) {
@@ -140,19 +126,7 @@ async function runEtcd(command: Command, signal: AbortSignal): Promise<void> {
   });
   if (flags['unsafe-no-fsync'] === true)
     logger.warn('--unsafe-no-fsync is set, a power failure will lose acknowledged writes');
-  const options: EtcdServiceOptions = {
-    ...readServiceOptions(flags, {
-      name,
-      dataDirectory,
-      walDirectory,
-      hasData,
-      clientUrls,
-      clientHttpUrls,
-      peerUrls,
-      metricsUrls,
-    }),
-    ...(clientTls !== undefined && { clientTls }),
-  };
+  const options: EtcdServiceOptions = { ...serviceOptions, ...(clientTls !== undefined && { clientTls }) };
   const disk = flags['unsafe-no-fsync'] === true ? withoutSync(platform.disk) : platform.disk;
   const starting = EtcdService.start({ ...platform, disk }, options);
   // A termination signal can arrive while the member is still waiting for its peers at startup.

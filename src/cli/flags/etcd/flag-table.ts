@@ -2,7 +2,6 @@ import { count, duration, text, toggle } from '../flag.ts';
 
 const noDiscovery = 'discovery is not supported; list all initial members in --initial-cluster';
 const noTracing = 'distributed tracing is not supported; use --metrics extensive for request latencies';
-const noRotation = 'log rotation is not supported; use logrotate with copytruncate';
 const noV2 = 'the v2 API is not implemented; use the v3 API';
 const noProxy = 'the v2 proxy is not implemented; connect clients to the members';
 const lmdbBackend = 'the backend is LMDB, which has no such setting';
@@ -72,7 +71,7 @@ const member = [
   duration('grpc-keepalive-interval', '2h', "interval between the server's keepalive pings; 0 disables them"),
   duration('grpc-keepalive-timeout', '20s', 'time to wait for a ping response before closing the connection'),
   toggle('socket-reuse-port', false, 'set SO_REUSEPORT on listeners', {
-    unsupported:
+    ignored:
       "port sharing is not supported, because members would receive each other's clients; give each member its own port",
     acceptedValue: 'false',
   }),
@@ -87,7 +86,7 @@ const member = [
     ignored: 'peer connections are pinged every 1.5 s and closed after three unanswered pings',
   }),
   text('local-address', undefined, 'source address of outgoing peer connections', {
-    unsupported:
+    ignored:
       'the operating system selects the source address; add a route to the peers with that source instead',
   }),
 ] as const;
@@ -121,9 +120,9 @@ const clustering = [
     'http://localhost:2379',
     'comma-separated client URLs of this member, advertised to clients',
   ),
-  text('discovery', undefined, 'URL of a discovery service', { unsupported: noDiscovery }),
-  text('discovery-token', undefined, 'cluster token at the discovery service', { unsupported: noDiscovery }),
-  text('discovery-endpoints', undefined, 'endpoints of the discovery service', { unsupported: noDiscovery }),
+  text('discovery', undefined, 'URL of a discovery service', { ignored: noDiscovery }),
+  text('discovery-token', undefined, 'cluster token at the discovery service', { ignored: noDiscovery }),
+  text('discovery-endpoints', undefined, 'endpoints of the discovery service', { ignored: noDiscovery }),
   duration('discovery-dial-timeout', undefined, 'dial timeout for the discovery service', {
     ignored: noDiscovery,
   }),
@@ -155,12 +154,12 @@ const clustering = [
   text('discovery-fallback', undefined, 'behavior when discovery fails', { ignored: noDiscovery }),
   text('discovery-proxy', undefined, 'HTTP proxy for the discovery service', { ignored: noDiscovery }),
   text('discovery-srv', undefined, 'DNS domain whose SRV records list the members', {
-    unsupported: noDiscovery,
+    ignored: noDiscovery,
   }),
   text('discovery-srv-name', undefined, 'suffix of the SRV record names', { ignored: noDiscovery }),
   toggle('strict-reconfig-check', true, 'reject membership changes that would cause a loss of quorum'),
   toggle('pre-vote', true, 'enable the Raft pre-vote phase', {
-    unsupported:
+    ignored:
       'pre-vote is always enabled, so that a member returning from a partition cannot disrupt the leader',
     acceptedValue: 'true',
   }),
@@ -218,15 +217,8 @@ const security = [
     'peer-client-cert-file',
     undefined,
     'certificate file for outgoing peer connections (default: --peer-cert-file)',
-    {
-      unsupported:
-        'a member uses one certificate for incoming and outgoing peer connections; make --peer-cert-file valid for both',
-    },
   ),
-  text('peer-client-key-file', undefined, 'private key file for --peer-client-cert-file', {
-    unsupported:
-      'a member uses one certificate for incoming and outgoing peer connections; use --peer-key-file for both',
-  }),
+  text('peer-client-key-file', undefined, 'private key file for --peer-client-cert-file'),
   text('peer-trusted-ca-file', undefined, 'CA file used to verify peer certificates'),
   text(
     'peer-cert-allowed-cn',
@@ -270,7 +262,7 @@ const security = [
     "skip checking a peer's address against its certificate",
     {
       alias: 'experimental-peer-skip-client-san-verification',
-      unsupported:
+      ignored:
         'peer addresses are never checked against certificates; restrict peers with --peer-cert-allowed-cn',
       acceptedValue: 'true',
     },
@@ -315,20 +307,21 @@ const logging = [
     'comma-separated log destinations: `stderr`, `stdout` or file paths; `default` means stderr',
   ),
   text('log-level', 'info', 'minimum level of log messages', {
-    choices: ['debug', 'info', 'warn', 'error', 'panic', 'fatal'],
+    choices: ['debug', 'info', 'warn', 'error', 'dpanic', 'panic', 'fatal'],
   }),
   text('log-format', 'json', 'log format', { choices: ['json', 'console'] }),
-  toggle('enable-log-rotation', false, 'enable log rotation', {
-    unsupported: noRotation,
-    acceptedValue: 'false',
-  }),
-  text('log-rotation-config-json', undefined, 'log rotation settings as JSON', { ignored: noRotation }),
+  toggle('enable-log-rotation', false, 'rotate the files of --log-outputs'),
+  text(
+    'log-rotation-config-json',
+    undefined,
+    'log rotation settings as a JSON object: `maxsize` in MiB (default: 100), `maxage` in days, `maxbackups` and `compress`',
+  ),
 ] as const;
 
 const tracing = [
   toggle('enable-distributed-tracing', false, 'enable distributed tracing', {
     alias: 'experimental-enable-distributed-tracing',
-    unsupported: noTracing,
+    ignored: noTracing,
     acceptedValue: 'false',
   }),
   text('distributed-tracing-address', undefined, 'address of the trace collector', {
@@ -350,7 +343,7 @@ const tracing = [
 ] as const;
 
 const features = [
-  text('feature-gates', undefined, 'feature gates of etcd 3.6, as NAME=true|false,...'),
+  text('feature-gates', undefined, 'feature gates of etcd 3.6 and 3.7, as NAME=true|false,...'),
   toggle(
     'initial-corrupt-check',
     true,
@@ -410,7 +403,7 @@ const features = [
   }),
   toggle('memory-mlock', false, "lock the backend's pages in memory", {
     alias: 'experimental-memory-mlock',
-    unsupported: 'Node cannot lock memory; disable swap on the host instead',
+    ignored: 'Node cannot lock memory; disable swap on the host instead',
     acceptedValue: 'false',
   }),
   duration(
@@ -455,8 +448,8 @@ const features = [
 
 /** Flags that etcd 3.6 has removed. Many configurations for 3.5 still set them to their defaults. */
 const v2 = [
-  toggle('enable-v2', false, 'serve the v2 API', { unsupported: noV2, acceptedValue: 'false' }),
-  text('experimental-enable-v2v3', undefined, 'key prefix of the emulated v2 store', { unsupported: noV2 }),
+  toggle('enable-v2', false, 'serve the v2 API', { ignored: noV2, acceptedValue: 'false' }),
+  text('experimental-enable-v2v3', undefined, 'key prefix of the emulated v2 store', { ignored: noV2 }),
   text('proxy', undefined, 'mode of the v2 proxy', { unsupported: noProxy, acceptedValue: 'off' }),
   count('proxy-failure-wait', undefined, 'time for which a failed endpoint is avoided', { ignored: noProxy }),
   count('proxy-refresh-interval', undefined, 'interval between endpoint refreshes', { ignored: noProxy }),
@@ -493,16 +486,22 @@ export const flagGroups = [
 
 export type FlagName = (typeof flagGroups)[number]['flags'][number]['name'];
 
-/** Maps each feature gate of etcd to the equivalent flag, or to its fixed value in drydock. */
-export const featureGates: Readonly<
-  Record<string, { readonly flag: FlagName } | { readonly always: boolean }>
-> = {
-  InitialCorruptCheck: { flag: 'initial-corrupt-check' },
-  CompactHashCheck: { flag: 'compact-hash-check-enabled' },
-  LeaseCheckpoint: { always: true },
-  LeaseCheckpointPersist: { always: true },
-  TxnModeWriteWithSharedBuffer: { always: true },
-  StopGRPCServiceOnDefrag: { always: false },
-  DistributedTracing: { always: false },
-  SetMemberLocalAddr: { always: false },
-};
+/**
+ * Maps each feature gate of etcd to the equivalent flag, or to its fixed value in drydock. A gate for a group
+ * of features has neither.
+ */
+export const featureGates: Readonly<Record<string, { readonly flag?: FlagName; readonly always?: boolean }>> =
+  {
+    AllAlpha: {},
+    AllBeta: {},
+    FastLeaseKeepAlive: { always: true },
+    PriorityRequest: { always: false },
+    InitialCorruptCheck: { flag: 'initial-corrupt-check' },
+    CompactHashCheck: { flag: 'compact-hash-check-enabled' },
+    LeaseCheckpoint: { always: true },
+    LeaseCheckpointPersist: { always: true },
+    TxnModeWriteWithSharedBuffer: { always: true },
+    StopGRPCServiceOnDefrag: { always: false },
+    DistributedTracing: { always: false },
+    SetMemberLocalAddr: { always: false },
+  };

@@ -8,7 +8,14 @@ import { addressOf } from '../../../etcd/membership/cluster.ts';
 import type { Address } from '../../../platform/network.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { featureGates, flagGroups, type FlagName } from './flag-table.ts';
-import { durationMillis, FlagSet, switchValue, type FlagValues, type ExplicitFlags } from '../flag-set.ts';
+import {
+  durationMillis,
+  FlagSet,
+  listValue,
+  switchValue,
+  type FlagValues,
+  type ExplicitFlags,
+} from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 
 /** Flag values by name. */
@@ -64,7 +71,7 @@ export function readEtcdFlags(command: Command, warn: (warning: string) => void 
   for (const name of unknownVariables()) warn(`unrecognized environment variable: ${name}`);
   const gates = explicit.get('feature-gates');
   if (gates !== undefined)
-    for (const [name, value] of parseFeatureGates(String(gates))) explicit.set(name, value);
+    for (const [name, value] of parseFeatureGates(String(gates), warn)) explicit.set(name, value);
   return flagSet.values(explicit, warn);
 }
 
@@ -97,9 +104,11 @@ const sections: Readonly<Record<string, (name: string) => string>> = {
   'client-transport-security': (name) =>
     ({ 'crl-file': 'client-crl-file', 'allowed-hostname': 'client-cert-allowed-hostname' })[name] ?? name,
   'peer-transport-security': (name) => `peer-${name.startsWith('allowed-') ? `cert-${name}` : name}`,
+  'socket-options': (name) => `socket-${name}`,
+  'discovery-config': (name) => (name === 'client' ? 'discovery-endpoints' : `discovery-${name}`),
 };
 
-/** Reads etcd's configuration file, which has flags as top-level keys and two TLS sections. */
+/** Reads etcd's configuration file, which has flags as top-level keys and in `sections`. */
 function readConfigFile(path: string): ExplicitFlags<FlagName> {
   let text: string;
   try {
@@ -132,7 +141,9 @@ function setFromFile(explicit: ExplicitFlags<FlagName>, path: string, name: stri
   if (value === null || value === '') return;
   // Every file copied from etcd's sample contains the v2 proxy settings, so they cause no warning.
   if (name.startsWith('proxy-')) return;
-  const flag = flagSet.find(name);
+  // Both TLS sections have this key, but it applies only to peers.
+  if (name === 'skip-client-san-verification') return;
+  const flag = flagSet.find(name.replace('snapshot-catch-up', 'snapshot-catchup'));
   if (flag === undefined)
     throw usageError(`invalid --config-file ${path}: "${name}" is not a flag of etcd 3.6`);
   const joined = Array.isArray(value) ? value.join(',') : value;
@@ -147,15 +158,19 @@ function setFromFile(explicit: ExplicitFlags<FlagName>, path: string, name: stri
 }
 
 /** Converts feature gates such as `InitialCorruptCheck=true` to the equivalent flags. */
-function parseFeatureGates(text: string): readonly (readonly [FlagName, string])[] {
-  return text.split(',').flatMap((part) => {
+function parseFeatureGates(
+  text: string,
+  warn: (warning: string) => void,
+): readonly (readonly [FlagName, string])[] {
+  return listValue(text).flatMap((part) => {
     const [name = '', value = ''] = part.split('=').map((each) => each.trim());
-    const gate = featureGates[name];
+    const gate = Object.hasOwn(featureGates, name) ? featureGates[name] : undefined;
     if (gate === undefined) throw usageError(`--feature-gates: unrecognized feature gate: ${name}`);
     const enabled = switchValue(`feature-gates ${name}`, value);
-    if ('flag' in gate) return [[gate.flag, String(enabled)] as const];
-    if (enabled !== gate.always)
-      throw usageError(`invalid --feature-gates: ${name} is always ${String(gate.always)} in drydock`);
+    if (gate.flag !== undefined) return [[gate.flag, String(enabled)] as const];
+    const reason =
+      gate.always === undefined ? 'set each gate by name' : `it is always ${gate.always} in drydock`;
+    if (enabled !== gate.always) warn(`--feature-gates ${part} has no effect: ${reason}`);
     return [];
   });
 }

@@ -6,21 +6,29 @@ import { createBcrypt } from '../../../platform/os/crypto/bcrypt.ts';
 import { openTokenSigner } from '../../../platform/os/crypto/token-signer.ts';
 import { readProcessMetrics } from '../../../platform/os/process/own-metrics.ts';
 import { readAutoCompaction, readInitialCluster, readUrls, type EtcdFlags, type EtcdUrl } from './flags.ts';
+import type { ListenUrls } from './listen-urls.ts';
 import { durationMillis } from '../flag-set.ts';
 import { usageError, integerOption } from '../../../host/options.ts';
 import { readTextFile } from '../../../host/files/input-file.ts';
 
+/** The values that etcd uses in place of 0, or of an invalid cost. */
+const defaults = {
+  snapshotEntries: 10_000,
+  tokenTtlSeconds: 300,
+  progressNotifyMillis: 600_000,
+  bcryptCost: 10,
+};
+const streamsMax = 2 ** 32 - 1;
+
 /** Values that the command has already derived from the flags. */
-interface MemberSetup {
+interface MemberSetup extends ListenUrls {
   readonly name: string;
   readonly dataDirectory: string;
   readonly walDirectory: string;
   /** Whether the member already has a WAL. */
   readonly hasData: boolean;
-  readonly clientUrls: readonly EtcdUrl[];
-  readonly clientHttpUrls: readonly EtcdUrl[];
-  readonly peerUrls: readonly EtcdUrl[];
-  readonly metricsUrls: readonly EtcdUrl[];
+  /** Called for each value that is not used as given. */
+  readonly warn: (warning: string) => void;
 }
 
 /** Converts etcd's flags to the options of an EtcdService, except for TLS. @throws UserError */
@@ -34,8 +42,16 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       `--election-timeout ${election} must be at least five times --heartbeat-interval ${heartbeat}`,
     );
   }
-  const count = (flag: keyof EtcdFlags, min: number, max: number): number =>
-    integerOption(`--${flag}`, String(flags[flag]), min, max);
+  // etcd accepts any integer for these flags, so one outside the range is replaced instead of rejected.
+  const count = (flag: keyof EtcdFlags, min: number, max: number, fallback?: number): number => {
+    const text = String(flags[flag]);
+    if (!/^\d+$/.test(text)) return integerOption(`--${flag}`, text, min, max);
+    const nearest = Math.min(Math.max(Number(text), min), max);
+    if (nearest === Number(text)) return nearest;
+    setup.warn(`--${flag} ${text} is not between ${min} and ${max}, using ${fallback ?? nearest}`);
+    return fallback ?? nearest;
+  };
+  const requestBytesMax = count('max-request-bytes', 1, 512 * 1024 * 1024);
   const millis = (flag: keyof EtcdFlags): number => durationMillis(flag, String(flags[flag]));
   const compaction = readAutoCompaction(
     String(flags['auto-compaction-mode']),
@@ -57,12 +73,12 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       ),
       tickMillis: heartbeat,
       electionTicks: Math.ceil(election / heartbeat),
-      snapshotEntries: count('snapshot-count', 1, 10_000_000),
+      snapshotEntries: count('snapshot-count', 0, 10_000_000) || defaults.snapshotEntries,
       catchUpEntries: count('snapshot-catchup-entries', 0, 10_000_000),
-      quotaBytes: quota(count('quota-backend-bytes', -1, Number.MAX_SAFE_INTEGER)),
+      quotaBytes: quota(count('quota-backend-bytes', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)),
       memoryQuotaBytes: storeMemoryQuotaBytes(),
-      requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
-      learnersMax: count('max-learners', 1, 100),
+      requestBytesMax,
+      learnersMax: count('max-learners', 0, 100),
       strictReconfigCheck: flags['strict-reconfig-check'] === true,
       initialCorruptCheck: flags['initial-corrupt-check'] === true,
       forceNewCluster: flags['force-new-cluster'] === true,
@@ -70,21 +86,21 @@ export function readServiceOptions(flags: EtcdFlags, setup: MemberSetup): EtcdSe
       slowApplyMillis: millis('warning-apply-duration'),
       ...(compaction !== undefined && { autoCompaction: compaction }),
     },
-    listenClient: clientUrls.map(listenAddressOf),
+    listenClient: mergeSchemes(clientUrls),
     listenClientHttp: clientHttpUrls.map(listenAddressOf),
     listenMetrics: metricsUrls.map(listenAddressOf),
     gateway: flags['enable-grpc-gateway'] === true,
     access: { origins: parseAllowList(flags.cors), hosts: parseAllowList(flags['host-whitelist']) },
     extensiveMetrics: flags.metrics === 'extensive',
-    streamsMax: count('max-concurrent-streams', 1, 2 ** 32 - 1),
+    streamsMax: count('max-concurrent-streams', 0, streamsMax) || streamsMax,
     authToken: String(flags['auth-token']),
-    authTokenTtlSeconds: count('auth-token-ttl', 1, 1_000_000_000),
+    authTokenTtlSeconds: count('auth-token-ttl', 0, 1_000_000_000) || defaults.tokenTtlSeconds,
     bcrypt: createBcrypt(),
-    bcryptCost: count('bcrypt-cost', 4, 31),
+    bcryptCost: count('bcrypt-cost', 4, 31, defaults.bcryptCost),
     openSigner: openTokenSigner,
-    requestBytesMax: count('max-request-bytes', 1, 512 * 1024 * 1024),
+    requestBytesMax,
     txnOpsMax: count('max-txn-ops', 1, 1_000_000),
-    progressNotifyMillis: millis('watch-progress-notify-interval'),
+    progressNotifyMillis: millis('watch-progress-notify-interval') || defaults.progressNotifyMillis,
     keepalive: {
       minTimeMillis: millis('grpc-keepalive-min-time'),
       intervalMillis: millis('grpc-keepalive-interval'),
@@ -99,8 +115,28 @@ function listenAddressOf({ address, secure }: EtcdUrl): ListenAddress {
   return { ...address, secure };
 }
 
+/** Returns one listener for each address. As in etcd, an address that is listed with both schemes serves both. */
+function mergeSchemes(urls: readonly EtcdUrl[]): readonly ListenAddress[] {
+  const listeners = new Map<string, ListenAddress>();
+  for (const url of urls) {
+    const key = `${url.address.host} ${url.address.port}`;
+    const known = listeners.get(key);
+    if (known === undefined) listeners.set(key, listenAddressOf(url));
+    else if (known.secure !== url.secure)
+      listeners.set(key, { ...known, secure: true, acceptsPlainText: true });
+  }
+  return [...listeners.values()];
+}
+
 /** Reads the `--initial-*` flags. They need not include this member once it has data. */
 function readCluster(name: string, flags: EtcdFlags, hasData: boolean): ClusterConfig {
+  // Without the list that discovery would provide, each member would bootstrap a cluster of its own.
+  for (const flag of ['discovery', 'discovery-token', 'discovery-endpoints', 'discovery-srv'] as const) {
+    if (flags[flag] !== undefined && flags['initial-cluster'] === undefined && !hasData)
+      throw usageError(
+        `--${flag}: discovery is not supported; list all initial members in --initial-cluster`,
+      );
+  }
   const token = String(flags['initial-cluster-token']);
   const state = flags['initial-cluster-state'] === 'existing' ? 'existing' : 'new';
   const advertised = String(flags['initial-advertise-peer-urls']);

@@ -89,7 +89,12 @@ export async function readPeerTls(
     ? await loadSelfSigned(flags, 'peer-auto-tls', join(dataDirectory, 'fixtures', 'peer'), hosts)
     : loadRequiredPair(flags, 'peer-cert-file', 'peer-key-file');
   const trust = auto ? { ca: '' } : loadCa(requiredFile(flags, 'peer-trusted-ca-file'));
-  return deriveReloadable<TlsMaterial>([keyPair, trust, policy], () => ({
+  const hasClientPair = (flags['peer-client-cert-file'] ?? flags['peer-client-key-file']) !== undefined;
+  const clientPair = hasClientPair
+    ? [loadRequiredPair(flags, 'peer-client-cert-file', 'peer-client-key-file')]
+    : [];
+  return deriveReloadable<TlsMaterial>([keyPair, ...clientPair, trust, policy], () => ({
+    dialling: latestOf(clientPair[0] ?? keyPair),
     ...latestOf(keyPair),
     ...latestOf(trust),
     policy: latestOf(policy),

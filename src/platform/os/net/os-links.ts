@@ -67,7 +67,11 @@ export class OsLinks implements Links {
     const tls =
       material === 'plain'
         ? undefined
-        : { ...tlsOptions(reloadNow(material)), rejectUnauthorized: material.policy?.unchecked !== true };
+        : {
+            ...tlsOptions(reloadNow(material)),
+            ...latestOf(material).dialling,
+            rejectUnauthorized: material.policy?.unchecked !== true,
+          };
     const isUnix = isUnixSocket(address);
     const webSocket = new WebSocket(`${scheme}://${isUnix ? 'localhost' : `${host}:${address.port}`}/`, {
       ...tls,
