@@ -13,6 +13,7 @@ import {
   type NodeCertificateStore,
 } from '../certificates/node-certificates.ts';
 import { invalidCertificateError } from '../join/agent-rejoin.ts';
+import { countPollFailures } from '../poll-failures.ts';
 import type { AgentSettings } from '../settings.ts';
 import type { KnownServers } from './known-servers.ts';
 import type { ServerTracker } from './server-tracker.ts';
@@ -41,7 +42,7 @@ export interface MaintenanceAdapters {
 
 /** Renews an agent's certificates before they expire, follows CA rotations, and tracks the addresses of the API servers. */
 export async function runAgentMaintenance(
-  { clock, logger }: Platform,
+  { clock, logger, metrics }: Platform,
   {
     clients,
     settings,
@@ -108,6 +109,7 @@ export async function runAgentMaintenance(
         problems.add((error as Error).message);
       }
     }
+    countPollFailures(metrics, 'agent-maintenance', problems.size);
     for (const problem of problems)
       logger.warn('failed to renew certificates or to find the API servers, retrying', { problem });
     const idleMillis = rotation?.isBusy === true ? rotationPollMillis : pollMillis;

@@ -10,6 +10,7 @@ import { configMaps } from '../../../client/resources.ts';
 import { runTogether } from '../../../client/run-together.ts';
 import { createInformer } from '../../../client/shared-informer.ts';
 import { membersPath, type ListedMember } from '../../../cluster/join/join-service.ts';
+import { PollFailures } from '../../../cluster/poll-failures.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import { runContained } from '../../../platform/containment.ts';
 import { DiskError, NetworkError } from '../../../platform/errors.ts';
@@ -137,6 +138,7 @@ export class AccessSync {
     });
     const notify = (): void => changed.notify();
     informer.addHandler({ added: notify, updated: notify, deleted: notify });
+    const failures = new PollFailures(platform, 'members', 'failed to list the servers, retrying');
     const reconcile = async (stopping: AbortSignal): Promise<void> => {
       if (!(await informer.waitForSync(stopping))) return;
       while (!stopping.aborted) {
@@ -152,7 +154,7 @@ export class AccessSync {
           const published = informer.lister.list()[0]?.data;
           // Without the ConfigMap, keep the known entries until the other servers have published theirs again.
           const entries = published === undefined ? this.#access.entries : parseEntries(published);
-          const members = (await this.#fetchMembers(platform)) ?? this.#access.members;
+          const members = (await this.#fetchMembers(platform, failures)) ?? this.#access.members;
           const inherited = inheritedEntries(entries, this.#config.name, [this.#own, this.#previous]);
           await update({ ...this.#access, entries: { ...entries, ...inherited }, members });
           if (!isDeepStrictEqual(parseEntries(published ?? {})[this.#config.name], this.#own))
@@ -207,10 +209,14 @@ export class AccessSync {
   }
 
   /** Returns the servers that have joined completely, or undefined if the store has no quorum. */
-  async #fetchMembers(platform: Platform): Promise<ApiAccess['members'] | undefined> {
+  async #fetchMembers(platform: Platform, failures: PollFailures): Promise<ApiAccess['members'] | undefined> {
     const options = { tls: 'mutual', timeoutMillis: membersMillisMax } as const;
     const response = await tryHttpGet(platform, this.#config.apiListen, membersPath, options);
-    if (response?.status !== 200) return undefined;
+    if (response?.status !== 200) {
+      failures.failed(response === undefined ? 'no response' : `status ${response.status}`);
+      return undefined;
+    }
+    failures.succeeded();
     return (JSON.parse(response.text) as readonly ListedMember[]).flatMap(({ name, peerUrl, votes }) => {
       const host = addressOf(peerUrl)?.host;
       return votes && host !== undefined ? [{ name, host }] : [];
