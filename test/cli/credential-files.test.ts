@@ -33,6 +33,7 @@ import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'drydock-credentials-'));
+const streamEvents = { data() {}, drained() {}, ended() {}, closed() {} };
 const anyPort = { host: '127.0.0.1', port: 0 };
 let authority, first, second, alice, bob, foreign, directory;
 /** The problems that were logged, and the users of the requests that reached a handler. */
@@ -96,7 +97,11 @@ async function serve(tls, platform = platformWith()) {
     users.push(identity?.user);
     return { status: 200, headers: {}, body: emptyBytes };
   };
-  const listener = await platform.network.http.serve(anyPort, handle, { tls });
+  const http2 = ({ identity }) => {
+    users.push(identity?.user);
+    return streamEvents;
+  };
+  const listener = await platform.network.http.serve(anyPort, handle, { tls, http2 });
   onTestFinished(() => listener.close());
   return listener.address;
 }
@@ -178,6 +183,7 @@ describe.each(Object.entries(etcdListeners))("etcd's %s listener", (_, listen) =
     users = [];
     expect(await serverSeenBy(address, { ...alice, session })).toBeUndefined();
     expect(await serverSeenBy(address, { ...alice, maxVersion: 'TLSv1.2' })).toBeUndefined();
+    expect(await serverSeenBy(address, { ...alice, ALPNProtocols: ['h2', 'http/1.1'] })).toBeUndefined();
     await closed;
     write({ crl: list.subarray(0, -1) });
     expect(await serverSeenBy(address, alice)).toBeUndefined();
@@ -186,6 +192,21 @@ describe.each(Object.entries(etcdListeners))("etcd's %s listener", (_, listen) =
     write({ crl: await crlOf() });
     expect(await serverSeenBy(address, alice)).toBe('first');
   });
+});
+
+it('etcd keeps serving after it has rejected a client for its host name or its serial number', async () => {
+  const allowed = await issueCertificate(authority, {
+    commonName: 'allowed',
+    organizations: [],
+    hosts: ['a.test'],
+  });
+  write({ crl: await crlOf(bob) });
+  const files = flagsOf('cert-file key-file trusted-ca-file client-crl-file');
+  const flags = { ...files, 'client-cert-auth': true, 'client-cert-allowed-hostname': 'b.test,a.test' };
+  const address = await serve(await readClientTls(flags, '', []));
+  for (const client of [alice, bob, { ...alice, ALPNProtocols: ['h2'] }, allowed])
+    await visit(address, client);
+  expect(users).toEqual(['allowed']);
 });
 
 it('etcd connects to a peer with its new certificate, and leaves a revoked peer', async () => {
@@ -229,13 +250,12 @@ describe('the API server', () => {
       readKubeletTls(flagsOf('kubelet-client-certificate kubelet-client-key kubelet-certificate-authority')),
     );
     const { http, streams } = platform.network;
-    const events = { data() {}, drained() {}, ended() {}, closed() {} };
     const calls = [
       () =>
         http.request(address, { method: 'GET', path: '/', headers: {}, body: emptyBytes }, { tls: 'mutual' }),
       () => postToWebhook(platform, webhook, '{}'),
       async () =>
-        (await streams.connect(address, events, { tls })).write(Buffer.from('GET / HTTP/1.0\r\n\r\n')),
+        (await streams.connect(address, streamEvents, { tls })).write(Buffer.from('GET / HTTP/1.0\r\n\r\n')),
     ];
     await expect(calls[0]()).rejects.toMatchObject({ code: 'EUNTRUSTED' });
     write(foreign);

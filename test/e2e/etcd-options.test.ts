@@ -325,6 +325,7 @@ describe('TLS', () => {
     expect(await health('other')).toMatchObject({ status: 200 });
     await expect(health('member')).rejects.toThrow();
     await expect(health('revoked')).rejects.toThrow();
+    expect(await health('other')).toMatchObject({ status: 200 });
     const damaged = await createMember({
       scheme: 'https',
       flags: [...flagsOf('server'), `--client-crl-file=${files.ca}.none`],

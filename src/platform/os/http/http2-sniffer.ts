@@ -33,6 +33,8 @@ export function divertHttp2(
     forwardEvents(socket, accept(new SocketStream(socket)));
   };
   server.on(event, (socket: Socket & { readonly alpnProtocol?: string | false | null }) => {
+    // An earlier listener may have rejected the client's certificate.
+    if (socket.destroyed) return;
     if (event === 'connection') sniff(socket, serveHttp2, () => serveHttp1.call(server, socket));
     else if (socket.alpnProtocol === 'h2') serveHttp2(socket);
     else serveHttp1.call(server, socket);

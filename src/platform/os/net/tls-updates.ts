@@ -6,7 +6,7 @@ import type { ServerTls } from '../../http.ts';
 import type { TlsMaterial } from '../../network.ts';
 import { canonicalSerial } from '../crypto/certificate-origin.ts';
 import { disconnectClients } from './listening.ts';
-import { certificatesIn } from './tls.ts';
+import { afterHandshake, certificatesIn } from './tls.ts';
 
 /**
  * Makes each handshake use the files as they are at that time, as in etcd. If a CA is removed, all accepted
@@ -18,7 +18,7 @@ export function followTls(
   optionsOf: (latest: TlsMaterial) => TlsOptions,
 ): void {
   if (tls.policy?.revokedSerials !== undefined) {
-    server.prependListener('secureConnection', (socket: TLSSocket) => {
+    afterHandshake(server, (socket) => {
       closeWhenRevoked(socket, presentedSerials(socket), tls);
     });
   }

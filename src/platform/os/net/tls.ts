@@ -1,6 +1,6 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import type { Server } from 'node:net';
+import { isIP, type Server } from 'node:net';
 import { checkServerIdentity, DEFAULT_CIPHERS } from 'node:tls';
 import type { ConnectionOptions, PeerCertificate, TLSSocket, TlsOptions } from 'node:tls';
 
@@ -113,16 +113,26 @@ function policyOptions(
   };
 }
 
+/** Inspects each new connection before it is served. Skips one that was rejected, because it has no certificate any more. */
+export function afterHandshake(server: Server, inspect: (socket: TLSSocket) => void): void {
+  server.prependListener('secureConnection', (socket: TLSSocket) => {
+    if (!socket.destroyed) inspect(socket);
+  });
+}
+
 /** Closes connections from clients that `policy` does not allow, before any other listener sees them. */
 export function rejectDisallowedClients(server: Server, policy: TlsPolicy | undefined): void {
   const { allowedHosts, allowedNames } = policy ?? {};
   if (allowedHosts === undefined && allowedNames === undefined) return;
-  server.prependListener('secureConnection', (socket: TLSSocket) => {
+  afterHandshake(server, (socket) => {
     const certificate = socket.getPeerX509Certificate();
     const name = peerIdentity(socket)?.user;
     const allowed =
       certificate !== undefined &&
-      (allowedHosts?.some((host) => certificate.checkHost(host) ?? certificate.checkIP(host)) ?? true) &&
+      (allowedHosts?.some(
+        (host) => certificate.checkHost(host) ?? (isIP(host) !== 0 && certificate.checkIP(host)),
+      ) ??
+        true) &&
       (allowedNames === undefined || (name !== undefined && allowedNames.includes(name)));
     if (!allowed) socket.destroy();
   });
@@ -139,7 +149,7 @@ export function recordSigners(server: Server, tls: ServerTls): void {
     const bundles = Object.entries({ ca, ...otherAuthorities });
     return { authorities: bundles.map(([name, pem]) => [name, certificatesIn(pem)] as const) };
   });
-  server.prependListener('secureConnection', (socket: TLSSocket) => {
+  afterHandshake(server, (socket) => {
     const identity = peerIdentity(socket);
     const certificate = socket.getPeerX509Certificate();
     if (identity === undefined || certificate === undefined) return;
@@ -152,7 +162,7 @@ export function recordSigners(server: Server, tls: ServerTls): void {
 
 /** Implements `HttpServeOptions.examinesCertificates`, before any other listener sees a connection. */
 export function examineCertificates(server: Server): void {
-  server.prependListener('secureConnection', (socket: TLSSocket) => {
+  afterHandshake(server, (socket) => {
     // This is an empty object if no certificate was presented. A second `getPeerX509Certificate` call would
     // lack the chain.
     const { fingerprint256, valid_to: validTo = '' }: { fingerprint256?: string; valid_to?: string } =
@@ -229,7 +239,8 @@ function pemOptions({ ca, cert, key }: TlsMaterial): { ca?: string; cert?: strin
 /** The part of a TLSSocket that identifies the peer. */
 interface AuthenticatedSocket {
   readonly authorized: boolean;
-  getPeerCertificate(): PeerCertificate;
+  /** Returns null once the socket is destroyed. */
+  getPeerCertificate(): PeerCertificate | null;
 }
 
 /** Caches the identity per connection, which may carry thousands of requests. */
@@ -246,6 +257,7 @@ export function peerIdentity(socket: object): Identity | undefined {
 
 function subjectOf(socket: AuthenticatedSocket): Identity | undefined {
   const certificate = socket.getPeerCertificate();
+  if (certificate === null) return undefined;
   const { subject } = certificate;
   // A subject with two CNs is ambiguous, so it has no identity.
   if (subject === undefined || typeof subject.CN !== 'string') return undefined;

@@ -1,5 +1,7 @@
 import { randomBytes } from 'node:crypto';
-import type { Server, TLSSocket } from 'node:tls';
+import type { Server } from 'node:tls';
+
+import { afterHandshake } from './tls.ts';
 
 const recheckMillis = 2000;
 const ticketKeyBytes = 48;
@@ -10,7 +12,7 @@ const ticketKeyBytes = 48;
  * after this host's clock has been corrected.
  */
 export function reconnectUntimelyClients(server: Server): void {
-  server.prependListener('secureConnection', (socket: TLSSocket) => {
+  afterHandshake(server, (socket) => {
     if (!['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED'].includes(String(socket.authorizationError))) return;
     const { valid_from: validFrom, valid_to: validTo } = socket.getPeerCertificate();
     const timer = setInterval(() => {
