@@ -53,7 +53,7 @@ interface RouterParts {
   readonly version: string;
   readonly registries: Registries;
   readonly aggregator: Aggregator;
-  readonly definitions: Pick<DefinitionController, 'catchUp' | 'waitUntilLoaded'>;
+  readonly definitions: Pick<DefinitionController, 'catchUp' | 'waitUntilLoaded' | 'statusDelay'>;
   readonly authenticators: Authenticators;
   readonly authorization: Authorization;
   readonly kubelets: KubeletClient;
@@ -168,6 +168,8 @@ export class Router {
     const binding = asPodBinding(request, info);
     if (binding !== undefined) return this.#resources.handle(request, binding, user, observer);
     const { registries, definitions } = this.#parts;
+    if (info.resource === 'customresourcedefinitions' && info.method !== 'GET')
+      definitions.statusDelay.recordWriteRequest();
     const route = (): HttpResponse | Promise<HttpResponse> =>
       this.#routeStored(request, info, user, observer);
     // The group of a CustomResourceDefinition must contain a dot.

@@ -28,6 +28,11 @@ export class ChangeSignal {
     return this.#next.promise;
   }
 
+  /** Resolves `next` as a change would. */
+  wake(): void {
+    this.#next.resolve();
+  }
+
   stop(): void {
     this.#unsubscribe?.();
     this.#next.resolve();

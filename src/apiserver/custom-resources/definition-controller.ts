@@ -12,6 +12,7 @@ import type { Resource } from '../../api/meta/resource.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
+import { must } from '../../base/assert.ts';
 import { appended } from '../../base/lists.ts';
 import { compareStrings } from '../../base/order.ts';
 import { Semaphore } from '../../base/semaphore.ts';
@@ -20,6 +21,7 @@ import { runSliced, StepPacer } from '../../platform/step-pacer.ts';
 import type { StepRunner } from '../../platform/step-pacer.ts';
 import { decodeAll } from '../serialization/list-run.ts';
 import { ChangeSignal } from './change-signal.ts';
+import { StatusDelay } from './status-delay.ts';
 import type { DeleteOptions } from '../requests/delete-options.ts';
 import type { ListOptions } from '../requests/list-options.ts';
 import { Retries } from '../registry/retries.ts';
@@ -85,6 +87,7 @@ interface Served {
  *   D4  A server that lags changes neither a later definition with the same name nor that definition's objects.
  */
 export class DefinitionController {
+  readonly statusDelay: StatusDelay;
   readonly #platform: Platform;
   readonly #registries: Registries;
   readonly #definitions: Registry;
@@ -93,6 +96,7 @@ export class DefinitionController {
   readonly #cleanups = new Set<string>();
   readonly #statusWrites = new Semaphore(statusWritesAtOnceMax.value);
   readonly #announce: () => Promise<void>;
+  readonly #changes: ChangeSignal;
   readonly #runStep: StepRunner;
   #isSynced = false;
 
@@ -102,6 +106,8 @@ export class DefinitionController {
     this.#registries = registries;
     this.#definitions = registries.of(customResourceDefinitions);
     this.#announce = announce;
+    this.#changes = new ChangeSignal(this.#definitions.cache);
+    this.statusDelay = new StatusDelay(platform.clock);
     this.#runStep = new StepPacer(platform.clock).runnerOf('reconcile CustomResourceDefinitions');
   }
 
@@ -143,7 +149,7 @@ export class DefinitionController {
   }
 
   async run(signal: AbortSignal): Promise<void> {
-    const changes = new ChangeSignal(this.#definitions.cache);
+    const changes = this.#changes;
     const { clock } = this.#platform;
     signal.addEventListener('abort', () => changes.stop(), { once: true });
     const retries = new Retries(this.#platform, retryMillis);
@@ -196,7 +202,8 @@ export class DefinitionController {
         const status = statusOf(definition, others, this.#now());
         current[index] = { ...definition, status };
         if (hasCondition(current[index], 'Established')) this.#serve(object.metadata.name, current[index]);
-        if (!equalJson(status, definition['status'])) writes.push(this.#writeStatus(object, () => status));
+        if (!equalJson(status, definition['status']) && this.#isStatusDue(object))
+          writes.push(this.#writeStatus(object, () => status));
       } catch (error) {
         this.#platform.containment.contain('reconcile', error, { definition: object.metadata.name });
       }
@@ -204,6 +211,11 @@ export class DefinitionController {
       if (isTerminating(object)) this.#cleanUp(object, signal);
     }
     return writes;
+  }
+
+  #isStatusDue({ metadata }: ApiObject): boolean {
+    const stored = must(this.#definitions.cached(undefined, metadata.name));
+    return !this.#isSynced || this.statusDelay.isDue(stored, () => this.#changes.wake());
   }
 
   /** Serves the versions of a definition, replacing the registries if it has changed. */
