@@ -1,4 +1,5 @@
 /** The generated kubeconfig with real kubectl, while hosts lose power. The tutorial's test covers the virtual IP too. */
+import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 
@@ -57,10 +58,10 @@ async function startCluster(hosts, flags, joinHost) {
 }
 
 describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_000 }, () => {
-  it('survives the loss of each server through the virtual IP', async () => {
+  it('survives the loss of each server, and a full store, through the virtual IP', async () => {
     await using hosts = await TestHosts.create(4);
     const virtualIp = '10.77.0.100';
-    const { servers, client, start, processes, copyKubeconfig, write } = await startCluster(
+    const { cluster, servers, client, start, processes, copyKubeconfig, write } = await startCluster(
       hosts,
       ['--virtual-ip', virtualIp],
       virtualIp,
@@ -102,6 +103,23 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
     );
     await eventually(() => succeed(write('--request-timeout=5s')));
+
+    // A full store rejects the renewals of the lease.
+    await start(holder, '--virtual-ip', virtualIp, '--etcd-quota-backend-bytes', '20000000');
+    const kubectl = (...args) => client.run(findTool('kubectl'), ['--kubeconfig', copy, ...args]);
+    writeFileSync(client.pathOf('/var/lib/large'), randomBytes(1_000_000));
+    let count = 0;
+    await eventually(async () => {
+      const create = ['create', 'configmap', `large-${count++}`, '--from-file=/var/lib/large'];
+      expect((await kubectl('--context', holder.name, ...create)).stderr).toContain('space exceeded');
+    });
+    const logs = () => servers.map((host) => processes.get(host).output).join('');
+    await eventually(() => expect(logs()).toContain('assigning the virtual IP while the store is full'));
+    const status = await cluster.run(client, 'status', '--kubeconfig', copy);
+    expect(status).toMatchObject({ code: 1, stdout: expect.stringMatching(/NOSPACE.*kubectl delete/s) });
+    await eventually(() => succeed(kubectl('delete', 'configmaps', '--all', '--wait=false')));
+    await eventually(() => succeed(write('--request-timeout=5s')));
+    await eventually(async () => expect(await holders()).toHaveLength(1));
   });
 
   it('survives the loss of a server through a name, which hosts can join by', async () => {

@@ -6,6 +6,7 @@ import { expireAgentCertificates } from '../../sim/live/test-hosts/host-faults.t
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { findApiServers } from '../../src/cluster/api-servers.ts';
 import { networkPolicies, nodes, pods, services } from '../../src/client/resources.ts';
+import { drydock } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
 import { setUpContainerdNetwork } from './containerd-network.ts';
@@ -158,6 +159,22 @@ describe(
         spec: { podCIDR: before.spec.podCIDR },
       });
       expect((await podOn(host)).status.containerStatuses[0].restartCount).toBe(0);
+    });
+
+    it('and their server replace certificates from a clock that was ahead', async () => {
+      const [host] = agents;
+      const check = async (each) => (await cluster.run(each, 'certs', 'check')).code;
+      await cluster.processOf(host).stop();
+      await expireAgentCertificates(host, server, -400);
+      expect(await check(host)).toBe(1);
+      const ahead = `--import=data:text/javascript,Date.now=()=>${Date.now() + 35e9}`;
+      expect(await server.run(process.execPath, [ahead, drydock, 'certs', 'rotate'])).toMatchObject({
+        code: 0,
+      });
+      await until(() => check(server)).toBe(0);
+      await cluster.launchAgent(host, false, ['--token', cluster.token('agent')]).ready;
+      await until(() => check(host)).toBe(0);
+      await until(async () => (await kubectl(server, 'logs', `web-${host.name}`)).stdout).toBe('started\n');
     });
 
     it('find the only server at its new address with --server', async () => {

@@ -44,10 +44,14 @@ export async function flushAndAwaitRepair(
 }
 
 /**
- * Replaces the client certificates of the stopped agent on `host` with ones that expired yesterday, signed with the CA
- * key of `server`. Test hosts share one clock, so they cannot wait for that.
+ * Replaces the client certificates of the stopped agent on `host` with ones that began `ageDays` ago and last a year,
+ * signed with the CA key of `server`. Test hosts share one clock, so they cannot wait for that.
  */
-export async function expireAgentCertificates(host: TestHost, server: TestHost): Promise<void> {
+export async function expireAgentCertificates(
+  host: TestHost,
+  server: TestHost,
+  ageDays = 366,
+): Promise<void> {
   const { loadAuthority, requestCertificate } = await import('../../../src/platform/os/crypto/pki.ts');
   const { certificateSignerOf } = await import('../../../src/platform/os/crypto/certificate-signer.ts');
   const sign = certificateSignerOf(await loadAuthority(server.pathOf('/var/lib/drydock/server/pki')));
@@ -59,8 +63,8 @@ export async function expireAgentCertificates(host: TestHost, server: TestHost):
     const cert = await sign(must(requestBytes(Buffer.from(request).toString('base64'))), {
       signerName: 'kubernetes.io/kube-apiserver-client',
       usages: ['digital signature', 'client auth'],
-      notBeforeMillis: Date.now() - 366 * dayMillis,
-      notAfterMillis: Date.now() - dayMillis,
+      notBeforeMillis: Date.now() - ageDays * dayMillis,
+      notAfterMillis: Date.now() + (365 - ageDays) * dayMillis,
     });
     saveNodeCertificate(host.pathOf('/var/lib/drydock/agent/pki'), kind, { cert, key });
   }
