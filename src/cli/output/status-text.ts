@@ -18,7 +18,7 @@ export function statusText(status: ClusterStatus): string {
   return lines.length === 0 ? summaryText(status) : `${summaryText(status)}\n\n${lines.join('\n')}`;
 }
 
-function summaryText({ servers, work, lostQuorum, snapshots = [] }: ClusterStatus): string {
+function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: ClusterStatus): string {
   const members = textTable(
     ['SERVER', 'PID', 'API', 'STORE', 'TERM', 'REVISION', 'LAG'],
     servers.map(({ name, pid, address, role, term, revision, lag }) => [
@@ -31,6 +31,9 @@ function summaryText({ servers, work, lostQuorum, snapshots = [] }: ClusterStatu
       lag ?? '-',
     ]),
   );
+  // Servers that reject each other's certificates are not lost, so the remedies below would mislead.
+  const isUntrusted = problems.some(({ what, verdict }) => verdict === 'failed' && what === 'certificate');
+  if (work === undefined && isUntrusted) return members;
   if (lostQuorum !== undefined) return `${members}\n\n${lostQuorumText(lostQuorum)}`;
   if (work === undefined)
     return `${members}\n\nThe API is unavailable: a majority of the servers must be running.`;

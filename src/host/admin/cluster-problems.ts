@@ -11,9 +11,12 @@ import { createApiClient } from '../../client/http-api-client.ts';
 import * as resources from '../../client/resources.ts';
 import { clockRemedy, isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import { checkOciRuntime } from '../runtime/oci-check.ts';
+import { validityOf } from '../pki/validity.ts';
+import { parseCertificate } from '../revocation/certificate-files.ts';
 import { findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
 import type { Finding } from './finding.ts';
+import { certificateProblem } from './host-certificates.ts';
 import { queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
 import { findMetricProblems } from './metric-problems.ts';
 
@@ -51,13 +54,14 @@ export async function findClusterProblems(cluster: Servers): Promise<readonly Fi
   const leader = cluster.servers.find(({ role }) => role === 'leader');
   const proxy = responding.find(({ name }) => name === leader?.name) ?? responding[0] ?? locations[0]!;
   const nodesDeadline = stepDeadline();
-  await inParallel(nodes, concurrentNodesMax, async ({ metadata }) => {
-    kubelets.push(await queryNodeReport(http, metadata.name, proxy.apiListen, nodesDeadline));
+  await inParallel(nodes, concurrentNodesMax, async (node) => {
+    kubelets.push(await queryNodeReport(http, node, proxy.apiListen, nodesDeadline));
   });
   const reports = [...servers, ...kubelets.toSorted((a, b) => compareStrings(a.host, b.host))];
   const notReady = new Set(nodes.filter((node) => !isNodeReady(node)).map(({ metadata }) => metadata.name));
   return [
     ...findClockProblems(reports),
+    ...kubeconfigProblems(cluster),
     ...findMetricProblems(reports),
     ...reports.flatMap((report) => connectionProblems(report, notReady)),
     ...('nodes' in listed ? [] : [listed]),
@@ -99,6 +103,14 @@ async function listNodes(cluster: Servers): Promise<{ readonly nodes: readonly N
     if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
     return unavailable(error.message);
   }
+}
+
+function kubeconfigProblems({ clientCertificate = '' }: Servers): readonly Finding[] {
+  if (clientCertificate === '') return [];
+  const validity = validityOf(parseCertificate(clientCertificate, 'the kubeconfig'));
+  const problem = certificateProblem([{ file: "the kubeconfig's client certificate", ...validity }]);
+  const remedy = `${clockRemedy}, and then copy the kubeconfig from a running server again`;
+  return problem?.verdict === 'failed' ? [{ ...problem, remedy }] : [];
 }
 
 function connectionProblems(

@@ -100,6 +100,8 @@ export interface Servers {
   readonly locations: readonly ServerLocation[];
   /** Why the members could not be listed. The servers are then those of the kubeconfig. */
   readonly failure?: Error;
+  /** The kubeconfig's certificate as PEM, which may be the cause of `failure`. */
+  readonly clientCertificate?: string;
   /** The connection of the kubeconfig, unless the cluster is that of `drydock up`. */
   readonly admin?: Administrator;
   readonly lostQuorum?: LostQuorum;
@@ -119,13 +121,14 @@ export async function findServers(options: ClusterLocation): Promise<Servers> {
     return { platform, admin, ...(await findMembers(admin)) };
   } catch (failure) {
     if (!(failure instanceof UserError || failure instanceof NetworkError)) throw failure;
-    const { server, otherServers } = loadKubeconfig(selection);
+    const { server, otherServers, client } = loadKubeconfig(selection);
     const found = await Promise.all(
       [server, ...otherServers].map((url) => identifyServer(platform, addressOfUrl(url))),
     );
     // The holder of the virtual IP has two addresses.
     const locations = [...new Map(found.map((location) => [location.name, location])).values()];
-    return { platform, admin, locations, servers: await queryServers(platform, locations), failure };
+    const servers = await queryServers(platform, locations);
+    return { platform, admin, locations, servers, failure, clientCertificate: client.cert };
   }
 }
 

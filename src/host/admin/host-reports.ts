@@ -1,6 +1,7 @@
 /** Reads the clock and the metrics of a server or an agent, through paths that earlier releases serve too. */
 
 import { textOf } from '../../api/formats/json.ts';
+import type { Node } from '../../api/types/node.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../../base/bytes.ts';
 import { parseObject } from '../../cluster/revocation/revocation-list.ts';
 import { isValidityFailure, NetworkError } from '../../platform/errors.ts';
@@ -44,13 +45,10 @@ export async function queryServerReport(
   signal: AbortSignal,
 ): Promise<HostReport> {
   const page = await fetchPage(http, server, '/metrics', { tls: 'mutual', signal });
-  // A wrong clock can make the certificate invalid. That request has no credentials, and only its date is used.
-  const [client, tls] =
-    page.status === 0 && isValidityFailure(page.text)
-      ? [createOsPlatform({ hostname: host }).network.http, { ca: '', serverName: '', isUnchecked: true }]
-      : [http, 'mutual' as const];
-  const clock = await measureClock(
-    async () => (await fetchPage(client, server, '/version', { tls, signal })).clock,
+  const clock = await measureClock(async () =>
+    isUntimely(page)
+      ? readUnverifiedClock(server, signal)
+      : (await fetchPage(http, server, '/version', { tls: 'mutual', signal })).clock,
   );
   return { role: 'server', host, clock, ...resultOf(page) };
 }
@@ -58,18 +56,33 @@ export async function queryServerReport(
 /** Queries a kubelet through the proxy of `server`, which also reaches the kubelets that need a tunnel. */
 export async function queryNodeReport(
   http: Http,
-  host: string,
+  { metadata: { name: host }, status }: Node,
   server: Address,
   signal: AbortSignal,
 ): Promise<HostReport> {
+  const address = status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+  const port = status?.daemonEndpoints?.kubeletEndpoint?.Port;
   const get = (path: string): Promise<Page> =>
     fetchPage(http, server, `/api/v1/nodes/${host}/proxy${path}`, { tls: 'mutual', signal });
   const clock = await measureClock(async () => {
     const page = await get('/healthz');
+    if (isUntimely(page) && address !== undefined && port !== undefined)
+      return readUnverifiedClock({ host: address, port }, signal);
     // An error of the proxy has the server's date.
     return page.status === 200 ? page.clock : undefined;
   });
   return { role: 'node', host, clock, ...resultOf(await get('/metrics')) };
+}
+
+function isUntimely({ status, text }: Page): boolean {
+  return status !== 200 && isValidityFailure(text);
+}
+
+/** A wrong clock can make a host's certificate invalid. This request has no credentials, and only its date is used. */
+async function readUnverifiedClock(address: Address, signal: AbortSignal): Promise<ClockOffset | undefined> {
+  const { http } = createOsPlatform({ hostname: 'drydock-status' }).network;
+  const tls = { ca: '', serverName: '', isUnchecked: true };
+  return (await fetchPage(http, address, '/version', { tls, signal })).clock;
 }
 
 function resultOf({ status, text }: Page): Pick<HostReport, 'metrics' | 'failure'> {
