@@ -4,6 +4,7 @@ import { decodeBase64 } from '../../base/base64.ts';
 import { decodeUtf8, emptyBytes } from '../../base/bytes.ts';
 import { readAll } from '../../client/server-pool.ts';
 import { signatureOf, signaturePrefix } from '../../api/tokens/cluster-info-signature.ts';
+import { backdateMillis } from '../../platform/credentials.ts';
 import { clockRemedy, isValidityFailure, NetworkError } from '../../platform/errors.ts';
 import type { HttpRequestOptions } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
@@ -146,7 +147,10 @@ async function fetchClusterInfo(
     try {
       const response = await platform.network.http.request(server, request, { tls, timeoutMillis: 3000 });
       const text = decodeUtf8(await readAll(response));
-      if (response.status === 200) return mapOf(mapOf(JSON.parse(text))['data']);
+      if (response.status === 200) {
+        if (tls === 'unnamed') warnOfClockDifference(platform, response.headers['date']);
+        return mapOf(mapOf(JSON.parse(text))['data']);
+      }
       problem = `status ${response.status}`;
       // A new cluster responds with 403 until it has created the role that makes cluster-info public.
       const isLate = platform.clock.monotonicMillis() > deadlineMillis;
@@ -167,6 +171,12 @@ async function fetchClusterInfo(
     }
     await platform.clock.sleep(retryMillis);
   }
+}
+
+/** Servers reject the certificate of a joining server whose clock is ahead, and TLS does not report why. */
+function warnOfClockDifference({ clock, logger }: Platform, serverTime: string | undefined): void {
+  if (serverTime !== undefined && Math.abs(clock.wallMillis() - Date.parse(serverTime)) > backdateMillis)
+    logger.warn("this host's clock differs from the server's", { serverTime, remedy: clockRemedy });
 }
 
 function previousPinsIn(info: JsonMap): readonly string[] {
