@@ -177,7 +177,7 @@ async function reopenAgent(
 async function hasClientCertificate(pkiDirectory: string, nodeName: string): Promise<boolean> {
   finishRenewals(pkiDirectory);
   try {
-    const { subject } = new X509Certificate((await loadCertificate(nodeName, pkiDirectory)).cert);
+    const { subject } = new X509Certificate(loadCertificate(nodeName, pkiDirectory).cert);
     return (
       subject.split('\n').includes(`CN=system:node:${nodeName}`) && !isDue(pkiDirectory, 'client', Date.now())
     );

@@ -23,7 +23,7 @@ export async function recoverServer(directory: string, force: boolean): Promise<
   }
   const store = join(directory, storeDirectory);
   rejectReplacedStore(store);
-  const tls = await loadCertificate(config.name, config.pkiDirectory);
+  const tls = loadCertificate(config.name, config.pkiDirectory);
   const platform = createOsPlatform({ hostname: config.name, tls });
   return await recoverStore({ ...stopped, platform }, new LmdbBackends(), config, force);
 }

@@ -131,7 +131,7 @@ export async function renderServerKubeconfig(
   url?: Address,
 ): Promise<string> {
   const front = access.front === undefined ? undefined : { ...config.apiListen, host: access.front };
-  const admin = await loadCertificate(adminUser, join(config.pkiDirectory, 'admin'));
+  const admin = loadCertificate(adminUser, join(config.pkiDirectory, 'admin'));
   return kubeconfig(serversOf(access, config), admin, url ?? front ?? config.apiListen);
 }
 
