@@ -17,7 +17,7 @@ export async function createComponentPlatform(hostname: string, pkiDirectory: st
  */
 const sameSignalMillis = 1000;
 
-/** How long a shutdown may take. An agent needs up to 40 s to stop its pods, and systemd waits for 90 s. */
+/** How long a shutdown may take, unless the component extends it. */
 const shutdownMillisMax = 60_000;
 /**
  * How long a listener, request or thread that was left open may keep the process alive after its component

@@ -24,6 +24,8 @@ const pollMillis = 100;
 const connectMillisMax = 1000;
 /** A joining server must first receive the whole store. */
 const startMillisMax = 120_000;
+/** systemd's default stop timeout, which exceeds the process's own deadline. */
+const stopMillisMax = 90_000;
 const journalLines = 10;
 
 /**
@@ -42,6 +44,20 @@ export async function notifyWhenListening(address: Address, signal: AbortSignal)
   notify().catch((error: Error) =>
     new ConsoleLogger().warn('failed to report readiness to systemd', { problem: error.message }),
   );
+}
+
+/**
+ * Makes systemd wait `millis` longer for this process once `signal` aborts. The unit has no such timeout, because the
+ * configuration file can change without it, and upgrades keep it.
+ */
+export function extendStopTimeout(millis: number, signal: AbortSignal): void {
+  if (process.env['NOTIFY_SOCKET'] === undefined) return;
+  signal.addEventListener('abort', () => {
+    const micros = Math.ceil(stopMillisMax + millis) * 1000;
+    exec('systemd-notify', [`EXTEND_TIMEOUT_USEC=${micros}`]).catch((error: Error) =>
+      new ConsoleLogger().warn("failed to extend systemd's stop timeout", { problem: error.message }),
+    );
+  });
 }
 
 export function isListening(address: Address): Promise<boolean> {

@@ -3,6 +3,7 @@ import type { Collector } from '../platform/metrics-page.ts';
 import type { Address } from '../platform/network.ts';
 import type { Reserved } from './node/allocatable.ts';
 import type { EvictionPolicy } from './eviction/eviction.ts';
+import type { ImageCollection } from './node/image-collector.ts';
 import type { MachineUsage } from './node/usage.ts';
 import type { DnsHealth } from './node/dns-health.ts';
 import type { ClusterDns } from './pod/sandbox-config.ts';
@@ -91,6 +92,8 @@ export interface KubeletOptions {
    * gracefully. By default, pods keep running.
    */
   readonly isMachineStopping?: () => Promise<boolean>;
+  readonly shutdownGrace?: ShutdownGrace;
+  readonly imageCollection?: ImageCollection;
   /** The node-pressure eviction policy. If unset, pods are never evicted. */
   readonly eviction?: EvictionPolicy;
   readonly timing: KubeletTiming;
@@ -103,6 +106,16 @@ export interface KubeletOptions {
   /** The runtime's cgroup driver. If unset, pods and QoS classes get no weights and limits. */
   readonly cgroupDriver?: CgroupDriver | undefined;
 }
+
+/** The kubelet's shutdownGracePeriod and shutdownGracePeriodCriticalPods. */
+export interface ShutdownGrace {
+  /** The time for all pods to terminate. With 0, the kubelet does not terminate them. */
+  readonly totalMillis: number;
+  /** The last part of that time, which is reserved for critical pods. */
+  readonly criticalMillis: number;
+}
+
+export const defaultShutdownGrace: ShutdownGrace = { totalMillis: 30_000, criticalMillis: 10_000 };
 
 export interface KubeletTiming {
   /** The duration of the node's Lease: how long the node is considered alive without a renewal. */

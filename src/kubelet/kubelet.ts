@@ -155,7 +155,11 @@ export class Kubelet {
     scope.add((taskSignal) => events.run(taskSignal));
     const volumeImages = (): Promise<readonly string[]> =>
       listVolumeImages(this.#platform.disk, this.#directories.disk);
-    scope.add((taskSignal) => new ImageCollector(this.#platform, runtime, volumeImages).run(taskSignal));
+    scope.add((taskSignal) =>
+      new ImageCollector(this.#platform, runtime, volumeImages, this.#options.imageCollection).run(
+        taskSignal,
+      ),
+    );
     scope.add((taskSignal) => registrar.run(taskSignal));
     const lease = new NodeLease(this.#platform, this.#options);
     scope.add((taskSignal) => lease.run(taskSignal));
@@ -214,7 +218,12 @@ export class Kubelet {
         if (isMachineStopping !== true) return;
         registrar.conditions = () => [shuttingDown];
         registrar.notify();
-        await terminateAllPods(this.#platform, workers, () => csi?.isReleasing === true);
+        await terminateAllPods(
+          this.#platform,
+          workers,
+          () => csi?.isReleasing === true,
+          this.#options.shutdownGrace,
+        );
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node shutdown' });
         logger.warn('failed to terminate pods for node shutdown', { problem });

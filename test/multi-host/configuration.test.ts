@@ -7,7 +7,7 @@ import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
-import { nodes, pods } from '../../src/client/resources.ts';
+import { nodes, pods, storageClasses } from '../../src/client/resources.ts';
 import { createSelfSigned } from '../../src/platform/os/crypto/pki.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
@@ -62,12 +62,12 @@ ${more}
   };
   const nodeOf = (host: TestHost) => client.resource(nodes).get(host.name);
   const podNamed = (name: string) => client.resource(pods).get(name, 'default');
-  const startPod = async (name: string, host: TestHost) => {
+  const startPod = async (name: string, host: TestHost, command = ['sleep', '1000']) => {
     const spec = {
       schedulerName: 'second',
       nodeSelector: { 'kubernetes.io/hostname': host.name },
       tolerations: [{ operator: 'Exists' }],
-      containers: [{ name, image: 'host', command: ['sleep', '1000'] }],
+      containers: [{ name, image: 'host', command }],
     };
     await eventually(`${name} is created`, millisMax, () =>
       client
@@ -186,9 +186,13 @@ ${more}
     );
     expect(server.hasEnded).toBe(false);
 
+    await client.resource(storageClasses).get('local-path');
+    await client.read('/apis/metrics.k8s.io/v1beta1');
     await server.stop('SIGKILL');
     rmSync(h1.pathOf(`${etc}/token`));
-    const edited = fileWith('node-label: rack=2');
+    const edited = fileWith(`node-label: rack=2
+disable: [local-storage, metrics-server, traefik, runtimes]
+kubelet-arg: [container-log-max-size=1Ki, container-log-max-files=2]`);
     write(h1, 'config.yaml', edited);
     const agentJson = h1.pathOf('/var/lib/drydock/agent/agent.json');
     const reserved = { 'ephemeral-storage': '1000Ti' };
@@ -215,6 +219,21 @@ ${more}
     );
     expect(JSON.parse(readFileSync(agentJson, 'utf8')).reserved).toEqual(reserved);
     expect(readFileSync(h1.pathOf(`${etc}/config.yaml`), 'utf8')).toBe(edited);
+  });
+
+  it("apply k3s's disable and kubelet-arg", async () => {
+    await running.get(h1)!.waitForOutput('deleted the StorageClass', millisMax);
+    await expect(client.read('/apis/metrics.k8s.io/v1beta1')).rejects.toThrow('404 page not found');
+    await startPod('noisy', h1, [
+      'sh',
+      '-c',
+      'for i in 1 2 3 4 5; do seq 100; sleep 0.3; done; tail -f /dev/null',
+    ]);
+    const logs = h1.pathOf(`/var/log/pods/default_noisy_${(await podNamed('noisy')).metadata.uid}/noisy`);
+    await eventually('only one rotated log is left', millisMax, () =>
+      /^0\.log,0\.log\.(?!1$)\d+$/.test(readdirSync(logs).join()),
+    );
+    expect((await client.resource(storageClasses).list()).items).toEqual([]);
   });
 
   it('report a setting that cannot change, with its line', async () => {

@@ -4,7 +4,7 @@ import { checkNodeNetwork } from '../../host/agent/node-network-check.ts';
 import { openAgent, readAgentConfig } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
-import { installService, notifyWhenListening } from '../../host/service.ts';
+import { extendStopTimeout, installService, notifyWhenListening } from '../../host/service.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { agentTable } from '../settings/tables.ts';
 
@@ -36,7 +36,9 @@ Examples:
         process.stdout.write(await installService(unit, directory));
         return;
       }
-      await runUntilSignal(async (signal) => {
+      await runUntilSignal(async (signal, extendShutdown) => {
+        extendShutdown(settings.shutdownGrace.totalMillis);
+        extendStopTimeout(settings.shutdownGrace.totalMillis, signal);
         await notifyWhenListening(config.kubeletListen, signal);
         await runAgent(directory, config, settings, signal);
       });

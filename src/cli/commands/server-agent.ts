@@ -32,7 +32,8 @@ export function addServerAgentCommand(program: Command): void {
     const prepare = () => prepareServerAgent(directory, server);
     const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
     const config = await openAgent(directory, options);
-    await runUntilSignal(async (signal) => {
+    await runUntilSignal(async (signal, extendShutdown) => {
+      extendShutdown(settings.shutdownGrace.totalMillis);
       await Promise.all([
         runAgent(directory, config, options, signal),
         labelControlPlaneNode(server, config.nodeName, signal),

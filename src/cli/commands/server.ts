@@ -14,7 +14,7 @@ import {
   type ServerOptions,
 } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
-import { notifyWhenListening } from '../../host/service.ts';
+import { extendStopTimeout, notifyWhenListening } from '../../host/service.ts';
 import { writeLines } from '../../platform/os/standard-streams.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import type { GivenSettings } from '../settings/setting.ts';
@@ -72,9 +72,14 @@ Examples:
       const run = (signal: AbortSignal): Promise<void> =>
         runServer(directory, config, { ...settings, printInstructions }, signal);
       const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
-      await runUntilSignal(async (signal) => {
+      await runUntilSignal(async (signal, extendShutdown) => {
+        const graceMillis = hasAgent ? settings.shutdownGrace.totalMillis : 0;
+        extendShutdown(graceMillis);
+        extendStopTimeout(graceMillis, signal);
         await notifyWhenListening(listenAddressesOf(config).api, signal);
-        await (hasAgent ? runWithAgent(directory, ofAgent, run, signal) : run(signal));
+        await (hasAgent
+          ? runWithAgent({ directory, settings: ofAgent, graceMillis }, run, signal)
+          : run(signal));
       });
     },
     checkHost,

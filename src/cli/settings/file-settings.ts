@@ -18,6 +18,11 @@ const k3sKeys = new Map([
   ['agent-token', 'create a token for agents with `drydock token create`'],
   ['agent-token-file', 'create a token for agents with `drydock token create`'],
   ['datastore-endpoint', 'servers always use their own store'],
+  ['disable-cloud-controller', 'remove it, because drydock has no cloud controller'],
+  ['disable-helm-controller', 'remove it, because drydock has no Helm controller'],
+  ['kube-controller-manager-arg', 'remove it; `failover` sets how soon a node counts as failed'],
+  ['kube-proxy-arg', 'remove it; `proxy` selects the mode'],
+  ['etcd-arg', "remove it; `etcd-quota-backend-bytes` sets the store's size"],
   ['log', 'logs go to standard error'],
   ['v', 'use log-level'],
 ]);

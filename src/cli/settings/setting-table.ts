@@ -73,7 +73,11 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
         given.delete(inFlags.has(name) ? other : name);
       }
     }
-    return given;
+    const included = [...given].flatMap(([name, values]) => {
+      const setting = this.settings.get(name)!;
+      return [...(setting.includes?.(absoluteText(setting, values.at(-1)!), this.settings) ?? [])];
+    });
+    return new Map([...included, ...given]);
   }
 
   /** Replaces the settings that have `forwards` with the settings that they set. */
@@ -88,7 +92,7 @@ export class SettingTable<const Groups extends readonly SettingGroup[]> {
         if (!Object.hasOwn(forwards, key) || !/^[\w-]*(=|$)/.test(value.text)) {
           const names = Object.keys(forwards);
           throw usageError(
-            `${subjectOf(name, value)} "${key}": expected NAME=VALUE, where NAME is one of ${names.join(', ')}${names.includes(key) ? '' : suggestion(key, names)}`,
+            `${subjectOf(name, value)} "${key}": expected NAME=VALUE, where NAME is one of ${names.join(', ')}${names.includes(key) ? '' : suggestion(key, names) || '; drydock has no other, so remove it'}`,
           );
         }
         const target = forwards[key]!;

@@ -13,6 +13,8 @@ interface SettingExtras {
   readonly isFirstStartOnly?: boolean;
   /** Alternatives to this setting. Only one may be set, and a flag overrides its alternatives in the file. */
   readonly excludes?: readonly string[];
+  /** Reads other `settings` from the file that this one names. They have the lowest precedence. */
+  readonly includes?: (path: string, settings: ReadonlyMap<string, Setting>) => GivenSettings;
 }
 
 /** A setting whose value has the type `V`. */

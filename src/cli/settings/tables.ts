@@ -1,5 +1,6 @@
 import { agentIdentity } from './groups/agent-identity.ts';
 import { containerRuntime } from './groups/container-runtime.ts';
+import { kubelet } from './groups/kubelet.ts';
 import { logging } from './groups/logging.ts';
 import { nodeNetwork } from './groups/node-network.ts';
 import { nodeResources } from './groups/node-resources.ts';
@@ -15,6 +16,7 @@ export const nodeGroups = [
   // One group per line.
   node,
   nodeResources,
+  kubelet,
   containerRuntime,
   serviceProxy,
   nodeNetwork,

@@ -56,6 +56,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'nodeInfo'
     | 'machineUsage'
     | 'isMachineStopping'
+    | 'shutdownGrace'
+    | 'imageCollection'
     | 'memoryDirectory'
     | 'rootDirectory'
     | 'resolvConf'

@@ -264,7 +264,11 @@ export function localPathClass(path: string | undefined): BootstrapObject {
  * Returns the objects that a `drydock server` creates at startup, in addition to those of every API server.
  * `ca` is the cluster CA, as PEM.
  */
-export function clusterBootstrapObjects(server: BootstrapSettings, ca: string): readonly BootstrapObject[] {
+export function clusterBootstrapObjects(
+  server: BootstrapSettings,
+  ca: string,
+  { disablesLocalStorage = false } = {},
+): readonly BootstrapObject[] {
   return [
     ...nodeJoining,
     ...proxyCertificates,
@@ -273,6 +277,6 @@ export function clusterBootstrapObjects(server: BootstrapSettings, ca: string): 
     ...kubeletCaReaders,
     ...nodeNameCheck,
     ...clusterInfo(server, ca),
-    localPathClass(server.volumesDirectory),
+    ...(disablesLocalStorage ? [] : [localPathClass(server.volumesDirectory)]),
   ];
 }

@@ -53,7 +53,10 @@ export interface ServerTrust {
 }
 
 /** The options of the API server and of the scheduler that an operator can configure. */
-export type ConfiguredApiServer = Pick<ApiServerOptions, 'audit' | 'openId' | 'anonymousAuth'>;
+export type ConfiguredApiServer = Pick<
+  ApiServerOptions,
+  'audit' | 'openId' | 'anonymousAuth' | 'disabledGroupVersions'
+>;
 export type ConfiguredScheduler = Pick<SchedulerOptions, 'policy' | 'profiles' | 'backoff' | 'extenders'>;
 
 export interface ControlPlaneAdapters
@@ -87,6 +90,8 @@ export interface ControlPlaneAdapters
   readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
   readonly disablesServiceLb?: boolean;
+  /** Omits the default StorageClass. Defaults to false. */
+  readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
   readonly observeClient?: (client: ApiClient, component: ServerComponent) => ApiClient;
   /** Returns the function that receives the scheduler's decisions. Called once this process owns the data directory. */
@@ -234,7 +239,7 @@ async function startApiServer(
     // Without NodeRestriction, the Node authorizer lets any node create any pod.
     admission: { ...settings.admission, enable: ['NodeRestriction', 'UnsupportedFields'] },
     bootstrapObjects: [
-      ...clusterBootstrapObjects(settings, adapters.rootCa),
+      ...clusterBootstrapObjects(settings, adapters.rootCa, adapters),
       ...(adapters.scheduler?.policy === undefined ? [] : jobResizing),
       ...(trust?.bootstrapObjects ?? []),
       ...(rotation === undefined ? [] : nodeTrustReaders),

@@ -10,6 +10,8 @@ import type { NodeMetadata } from '../../cluster/agent/node-metadata.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { HostRevocations } from '../../cluster/revocation/host-revocations.ts';
 import type { EvictionPolicy } from '../../kubelet/eviction/eviction.ts';
+import type { KubeletTiming, ShutdownGrace } from '../../kubelet/kubelet-options.ts';
+import type { ImageCollection } from '../../kubelet/node/image-collector.ts';
 import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
@@ -52,6 +54,9 @@ export type AgentStartOptions = RuntimeChoice & {
   readonly proxy: ProxyMode;
   readonly nodeMetadata: NodeMetadata;
   readonly maxPods?: number;
+  readonly shutdownGrace: ShutdownGrace;
+  readonly imageCollection: ImageCollection;
+  readonly kubeletTiming: Partial<KubeletTiming>;
   /** These two override the same keys of agent.json, resource by resource and signal by signal. */
   readonly reserved: Reserved;
   readonly eviction: EvictionPolicy;
@@ -113,8 +118,11 @@ export async function runAgent(
         rootDirectory: await openKubeletRoot(platform, directory, config),
         machineUsage: readMachineUsage,
         isMachineStopping,
+        shutdownGrace: options.shutdownGrace,
+        imageCollection: options.imageCollection,
         resolvConf: options.resolvConf,
       },
+      kubeletTiming: options.kubeletTiming,
       proxyMode: options.proxy,
       podNetworkBackend: options.podNetworkBackend,
       externalAddress: options.nodeExternalIp,
@@ -205,6 +213,7 @@ function runtimeAdapters(
         podCidr,
         choice: runtime,
         registries: options.registries,
+        logBounds: options.logBounds,
         network,
         logRoot,
       }),

@@ -1,5 +1,6 @@
 import { join, resolve } from 'node:path';
 
+import type { LogBounds } from '../../kubelet/runtime/container-log.ts';
 import { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { noRegistries, type Registries } from '../../kubelet/runtime/images/registries.ts';
 import { RuntimeError } from '../../kubelet/runtime/runtime.ts';
@@ -17,6 +18,7 @@ export interface RuntimeChoice {
   readonly containerRuntimeEndpoint?: string;
   /** The node's mirrors, CAs and credentials. */
   readonly registries?: Registries | undefined;
+  readonly logBounds?: LogBounds;
 }
 
 /** The directory, in an agent's data directory, that has an entry for each pod under containerd. */
@@ -55,6 +57,7 @@ export async function openContainerd(
       hostIP,
       logDirectory: join(dataDirectory, containerdLogDirectory),
       logRoot,
+      logBounds: choice.logBounds,
       registries: choice.registries,
     });
   } catch (error) {

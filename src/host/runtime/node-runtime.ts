@@ -1,5 +1,6 @@
 import { delimiter, dirname, join } from 'node:path';
 
+import type { LogBounds } from '../../kubelet/runtime/container-log.ts';
 import type { CriRuntime } from '../../kubelet/runtime/cri/cri-runtime.ts';
 import { EmbeddedRuntime } from '../../kubelet/runtime/embedded-runtime.ts';
 import { ImageStore } from '../../kubelet/runtime/images/image-store.ts';
@@ -64,6 +65,7 @@ export async function openNodeRuntime(
     /** Skips the probes of the host, for a caller that starts no containers. */
     readonly onlyStops?: boolean;
     readonly registries?: Registries | undefined;
+    readonly logBounds?: LogBounds | undefined;
     /** The pod network. Defaults to a loopback network. */
     readonly network?: PodNetwork | undefined;
     /** The host's /var/log, if container logs belong there. */
@@ -104,6 +106,7 @@ export async function openNodeRuntime(
         images,
         programPath,
         logRoot,
+        logBounds: options.logBounds,
       }),
       cgroupDriver: ['process', 'user-namespaces'].includes(isolation.level) ? undefined : 'cgroupfs',
       labels: {

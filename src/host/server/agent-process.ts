@@ -19,8 +19,17 @@ const markerFile = 'runs-agent';
 const restartMillisMin = 1000;
 /** The longest delay between restarts. An agent that has run for this long restarts with the shortest delay again. */
 const restartMillisMax = 30_000;
-/** An agent needs up to 40 s to stop its pods when the host shuts down. */
-const stopMillisMax = 50_000;
+/** How long an agent may take to stop, in addition to the grace period of its pods. */
+const stopMillisMax = 20_000;
+
+interface ServerAgent {
+  /** The server's data directory. */
+  readonly directory: string;
+  /** One line of text. */
+  readonly settings: string;
+  /** The time that its pods get when the host shuts down. */
+  readonly graceMillis: number;
+}
 
 /** Returns whether the server in `directory` runs an agent. Without the setting, it does as at its last start. */
 export function runsAgent(directory: string, setting: boolean | undefined): boolean {
@@ -35,17 +44,16 @@ export function recordRunsAgent(directory: string, isOn: boolean): void {
 
 /**
  * Runs `runServer` and its agent until `signal` aborts or the server fails. The agent stops first, because it reports
- * the end of its pods through the API when the host shuts down. `settings` is one line of text.
+ * the end of its pods through the API when the host shuts down.
  */
 export async function runWithAgent(
-  directory: string,
-  settings: string,
+  options: ServerAgent,
   runServer: (signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   const [stopAgent, stopServer] = [new AbortController(), new AbortController()];
   signal.addEventListener('abort', () => stopAgent.abort(), { once: true });
-  const agent = superviseAgent(directory, settings, stopAgent.signal).finally(() => stopServer.abort());
+  const agent = superviseAgent(options, stopAgent.signal).finally(() => stopServer.abort());
   try {
     await runServer(stopServer.signal);
   } finally {
@@ -54,12 +62,12 @@ export async function runWithAgent(
   }
 }
 
-async function superviseAgent(directory: string, settings: string, signal: AbortSignal): Promise<void> {
+async function superviseAgent(options: ServerAgent, signal: AbortSignal): Promise<void> {
   const logger = new ConsoleLogger();
   for (let exits = 0; !signal.aborted; exits++) {
     const startedAt = performance.now();
     // Spawning fails, for example, when the host is out of memory or file descriptors.
-    const status = await runChild(directory, settings, signal).catch((error: Error) => error.message);
+    const status = await runChild(options, signal).catch((error: Error) => error.message);
     if (signal.aborted) return;
     if (performance.now() - startedAt > restartMillisMax) exits = 0;
     const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, exits);
@@ -69,7 +77,10 @@ async function superviseAgent(directory: string, settings: string, signal: Abort
 }
 
 /** Resolves with the exit code or the signal that ended the agent. */
-async function runChild(directory: string, settings: string, signal: AbortSignal): Promise<string> {
+async function runChild(
+  { directory, settings, graceMillis }: ServerAgent,
+  signal: AbortSignal,
+): Promise<string> {
   const agent = new ManagedProcess([process.execPath, scriptPath('drydock'), 'server-agent', directory], {
     stdio: ['pipe', 'inherit', 'inherit'],
     // With its own process group, Ctrl-C reaches only the server.
@@ -79,7 +90,7 @@ async function runChild(directory: string, settings: string, signal: AbortSignal
   });
   // The agent may exit before it has read its settings, which `exited` reports.
   agent.child.stdin?.on('error', () => {}).write(`${settings}\n`);
-  const stop = (): void => void agent.stop(stopMillisMax);
+  const stop = (): void => void agent.stop(graceMillis + stopMillisMax);
   signal.addEventListener('abort', stop, { once: true });
   try {
     return await agent.exited;

@@ -28,7 +28,14 @@ const decisionLogMegabytesMax = 16;
 
 interface ControlPlaneHost extends Pick<
   ControlPlaneAdapters,
-  'identities' | 'rootKeys' | 'tokenKeys' | 'scheduler' | 'serveBackups' | 'disablesServiceLb' | 'revocations'
+  | 'identities'
+  | 'rootKeys'
+  | 'tokenKeys'
+  | 'scheduler'
+  | 'serveBackups'
+  | 'disablesServiceLb'
+  | 'disablesLocalStorage'
+  | 'revocations'
 > {
   readonly platform: Platform;
   readonly directory: string;
@@ -61,6 +68,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     scheduler: host.scheduler,
     revocations: host.revocations,
     disablesServiceLb: host.disablesServiceLb ?? false,
+    disablesLocalStorage: host.disablesLocalStorage ?? false,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) =>
       openServerTrust(platform, { config, clusterCa: currentCa, client, listServers }),

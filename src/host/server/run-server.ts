@@ -38,6 +38,7 @@ import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
 import { addonManifestPath, type AddonName } from './addons.ts';
 import { printJoinInstructions } from './join-instructions.ts';
+import { removeLocalPathClass } from './local-storage.ts';
 import { runManifestLoop, manifestsDirectory } from './manifests.ts';
 import { issueServerCertificates } from './server-files.ts';
 import { ServerKeys } from '../../cluster/ca-rotation/server-keys.ts';
@@ -56,6 +57,8 @@ export interface ServerStartOptions extends ApiAccessOptions {
   /** The add-ons whose manifests the server applies. */
   readonly addons: readonly AddonName[];
   readonly disablesServiceLb: boolean;
+  readonly disablesLocalStorage: boolean;
+  readonly disablesMetricsApi: boolean;
   /** Set on the first start of a new cluster. Prints the instructions for joining it. */
   readonly printInstructions: ((text: string) => void) | undefined;
 }
@@ -113,6 +116,8 @@ export async function runServer(
       ),
     ),
   ];
+  if (options.disablesLocalStorage)
+    tasks.push(contained('local-storage', (each) => removeLocalPathClass(platform, client, each)));
   if (printInstructions !== undefined) {
     const server = { client, directory, config, print: printInstructions };
     tasks.push(contained('join-instructions', (each) => printJoinInstructions(platform, server, each)));
@@ -165,7 +170,10 @@ async function prepareServer(
   const scheduling =
     options.scheduler ??
     (config.policy === undefined ? undefined : { policy: await loadStoredPolicy(config.policy, platform) });
-  const apiServer = options.openApiServerOptions?.();
+  const apiServer = {
+    ...options.openApiServerOptions?.(),
+    ...(options.disablesMetricsApi && { disabledGroupVersions: new Set(['metrics.k8s.io/v1beta1']) }),
+  };
   const revocations = await HostRevocations.open(platform, directory);
   // `drydock up` issues its servers' certificates itself. Only its servers have no `bindHost`.
   const certificates = config.bindHost === undefined ? undefined : serverCertificateFiles(directory, config);
@@ -213,6 +221,7 @@ async function prepareServer(
         scheduler: scheduling,
         apiServer,
         disablesServiceLb: options.disablesServiceLb,
+        disablesLocalStorage: options.disablesLocalStorage,
         rootKeys,
         ...credentials,
       });

@@ -3,13 +3,19 @@ import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
 
-/**
- * The upstream kubelet's defaults: above 85% disk usage, remove images until usage falls to 80%, but keep
- * images younger than two minutes.
- */
-const highThreshold = 0.85;
-const lowThreshold = 0.8;
-const ageMillisMin = 120_000;
+/** Above `highPercent` of disk usage, images that were unused for `ageMillisMin` are removed down to `lowPercent`. */
+export interface ImageCollection {
+  readonly highPercent: number;
+  readonly lowPercent: number;
+  readonly ageMillisMin: number;
+}
+
+/** The upstream kubelet's defaults. */
+export const defaultImageCollection: ImageCollection = {
+  highPercent: 85,
+  lowPercent: 80,
+  ageMillisMin: 120_000,
+};
 const imageCheckMillis = defineLimit('kubelet.image-check-millis', 300_000, [2000, 20_000]);
 
 /**
@@ -18,6 +24,7 @@ const imageCheckMillis = defineLimit('kubelet.image-check-millis', 300_000, [200
 export class ImageCollector {
   readonly #platform: Platform;
   readonly #runtime: Runtime;
+  readonly #policy: ImageCollection;
   readonly #volumeImages: () => Promise<readonly string[]>;
   /** The monotonic time at which each image was last used or first seen, by image ID. */
   readonly #usedAtMillis = new Map<string, number>();
@@ -27,7 +34,9 @@ export class ImageCollector {
     platform: Platform,
     runtime: Runtime,
     volumeImages = (): Promise<readonly string[]> => Promise.resolve([]),
+    policy = defaultImageCollection,
   ) {
+    this.#policy = policy;
     this.#volumeImages = volumeImages;
     this.#platform = platform;
     this.#runtime = runtime;
@@ -49,12 +58,13 @@ export class ImageCollector {
 
   async collect(): Promise<void> {
     const { clock, files, logger } = this.#platform;
+    const { highPercent, lowPercent, ageMillisMin } = this.#policy;
     const imageFs = await this.#runtime.imageFsInfo();
     if (imageFs === undefined) return;
     const unused = await this.#unused();
     const { totalBytes, freeBytes } = await files.space(imageFs.path);
-    if (totalBytes - freeBytes <= totalBytes * highThreshold) return;
-    let excessBytes = totalBytes - freeBytes - totalBytes * lowThreshold;
+    if (totalBytes - freeBytes <= totalBytes * (highPercent / 100)) return;
+    let excessBytes = totalBytes - freeBytes - totalBytes * (lowPercent / 100);
     for (const { id, tags, sizeBytes } of unused) {
       if (excessBytes <= 0) return;
       if (clock.monotonicMillis() - (this.#usedAtMillis.get(id) ?? 0) < ageMillisMin) continue;

@@ -1,14 +1,9 @@
 import type { Platform } from '../../platform/platform.ts';
 import { disruptionCondition, isEvictable } from '../eviction/eviction.ts';
+import { defaultShutdownGrace } from '../kubelet-options.ts';
 import type { NodeConditionState } from './status.ts';
 import type { PodWorkers } from '../pod/workers.ts';
 
-/**
- * The total grace period for pods during node shutdown. The last `criticalMillis` of it are reserved for
- * critical pods.
- */
-const graceMillis = 30_000;
-const criticalMillis = 10_000;
 const pollMillis = 100;
 
 const message = 'Pod was terminated in response to imminent node shutdown.';
@@ -29,9 +24,11 @@ export async function terminateAllPods(
   { clock, logger }: Platform,
   workers: PodWorkers,
   isReleasingVolumes: () => boolean,
+  { totalMillis, criticalMillis } = defaultShutdownGrace,
 ): Promise<void> {
+  if (totalMillis === 0) return;
   logger.info('node is shutting down, terminating pods');
-  const untilMillis = clock.monotonicMillis() + graceMillis;
+  const untilMillis = clock.monotonicMillis() + totalMillis;
   for (const isCritical of [false, true]) {
     const chosen = workers.list().filter(({ pod }) => isEvictable(pod) !== isCritical);
     const remainingMillis = Math.max(criticalMillis, untilMillis - clock.monotonicMillis());

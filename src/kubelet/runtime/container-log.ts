@@ -317,8 +317,11 @@ export class ContainerLog {
     } finally {
       this.#isRotating = false;
     }
-    const oldest = this.#rotations - bounds.filesMax + 1;
-    if (oldest > 0) await removeIfExists(disk, rotatedPath(path, oldest));
+    // More than one file is too old if the agent has restarted with a lower limit.
+    for (let old = this.#rotations - bounds.filesMax + 1; old > 0; old--) {
+      if (!(await disk.exists(rotatedPath(path, old)))) break;
+      await removeIfExists(disk, rotatedPath(path, old));
+    }
   }
 
   async #storePosition(rotation?: number): Promise<void> {

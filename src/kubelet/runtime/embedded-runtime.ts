@@ -690,7 +690,7 @@ export interface EmbeddedRuntimeOptions {
   readonly images?: RuntimeImages;
   /** The PATH of containers that do not set one. */
   readonly programPath: string;
-  readonly logBounds?: LogBounds;
+  readonly logBounds?: LogBounds | undefined;
   /** The host's /var/log, if container logs belong there. */
   readonly logRoot?: string | undefined;
 }

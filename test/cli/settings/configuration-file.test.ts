@@ -150,6 +150,17 @@ describe('the configuration file', () => {
       'kubelet-arg: [max-pod=3]',
       '1: invalid kubelet-arg "max-pod": expected NAME=VALUE, where NAME is one of',
     ],
+    [
+      'kubelet-arg: [container-log-max-size=50m]',
+      '1: invalid container-log-max-size "50m": expected a quantity',
+    ],
+    ['kubelet-arg: [image-gc-high-threshold=70]', '1: --image-gc-low-threshold (80) must be less than'],
+    [
+      'shutdown-grace-period: 60',
+      '1: invalid shutdown-grace-period "60": expected a duration from 0s to 25m',
+    ],
+    ['shutdown-grace-period-critical-pods: 1m', '1: --shutdown-grace-period-critical-pods must not exceed'],
+    ['kubelet-config: config.yaml', '1: expected apiVersion: kubelet.config.k8s.io/v1beta1'],
     ['audit-log-path: a.log', '1: --audit-log-path requires --audit-policy-file'],
     ['audit-log-path: a.log\naudit-policy-file: config.yaml', '2: invalid --audit-policy-file config.yaml: '],
     ['audit-log-path: .\naudit-policy-file: a', '1: invalid --audit-log-path '],
@@ -209,6 +220,29 @@ kube-scheduler-arg: config=scheduler.yaml`;
     expect(settings.token).toBe(secret);
     expect([...settings.scheduler.profiles.keys()]).toEqual(['default-scheduler', 'b']);
     expect(existsSync(join(directory, 'logs'))).toBe(false);
+  });
+
+  it('has kubelet arguments, which override a KubeletConfiguration', async () => {
+    const kubelet = `apiVersion: kubelet.config.k8s.io/v1beta1
+kind: KubeletConfiguration
+shutdownGracePeriod: 3m
+imageGCHighThresholdPercent: 70
+containerLogMaxSize: 1Mi
+evictionHard: {memory.available: 1Gi}
+`;
+    write('kubelet.yaml', kubelet);
+    const text =
+      'kubelet-arg: [container-log-max-size=50Mi, config=kubelet.yaml, image-gc-low-threshold=60, sync-frequency=5s]';
+    const settings = await start('agent', text);
+    expect(settings).toMatchObject({
+      shutdownGrace: { totalMillis: 180_000, criticalMillis: 10_000 },
+      imageCollection: { highPercent: 70, lowPercent: 60, ageMillisMin: 120_000 },
+      logBounds: { fileBytesMax: 50 * 2 ** 20, filesMax: 5 },
+      eviction: { hard: { 'memory.available': '1Gi' } },
+    });
+    expect(settings.kubeletTiming).toStrictEqual({ syncMillis: 5000 });
+    write('kubelet.yaml', `${kubelet}cpuManagerPolicy: static`);
+    expect(await errorOf('agent', text)).toContain('2 kubelet.yaml:7: unknown key "cpuManagerPolicy"');
   });
 
   it('only reports its validity with --check-config', async () => {

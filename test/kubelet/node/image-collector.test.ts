@@ -37,6 +37,13 @@ it('removes the least recently used images from a full disk, and no more than ne
   await collector.collect();
   expect([...images.keys()]).toEqual(['used', 'old', 'pinned']);
   freeBytes = 100;
+  const collectWith = (highPercent, lowPercent) =>
+    new ImageCollector(platform, runtime, undefined, { highPercent, lowPercent, ageMillisMin: 0 }).collect();
+  await collectWith(95, 50);
+  expect(images.size).toBe(3);
   await collector.collect();
   expect([...images.keys()]).toEqual(['used', 'pinned']);
+  [inUse, freeBytes] = [[], 500];
+  await collectWith(40, 30);
+  expect([...images.keys()]).toEqual(['pinned']);
 });

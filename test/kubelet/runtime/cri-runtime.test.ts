@@ -131,7 +131,10 @@ describe('CriRuntime on containerd', { ...requires('containerd'), timeout: 120_0
   it('rotates large logs, and keeps containers running when containerd is killed', async () => {
     const { socket, directory } = must(containerd);
     const options = { socket, nodeName: 'last', logDirectory: join(directory, 'last'), hostIP: '127.0.0.1' };
-    const runtime = await CriRuntime.open(platform, { ...options, logBytesMax: 1_000 });
+    const runtime = await CriRuntime.open(platform, {
+      ...options,
+      logBounds: { fileBytesMax: 1_000, filesMax: 5 },
+    });
     const sandbox = await runtime.runPodSandbox({
       namespace: 'default',
       name: 'last',

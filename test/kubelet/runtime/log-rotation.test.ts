@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 
-import { defaultLogBounds } from '../../../src/kubelet/runtime/container-log.ts';
 import { LogRotation } from '../../../src/kubelet/runtime/cri/log-rotation.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
 import { OsDisk } from '../../../src/platform/os/disk/os-disk.ts';
@@ -12,6 +11,8 @@ import { silent } from '../worlds.ts';
 const unavailable = new RuntimeError('Unavailable', 'timed out');
 
 /** Sets up the running containers `a` and `b` with a log limit of 3 bytes. `run` returns the files afterwards. */
+const bounds = { fileBytesMax: 3, filesMax: 3 };
+
 function setUp(files: Record<string, string>) {
   const directory = mkdtempSync(join(tmpdir(), 'drydock-rotation-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -21,7 +22,7 @@ function setUp(files: Record<string, string>) {
   const platform = { disk: new OsDisk(), logger: silent, clock: { monotonicMillis: () => nowMillis } };
   const call = vi.fn(async (_method, { containerId }) => write(`${containerId}.log`, ''));
   const running = () => ['a', 'b'].map((id) => ({ id, logPath: join(directory, `${id}.log`) }));
-  const rotation = new LogRotation(platform, { call }, { running, get: () => ({}) }, 3);
+  const rotation = new LogRotation(platform, { call }, { running, get: () => ({}) }, bounds);
   const run = async () => {
     nowMillis += 10_000;
     await rotation.run();
@@ -49,7 +50,7 @@ it('keeps the new log if only the response was lost', async () => {
 });
 
 it('reopens a log that was deleted, or renamed by an agent that was then killed', async () => {
-  const rotated = Array.from({ length: defaultLogBounds.filesMax }, (_, i) => [`a.log.${i + 1}`, 'old']);
+  const rotated = Array.from({ length: bounds.filesMax }, (_, i) => [`a.log.${i + 1}`, 'old']);
   const { run } = setUp(Object.fromEntries(rotated));
   expect(await run()).toEqual({ 'a.log': '', 'b.log': '', ...Object.fromEntries(rotated.slice(1)) });
 });

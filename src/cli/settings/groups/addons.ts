@@ -10,10 +10,18 @@ export const addons = group(
       choice('name', addonNames),
       'apply the manifest of an add-on: traefik is an Ingress controller on ports 80 and 443',
     ),
-    // `traefik` is accepted because many k3s configurations have it. It is disabled by default here.
+    // These are k3s's names. `traefik` is off by default here, and drydock has no `runtimes` or `ccm` to turn off.
     disable: list(
-      choice('name', ['servicelb', 'coredns', ...addonNames]),
-      "turn off a component: servicelb gives Services of type LoadBalancer the nodes' addresses (set it on every server); coredns is the nodes' DNS server (the first server sets it)",
+      choice('name', [
+        'servicelb',
+        'coredns',
+        'local-storage',
+        'metrics-server',
+        'runtimes',
+        'ccm',
+        ...addonNames,
+      ]),
+      "turn off a component: servicelb gives Services of type LoadBalancer the nodes' addresses, local-storage is the StorageClass local-path, and metrics-server is the metrics.k8s.io API (set these on every server); coredns is the nodes' DNS server (the first server sets it)",
     ),
   },
   ({ enable, disable }) => {
@@ -23,6 +31,8 @@ export const addons = group(
     return {
       addons: enable,
       disablesServiceLb: disable.includes('servicelb'),
+      disablesLocalStorage: disable.includes('local-storage'),
+      disablesMetricsApi: disable.includes('metrics-server'),
       ...(disable.includes('coredns') && { disableCoredns: true }),
     };
   },

@@ -9,7 +9,7 @@ import { usageError } from '../../../host/options.ts';
 import { evictionSignals, type EvictionPolicy } from '../../../kubelet/eviction/eviction.ts';
 import type { Reserved } from '../../../kubelet/node/allocatable.ts';
 import { group, list, optional } from '../setting.ts';
-import { duration, integer, text, type ValueType } from '../value-types.ts';
+import { duration, integer, type ValueType } from '../value-types.ts';
 
 /** A name from `names` and a value, with `separator` between them. */
 function pair<Name extends string, T>(
@@ -104,37 +104,14 @@ const settings = {
   ),
 };
 
-const forwards = {
-  ...Object.fromEntries(Object.keys(settings).map((name) => [name, name])),
-  'resolv-conf': 'resolv-conf',
-  'node-labels': 'node-label',
-  'register-with-taints': 'node-taint',
-};
-
-export const nodeResources = group(
-  'Node',
-  {
-    ...settings,
-    'kubelet-arg': list(
-      text('name=value'),
-      'one of the kubelet flags above or resolv-conf, written as in k3s',
-      {
-        forwards,
-      },
-    ),
-  },
-  (values) => {
-    const { maxPods, evictionMaxPodGracePeriod: maxPodGracePeriodSeconds } = values;
-    const eviction: EvictionPolicy = {
-      hard: bySignal(values.evictionHard),
-      soft: bySignal(values.evictionSoft),
-      softGraceMillis: bySignal(values.evictionSoftGracePeriod),
-      ...(maxPodGracePeriodSeconds !== undefined && { maxPodGracePeriodSeconds }),
-    };
-    const reserved = sumOf(
-      Object.fromEntries(values.systemReserved),
-      Object.fromEntries(values.kubeReserved),
-    );
-    return { reserved, eviction, ...(maxPods !== undefined && { maxPods }) };
-  },
-);
+export const nodeResources = group('Node', settings, (values) => {
+  const { maxPods, evictionMaxPodGracePeriod: maxPodGracePeriodSeconds } = values;
+  const eviction: EvictionPolicy = {
+    hard: bySignal(values.evictionHard),
+    soft: bySignal(values.evictionSoft),
+    softGraceMillis: bySignal(values.evictionSoftGracePeriod),
+    ...(maxPodGracePeriodSeconds !== undefined && { maxPodGracePeriodSeconds }),
+  };
+  const reserved = sumOf(Object.fromEntries(values.systemReserved), Object.fromEntries(values.kubeReserved));
+  return { reserved, eviction, ...(maxPods !== undefined && { maxPods }) };
+});

@@ -15,6 +15,7 @@ import { entriesOf } from '../../../grpc/message-type.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
+import type { LogBounds } from '../container-log.ts';
 import { HostLogs, podLogName } from '../host-logs.ts';
 import { Cgroups, type CgroupDriver } from '../isolation/cgroups.ts';
 import { logFileAt, removeLog } from '../log-files.ts';
@@ -73,8 +74,8 @@ export interface CriRuntimeOptions {
   readonly logRoot?: string | undefined;
   /** The node's address, which host-network pods share. */
   readonly hostIP: string;
-  /** The size at which a container log is rotated. Defaults to that of the embedded runtime. */
-  readonly logBytesMax?: number;
+  /** The size and number of a container's log files. The runtime has its own limit for lines. */
+  readonly logBounds?: LogBounds | undefined;
   /** Supplies the node's credentials. The runtime has its own configuration of mirrors and CAs. */
   readonly registries?: Registries | undefined;
 }
@@ -133,7 +134,7 @@ export class CriRuntime implements Runtime {
     this.#table = new ContainerTable(this.#client, options.nodeName, (podUid) => {
       for (const listener of this.#listeners) listener(podUid);
     });
-    this.#logs = new LogRotation(platform, this.#client, this.#table, options.logBytesMax);
+    this.#logs = new LogRotation(platform, this.#client, this.#table, options.logBounds);
     this.#hostLogs = options.logRoot === undefined ? undefined : new HostLogs(platform, options.logRoot);
     this.#watch = new ContainerWatch(platform, this.#client, this.#table, this.#logs);
     this.#imageVolumes = new ImageVolumes(platform, this.#client, `${options.logDirectory}-image-volumes`);

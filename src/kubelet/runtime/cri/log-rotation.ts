@@ -1,6 +1,6 @@
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
-import { defaultLogBounds } from '../container-log.ts';
+import { defaultLogBounds, type LogBounds } from '../container-log.ts';
 import { listIfExists, removeIfExists } from '../files.ts';
 import { logFileAt, rotatedPath, rotationsOf } from '../log-files.ts';
 import { readFileSize } from '../log-usage.ts';
@@ -19,16 +19,16 @@ export class LogRotation {
   readonly #platform: Platform;
   readonly #client: CriClient;
   readonly #table: ContainerTable;
-  readonly #bytesMax: number;
+  readonly #bounds: LogBounds;
   readonly #counts = new Map<string, number>();
   readonly #rotating = new Set<string>();
   #dueAtMillis = 0;
 
-  constructor(platform: Platform, client: CriClient, table: ContainerTable, bytesMax?: number) {
+  constructor(platform: Platform, client: CriClient, table: ContainerTable, bounds = defaultLogBounds) {
     this.#platform = platform;
     this.#client = client;
     this.#table = table;
-    this.#bytesMax = bytesMax ?? defaultLogBounds.fileBytesMax;
+    this.#bounds = bounds;
   }
 
   /** Loads a log's rotation count from its file names, which includes rotations before an agent restart. */
@@ -60,7 +60,7 @@ export class LogRotation {
         const sizeBytes = await readFileSize(this.#platform.disk, logPath);
         // The log was deleted, or the agent was killed in the middle of a rotation.
         if (sizeBytes === undefined) await this.#reopen(id, logPath);
-        else if (sizeBytes > this.#bytesMax) await this.#rotate(id, logPath);
+        else if (sizeBytes > this.#bounds.fileBytesMax) await this.#rotate(id, logPath);
       } catch (error) {
         if (!(error instanceof DiskError || error instanceof RuntimeError)) throw error;
         logger.warn('failed to rotate container log', { path: logPath, problem: error.message });
@@ -96,7 +96,7 @@ export class LogRotation {
     await this.#client.call('ReopenContainerLog', { containerId });
     const rotations = rotationsOf(name, await listIfExists(disk, directory));
     this.#counts.set(containerId, Math.max(this.countOf(containerId), rotations.at(-1) ?? 0));
-    for (const old of rotations.toReversed().slice(defaultLogBounds.filesMax - 1))
+    for (const old of rotations.toReversed().slice(this.#bounds.filesMax - 1))
       await removeIfExists(disk, rotatedPath(path, old));
   }
 }

@@ -1,0 +1,154 @@
+import { parseQuantity, quantityValue } from '../../../api/formats/quantity.ts';
+import { usageError } from '../../../host/options.ts';
+import { defaultImageCollection, type ImageCollection } from '../../../kubelet/node/image-collector.ts';
+import { defaultShutdownGrace, type ShutdownGrace } from '../../../kubelet/kubelet-options.ts';
+import { defaultLogBounds, type LogBounds } from '../../../kubelet/runtime/container-log.ts';
+import { readKubeletConfiguration } from '../kubelet-configuration.ts';
+import { group, list, optional, withDefault } from '../setting.ts';
+import { duration, integer, path, text, type ValueType } from '../value-types.ts';
+import { nodeResources } from './node-resources.ts';
+
+function durationBetween(secondsMin: number, minutesMax: number): ValueType<number> {
+  return {
+    ...duration,
+    expected: `a duration from ${secondsMin}s to ${minutesMax}m, such as 90s`,
+    parse(value) {
+      const millis = duration.parse(value) ?? -1;
+      return millis >= secondsMin * 1000 && millis <= minutesMax * 60_000 ? millis : undefined;
+    },
+  };
+}
+
+/** systemd forces a shutdown that has not finished after 30 minutes. */
+const gracePeriod = durationBetween(0, 25);
+const interval = durationBetween(1, 60);
+const percent = integer(0, 100, 'percent');
+
+const fileSize: ValueType<number> = {
+  placeholder: 'quantity',
+  expected: 'a quantity of at least 1Ki, such as 50Mi',
+  parse(value) {
+    const quantity = parseQuantity(value);
+    return quantity.ok && quantityValue(quantity.value) >= 1024 ? quantityValue(quantity.value) : undefined;
+  },
+};
+
+const settings = {
+  'shutdown-grace-period': withDefault(
+    gracePeriod,
+    `${defaultShutdownGrace.totalMillis / 1000}s`,
+    'total time that pods get to terminate when the host shuts down; 0s leaves them to systemd',
+  ),
+  'shutdown-grace-period-critical-pods': optional(
+    gracePeriod,
+    'the last part of that time, which is reserved for critical pods (default: 10s, but at most a third)',
+  ),
+  'container-log-max-size': withDefault(
+    fileSize,
+    `${defaultLogBounds.fileBytesMax / 2 ** 20}Mi`,
+    "size at which a container's log file is rotated",
+  ),
+  'container-log-max-files': withDefault(
+    integer(2, 1000),
+    String(defaultLogBounds.filesMax),
+    'number of log files that are kept for a container',
+  ),
+  'image-gc-high-threshold': withDefault(
+    percent,
+    String(defaultImageCollection.highPercent),
+    'disk usage above which unused images are removed; 100 turns this off',
+  ),
+  'image-gc-low-threshold': withDefault(
+    percent,
+    String(defaultImageCollection.lowPercent),
+    'disk usage at which the removal of images stops',
+  ),
+  'minimum-image-ttl-duration': withDefault(
+    duration,
+    `${defaultImageCollection.ageMillisMin / 60_000}m`,
+    'how long an image must be unused before it can be removed',
+  ),
+  'eviction-pressure-transition-period': optional(
+    duration,
+    'how long the node reports a pressure condition after it ends (default: 5m)',
+  ),
+  'node-status-update-frequency': optional(
+    interval,
+    "how often the node's status is checked for changes (default: 10s, or 2s with --failover fast)",
+  ),
+  'sync-frequency': optional(interval, 'how often a pod is synced in the absence of events (default: 1m)'),
+  'file-check-frequency': optional(
+    interval,
+    'how often the manifests of static pods are read (default: 20s, or 2s with --failover fast)',
+  ),
+};
+
+const sameNames = [
+  ...Object.keys({ ...nodeResources.settings, ...settings }),
+  'resolv-conf',
+  'container-runtime-endpoint',
+];
+
+const forwards = {
+  ...Object.fromEntries(sameNames.map((name) => [name, name])),
+  'node-labels': 'node-label',
+  'register-with-taints': 'node-taint',
+  port: 'kubelet-port',
+  config: 'kubelet-config',
+};
+
+export const kubelet = group(
+  'Node',
+  {
+    ...settings,
+    'kubelet-config': optional(
+      path('file'),
+      'a KubeletConfiguration with the settings above, which flags and the configuration file override',
+      { includes: (file, own) => readKubeletConfiguration(file, sameNames, own) },
+    ),
+    'kubelet-arg': list(
+      text('name=value'),
+      'one of the kubelet flags above, resolv-conf or config, written as in k3s',
+      { forwards },
+    ),
+  },
+  (values) => {
+    const logBounds: LogBounds = {
+      ...defaultLogBounds,
+      fileBytesMax: values.containerLogMaxSize,
+      filesMax: values.containerLogMaxFiles,
+    };
+    const imageCollection: ImageCollection = {
+      highPercent: values.imageGcHighThreshold,
+      lowPercent: values.imageGcLowThreshold,
+      ageMillisMin: values.minimumImageTtlDuration,
+    };
+    if (imageCollection.lowPercent >= imageCollection.highPercent) {
+      throw usageError(
+        `--image-gc-low-threshold (${imageCollection.lowPercent}) must be less than --image-gc-high-threshold (${imageCollection.highPercent})`,
+      );
+    }
+    const timing = Object.entries({
+      evictionPressureMillis: values.evictionPressureTransitionPeriod,
+      statusUpdateMillis: values.nodeStatusUpdateFrequency,
+      syncMillis: values.syncFrequency,
+      staticPodMillis: values.fileCheckFrequency,
+    });
+    return {
+      logBounds,
+      imageCollection,
+      shutdownGrace: shutdownGraceOf(values.shutdownGracePeriod, values.shutdownGracePeriodCriticalPods),
+      kubeletTiming: Object.fromEntries(timing.filter(([, millis]) => millis !== undefined)),
+    };
+  },
+);
+
+function shutdownGraceOf(
+  totalMillis: number,
+  criticalMillis = Math.min(defaultShutdownGrace.criticalMillis, Math.floor(totalMillis / 3)),
+): ShutdownGrace {
+  if (criticalMillis <= totalMillis) return { totalMillis, criticalMillis };
+  throw usageError(
+    `--shutdown-grace-period-critical-pods must not exceed --shutdown-grace-period (${totalMillis / 1000}s), of which it is a part`,
+  );
+}
