@@ -50,7 +50,9 @@ describe('drydock up', () => {
     expect(work.nodeCount).toBe(2);
   });
 
-  it('passes check --cluster, which removes its objects', { timeout: 120_000 }, async () => {
+  it('passes check --cluster, which also cleans up after a killed run', { timeout: 120_000 }, async () => {
+    const metadata = { name: 'drydock-check-killed', labels: { 'drydock.dev/check': 'true' } };
+    await client.resource(resources.namespaces).create({ apiVersion: 'v1', kind: 'Namespace', metadata });
     const { code, stdout } = await cluster.run('check', '--cluster', '--kubeconfig', summary.kubeconfig);
     expect(code, stdout).toBe(0);
     for (const what of ['pod', 'logs', 'traffic', 'Service'])

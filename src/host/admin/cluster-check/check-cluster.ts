@@ -2,6 +2,7 @@
 
 import { isNodeReady } from '../../../api/nodes/node-state.ts';
 import type { Node } from '../../../api/types/node.ts';
+import { UserError } from '../../../base/user-error.ts';
 import { getIfExists } from '../../../client/get-if-exists.ts';
 import * as resources from '../../../client/resources.ts';
 import { isEnvironmentError } from '../../environment-error.ts';
@@ -16,6 +17,7 @@ import { agentRemedy, checkLog, checkScheduler, runPod, runtimeRemedy } from './
 import { controllerRemedy, logCommand, passedOn, untested, untestedOn } from './wording.ts';
 
 const nodesMax = 100;
+const deniedPattern = /forbidden|unauthorized/i;
 const needPods = 'logs, traffic, Service, DNS and claim';
 const needWrites = `pod, ${needPods}`;
 /** The order of the findings, by the start of their subjects. The problems of `status` come first. */
@@ -38,18 +40,24 @@ interface ClusterCheckOptions extends ClusterLocation {
   readonly timeoutMillis: number;
 }
 
-/** @throws UserError if there is no kubeconfig, or the reason of `signal` after the cleanup */
+/** @throws UserError without an administrator's kubeconfig, or the reason of `signal` after the cleanup */
 export async function checkCluster(
   options: ClusterCheckOptions,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
   const cluster = await findServers(options);
+  if (cluster.failure !== undefined && deniedPattern.test(cluster.failure.message))
+    throw new UserError(`${cluster.failure.message}: ${requestRemedy(cluster.failure.message)}`);
   const [problems, tried] = await Promise.all([
     findClusterProblems(cluster),
     tryCluster(cluster, options, signal),
   ]);
-  const down = cluster.servers.filter(({ role }) => role === 'silent').map(({ name }) => name);
-  const serverFailures = down.map((host): Finding => {
+  // A server also counts as silent if it rejects the kubeconfig, or if its own certificate is invalid.
+  const isExplained = (name: string): boolean =>
+    cluster.failure !== undefined ||
+    problems.some(({ what, host }) => what === 'certificate' && host === name);
+  const down = cluster.servers.filter(({ name, role }) => role === 'silent' && !isExplained(name));
+  const serverFailures = down.map(({ name: host }): Finding => {
     const found = 'the server does not respond: it is stopped or cut off';
     const remedy = `on ${host}, start drydock-server and allow TCP ports 6443 and 2380; see ${logCommand}`;
     return { what: 'server', host, verdict: 'failed', found, remedy };
@@ -107,7 +115,7 @@ function requestRemedy(message: string): string {
   if (message.includes('database space exceeded'))
     return 'the store is full: delete large objects, or raise --etcd-quota-backend-bytes';
   if (/webhook|policy/i.test(message)) return 'repair or remove the webhook or policy that this names';
-  if (/forbidden|unauthorized/i.test(message)) return "use an administrator's kubeconfig";
+  if (deniedPattern.test(message)) return "use an administrator's kubeconfig";
   return `check that the servers reach each other on TCP port 2380, and see ${logCommand} there`;
 }
 

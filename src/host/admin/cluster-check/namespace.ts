@@ -1,6 +1,6 @@
 /**
- * The namespace that holds all objects of a run. A run keeps changing its namespace, so that another run can tell it
- * from that of a killed run without comparing clocks.
+ * The namespace that holds all objects of a run. A run keeps changing its namespace, so that another run can
+ * distinguish it from that of a killed run without comparing clocks.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -11,8 +11,6 @@ import { controllerRemedy, logCommand, untestedOn } from './wording.ts';
 
 /** How long an error must last to count as a failure. */
 export const persistentMillis = 5000;
-/** After this time without a status, the kubelet is called to see whether it runs. */
-const silentMillisMax = 2000;
 /** The pods of a killed run stop after this many times the limit of a wait. A run has fewer waits in a row. */
 const lifetimeWaits = 10;
 
@@ -55,7 +53,7 @@ export async function runPod(
   const seen = { isAgentDown: false, unblockedAtMillis: 0 };
   await run.until(async (elapsedMillis) => {
     const isUnreachable =
-      elapsedMillis > silentMillisMax &&
+      elapsedMillis > persistentMillis &&
       pod.status?.startTime === undefined &&
       (await run.getFromKubelet(`/api/v1/nodes/${host}/proxy/healthz`)).status !== 200;
     pod = await client.get(name, run.namespace);
@@ -74,7 +72,11 @@ export async function runPod(
     run.findings.push(...untestedOn([host], what, 'the node has no room for another pod'));
   } else if (seen.isAgentDown) {
     const found = 'no pod starts and the kubelet does not respond: the agent is probably stopped or cut off';
-    run.fail({ what, host, found, remedy: agentRemedy(host) });
+    run.fail({ what: 'pod', host, found, remedy: agentRemedy(host) });
+  } else if (pod.status?.startTime === undefined && obstacle === undefined) {
+    const found = `the kubelet did not report on a new pod ${run.within}: its runtime hangs, or its connection to the API stalls, as with a wrong MTU`;
+    const remedy = `on ${host}, try \`ping -M do -s 1472 SERVER\`, and see ${logCommand}`;
+    run.fail({ what: 'pod', host, found, remedy });
   } else {
     const found =
       obstacle === undefined
