@@ -204,11 +204,14 @@ describe(
           bind: { mutex: /mutex\/(\w+)/ },
         },
       );
+      // etcd 3.5.16 lets any user renew a lease, and 3.6.14 does not.
+      const renewal = await pair.drydock.run({ run: '--user=alice:pass lease keep-alive $lease --once' });
+      expect(renewal.stderr).toContain('etcdserver: permission denied');
       await pair.expectSame(
         '--user=bob:other put p/k x --lease=$lease',
         '--user=alice:pass lease timetolive $lease --keys',
         '--user=alice:pass lease timetolive $lease',
-        '--user=alice:pass lease keep-alive $lease --once',
+        '--user=root:secret lease keep-alive $lease --once',
         '--user=alice:pass lease revoke $lease',
         '--user=root:secret lease revoke $lease',
         '--user=alice:pass watch k --rev=1',

@@ -139,8 +139,8 @@ export const storageMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/etcd/membership/cluster.ts',
-        find: 'config: ClusterConfig): boolean {\n',
-        replace: 'config: ClusterConfig): boolean {\n  return false;\n',
+        find: 'hasStarted(member: ClusterMember, config: ClusterConfig): boolean {\n',
+        replace: 'hasStarted(member: ClusterMember, config: ClusterConfig): boolean {\n  return false;\n',
       },
     ],
     witnesses: ['scenarios/lost-disk.yaml'],

@@ -66,16 +66,12 @@ function userMethods(context: ServiceContext, passwords: Passwords): MethodsByNa
       pb.AuthUserAddRequest,
       pb.AuthUserAddResponse,
       async ({ name, password, options }) => {
-        const invalid = checkUserName(name);
-        if (invalid !== undefined) throw invalid;
         const noPassword = options?.noPassword ?? false;
         // As in etcd, a hash sent by the client is ignored.
-        return {
-          type: 'user-add',
-          name,
-          noPassword,
-          passwordHash: noPassword ? '' : await passwords.hash(password),
-        };
+        const passwordHash = noPassword ? '' : await passwords.hash(password);
+        const invalid = checkUserName(name);
+        if (invalid !== undefined) throw invalid;
+        return { type: 'user-add', name, noPassword, passwordHash };
       },
     ),
     UserGet: query(context, pb.AuthUserGetRequest, pb.AuthUserGetResponse, ({ name }, call) => {
