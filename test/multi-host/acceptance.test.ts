@@ -1,7 +1,7 @@
 /**
  * The release archive on three hosts, running nginx and PostgreSQL (acceptance.yaml) and the release's manifest
- * for Traefik beside a tenant, before and after the leader's host loses power. A fourth host is the client. The tests
- * of one runtime are consecutive steps on one cluster.
+ * for Traefik beside a tenant, before and after the leader's host loses power. The hosts have a firewall, dnsmasq
+ * and a second interface. A fourth host is the client. The tests of one runtime are consecutive steps on one cluster.
  */
 
 import { execFile } from 'node:child_process';
@@ -10,7 +10,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { get } from 'node:http';
 import { get as getTls } from 'node:https';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -22,22 +22,33 @@ import { TenantLoad } from '../../sim/live/test-hosts/tenant-load.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { pods } from '../../src/client/resources.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
-import { buildRelease } from '../../src/tools/release/archive.js';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
+import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
-import { findTool } from '../tools.ts';
+import { findTool, toolCache } from '../tools.ts';
+import { faults } from './acceptance-faults.ts';
+import {
+  callerPod,
+  freeDnsPort,
+  setUpOrdinaryHost,
+  takeDnsPort,
+  waitForFiveCalls,
+} from './acceptance-host.ts';
 import { confinedLog, createScratchDevice, tenantPod, tenantSetup, tenantUser } from './acceptance-tenant.ts';
 import { setUpContainerdNetwork } from './containerd-network.ts';
 
 const what = 'the installed release with real workloads';
-const workloads = resolve(import.meta.dirname, '../../node_modules/.cache/drydock/workloads');
-const imagesByNode = { h1: ['tenant'], h2: ['traefik', 'postgres'], h3: ['nginx', 'postgres', 'tenant'] };
+const workloads = join(toolCache, 'workloads');
+const previousRelease = '5df562cb13917a3ede59dc58c65d470facbb0559';
+const imagesByNode = {
+  h1: ['tenant'],
+  h2: ['traefik', 'postgres', 'tenant'],
+  h3: ['nginx', 'postgres', 'tenant'],
+};
 const traefikLabel = 'app.kubernetes.io/name=traefik';
 const selectors = ['app=nginx', 'app=postgres', traefikLabel];
 const searchPath = '/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin';
-/** Leaves a host with only the runtime from the archive. */
-const hideOciRuntimes = 'for path in $(type -ap runc crun); do mount --bind /dev/null "$path"; done';
 /** A server sizes its budgets at startup, so the limit is there before the unit. */
 const limitServerMemory = `cd /etc/systemd/system; mkdir drydock-server.service.d
 printf '[Service]\\nMemoryMax=1G\\n' >drydock-server.service.d/memory.conf`;
@@ -46,7 +57,10 @@ const millisMax = 180_000;
 
 describe(
   what,
-  { ...requires('systemd-hosts', 'oci', 'workloads', 'kubectl'), timeout: 3 * millisMax },
+  {
+    ...requires('systemd-hosts', 'oci', 'archive', 'dnsmasq', 'workloads', 'kubectl'),
+    timeout: 3 * millisMax,
+  },
   () => {
     let directory;
     let device;
@@ -56,7 +70,6 @@ describe(
 
     beforeAll(async () => {
       directory = await mkdtemp(join(tmpdir(), 'drydock-acceptance-'));
-      buildRelease(join(directory, 'release'), { gzipLevel: 1 });
       device = createScratchDevice(directory);
       const { stdout: manifest } = await promisify(execFile)(drydock, ['addon', 'traefik']);
       traefikManifest = join(directory, 'traefik.yaml');
@@ -80,7 +93,7 @@ describe(
     }, millisMax);
 
     for (const runtime of ['OCI', 'containerd']) {
-      describe(`under the ${runtime} runtime`, runtime === 'containerd' ? requires('containerd') : {}, () => {
+      describe(`under the ${runtime} runtime`, requires(runtime === 'OCI' ? 'release' : 'containerd'), () => {
         const containerds = [];
         const apiAddresses = new Map();
         let hosts, h1, h2, h3, outside;
@@ -97,6 +110,11 @@ describe(
           const output = await cluster.run(host, ...args);
           expect(output).toMatchObject({ code: 0 });
           return output.stdout;
+        }
+
+        async function runScript(host, script) {
+          const { code, stderr } = await host.run('sh', ['-ec', script]);
+          expect(code, stderr).toBe(0);
         }
 
         async function install(host, role, ...flags) {
@@ -172,7 +190,7 @@ describe(
         }
 
         async function startEmbeddedAgent(host) {
-          if (host !== h1) await install(host, 'agent');
+          if (host !== h1) await install(host, 'agent', '--node-ip', host.address);
           for (const name of imagesByNode[host.name]) {
             await run(
               host,
@@ -213,11 +231,13 @@ describe(
           hosts = await TestHosts.create(4, { init: 'systemd' });
           [h1, h2, h3, outside] = hosts.all;
           nodeHosts = runtime === 'OCI' ? [h1, h2, h3] : [h2, h3];
-          for (const host of [h1, h2, h3]) copyRelease(host, join(directory, 'release'));
-          if (runtime === 'OCI')
-            for (const host of nodeHosts)
-              expect(await host.run('bash', ['-ec', hideOciRuntimes])).toMatchObject({ code: 0 });
-          expect(await h1.run('sh', ['-ec', limitServerMemory])).toMatchObject({ code: 0 });
+          const release = await (runtime === 'OCI' ? archiveOf(previousRelease) : currentArchive());
+          for (const host of [h1, h2, h3]) {
+            copyRelease(host, release);
+            await runScript(host, setUpOrdinaryHost);
+            if (runtime === 'OCI') await runScript(host, freeDnsPort);
+          }
+          await runScript(h1, limitServerMemory);
           servers = [];
           cluster = new HostedCluster({ first: h1, drydock: ['/usr/local/bin/drydock'] });
         }, millisMax);
@@ -235,9 +255,59 @@ describe(
           for (const containerd of containerds) await containerd.stop();
         }, millisMax);
 
-        it('installs a server and two agents, and starts the workloads', async () => {
-          await install(h1, 'server', `--agent=${nodeHosts.includes(h1)}`);
+        it('installs a server and two agents', async () => {
+          await install(h1, 'server', `--agent=${nodeHosts.includes(h1)}`, '--advertise-address', h1.address);
           await Promise.all(nodeHosts.map(runtime === 'OCI' ? startEmbeddedAgent : startContainerdAgent));
+        });
+
+        if (runtime === 'OCI') {
+          const readCalls = async ({ name }) =>
+            (await kubectl('logs', `caller-${name}`)).split('\n').slice(0, -1);
+
+          /** Waits until the pod on `host` has made several more calls that succeeded, and returns all its calls. */
+          async function waitForCalls(host) {
+            let calls, countBefore;
+            await eventually(`calls from ${host.name} succeed`, millisMax, async () => {
+              calls = await readCalls(host);
+              countBefore ??= calls.length;
+              return calls.slice(countBefore).slice(-3).join() === 'ok,ok,ok';
+            });
+            return calls;
+          }
+
+          it('is upgraded from the previous release while pods call a Service by name', async () => {
+            await kubectl('create', 'service', 'clusterip', 'caller', '--tcp=80');
+            for (const { name } of nodeHosts) await kubectl(...callerPod(name, imageOf('tenant')));
+            await Promise.all(nodeHosts.map(waitForCalls));
+            for (const host of nodeHosts) {
+              copyRelease(host, await currentArchive());
+              expect(await runInstallScript(host)).toMatchObject({ code: 0 });
+              await waitForCalls(host);
+              await runScript(host, takeDnsPort);
+            }
+            expect(await run(h2, 'check')).toMatch(
+              /OCI runtime: runc \S+ \(\/usr\/local\/lib\/drydock\/libexec/,
+            );
+          });
+
+          it('fails no call of those pods while each agent restarts', async () => {
+            const before = await Promise.all(nodeHosts.map(waitForCalls));
+            for (const host of nodeHosts) {
+              const unit = host === h1 ? 'drydock-server' : 'drydock-agent';
+              await runScript(host, `systemctl stop ${unit}; ${waitForFiveCalls}; systemctl start ${unit}`);
+              await waitForCalls(host);
+            }
+            for (const [i, host] of nodeHosts.entries())
+              expect(new Set((await readCalls(host)).slice(before[i].length))).toEqual(new Set(['ok']));
+            const restarts = '--output=jsonpath={..restartCount}';
+            expect(await kubectl('get', 'pods', '--selector=app=caller', restarts)).toBe('0 0 0');
+            const lookup = ['busybox', 'nslookup', '-type=a', 'outside.test.'];
+            expect(await kubectl('exec', 'caller-h2', '--', ...lookup)).toContain('192.0.2.1');
+            await kubectl('delete', 'pods', '--selector=app=caller', '--wait=false');
+          });
+        }
+
+        it('starts the workloads', async () => {
           await kubectl('apply', '--filename', join(import.meta.dirname, 'acceptance.yaml'));
           // Only h2 has the image.
           await kubectl('cordon', '--selector=kubernetes.io/hostname!=h2');
@@ -339,6 +409,8 @@ describe(
           expect(rows).toContain(name);
           firstRow = name;
         });
+
+        it('passes check --cluster', () => run(h1, 'check', '--cluster'));
 
         const expectConfined = (pod) =>
           expect
@@ -454,6 +526,21 @@ describe(
             await expectConfined('on-h1');
             expect(device.isUnchanged()).toBe(true);
           });
+
+          it.each(faults)(
+            'names the fault "$name" in check --cluster',
+            async ({ inject, repair, expected }) => {
+              const context = { h1, h2, h3, kubectl };
+              await inject(context);
+              const { code, stdout } = await cluster.run(h1, 'check', '--cluster', '--json');
+              await repair(context);
+              const failed = JSON.parse(stdout).filter(({ verdict }) => verdict === 'failed');
+              expect(failed).toContainEqual(expect.objectContaining(expected));
+              expect(code).toBe(1);
+            },
+          );
+
+          it('passes check --cluster after the repairs', () => run(h1, 'check', '--cluster'));
         }
       });
     }
