@@ -64,6 +64,7 @@ jobs:
       # /tmp is a volume, because an overlay cannot be the upper layer of another.
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /tmp
     env:
+      DRYDOCK_TEST_NODE: ${{ matrix.node }}
       IS_RELEASE: ${{ github.ref_type == 'tag' || github.event_name == 'workflow_dispatch' }}
     steps:
       - uses: actions/checkout@v4
