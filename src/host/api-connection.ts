@@ -101,7 +101,8 @@ export function connect({
   const name = rest.context || undefined;
   const selection = kubeconfig === '' ? selectFromEnvironment(name) : { files: [kubeconfig], context: name };
   if (selection === undefined && name !== undefined) throw usageError('--context requires --kubeconfig');
-  const context = selection === undefined ? inClusterContext(server) : loadKubeconfig(selection, { server });
+  const options = { server, logger, allowsSoleEntry: server === undefined };
+  const context = selection === undefined ? inClusterContext(server) : loadKubeconfig(selection, options);
   if (context === undefined) throw usageError('--kubeconfig is required when running outside a cluster');
   const { platform, transport, servers } = open(context, logger);
   const client = createApiClient(withHttp(platform, transport), { servers, tls: 'mutual', userAgent });

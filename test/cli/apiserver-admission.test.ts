@@ -10,17 +10,20 @@ import type { ApiServerFlags } from '../../src/cli/flags/apiserver/flag-table.ts
 const directory = mkdtempSync(join(tmpdir(), 'drydock-test-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 
-const read = (more: Partial<ApiServerFlags>) =>
-  readAdmission({
-    'default-not-ready-toleration-seconds': '300',
-    'default-unreachable-toleration-seconds': '60',
-    ...more,
-  } as ApiServerFlags);
+const read = (more: Partial<ApiServerFlags>, warn: (warning: string) => void = expect.unreachable) =>
+  readAdmission(
+    {
+      'default-not-ready-toleration-seconds': '300',
+      'default-unreachable-toleration-seconds': '60',
+      ...more,
+    } as ApiServerFlags,
+    warn,
+  );
 
-const podSecurityOf = (text: string) => {
+const podSecurityOf = (text: string, warn?: (warning: string) => void) => {
   const path = join(directory, 'admission.yaml');
   writeFileSync(path, text);
-  return read({ 'admission-control-config-file': path }).podSecurity;
+  return read({ 'admission-control-config-file': path }, warn).podSecurity;
 };
 
 it('reads the PodSecurity configuration inline or from a relative path', () => {
@@ -65,16 +68,34 @@ const podSecurity = (fields) =>
 const quota = (scope) =>
   `{ name: ResourceQuota, configuration: { kind: ResourceQuotaConfiguration, limitedResources: [{ resource: pods, matchScopes: [${scope}] }] } }`;
 
+const baseline = 'defaults: { enforce: baseline }';
+
 it.each([
   [
-    podSecurity('defaults: { enfroce: baseline }'),
+    podSecurity('defaults: { enfroce: restricted, enforce: baseline }'),
     /admission.yaml:2: unknown key "enfroce".*did you mean enforce/,
   ],
-  [podSecurity('exemptions: { namespaces: kube-system }'), 'expected a list'],
-  [podSecurity('exemptions: { namespaces: ["team-*"] }'), 'invalid namespaces "team-*"'],
+  [podSecurity(`${baseline}, metadata: {}`), 'unknown key "metadata"'],
+  [podSecurity(`${baseline}, exemptions: { runtimeClassNames: [a] }`), 'unknown key "runtimeClassNames"'],
+  [podSecurity(`${baseline}, exemptions: []`), 'expected a map'],
+  [podSecurity(`${baseline}, exemptions: { namespaces: kube-system }`), 'expected a list'],
+  [podSecurity(`${baseline}, exemptions: { namespaces: ["team-*"] }`), /invalid namespaces "team-\*"/],
+  [podSecurity(`${baseline}, apiVersion: v1`), 'invalid apiVersion "v1"'],
+  [`${podSecurity('')}, ${podSecurity(baseline)}`, 'configured twice'],
+  ['{ name: PodSecurity, path: baseline.yaml, configuration: {} }', 'its configuration is ignored'],
+  ['{ name: PodSecurity, path: baseline.yaml, note: a }', 'unknown key "note"'],
+])('reads the plugins %s as earlier releases did, with a warning', (plugins, message) => {
+  writeFileSync(join(directory, 'baseline.yaml'), `kind: PodSecurityConfiguration\n${baseline}`);
+  const warnings: string[] = [];
+  const text = `kind: AdmissionConfiguration\nplugins: [${plugins}]`;
+  expect(podSecurityOf(text, (warning) => warnings.push(warning))).toEqual(
+    podSecurityOf(`kind: AdmissionConfiguration\nplugins: [${podSecurity(baseline)}]`),
+  );
+  expect(warnings).toEqual([expect.stringMatching(message)]);
+});
+
+it.each([
   [podSecurity('defaults: { enforce: }'), 'enforce must be one of'],
-  [podSecurity('apiVersion: v1'), 'invalid apiVersion "v1"'],
-  [`${podSecurity('')}, ${podSecurity('')}`, 'configured twice'],
   ['{ name: PodSecurity }', 'exactly one of configuration and path'],
   ['{ name: PodSecurity, path: missing.yaml }', /admission.yaml:2: .*missing.yaml/],
   [quota('{ scopeName: PriorityClass, operator: In }'), 'the operator In requires values'],

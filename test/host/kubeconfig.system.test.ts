@@ -19,6 +19,7 @@ import { ConsoleLogger } from '../../src/platform/os/console-logger.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { listen, serve, startProxy, startSocksProxy } from '../platform/outbound-servers.ts';
+import { silent } from '../kubelet/worlds.ts';
 import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
 
@@ -373,6 +374,27 @@ describe('the choice of a cluster', () => {
     expect(seen.at(-1).path).toBe('/api/v1/namespaces');
     expect(serverUrl()).toBe(servers[1]);
   });
+});
+
+it.each([
+  ['no context', () => file({ ...config({ token: 't' }), 'current-context': '', contexts: [] }), []],
+  [
+    'a CA and no verification',
+    () => withCluster({ 'insecure-skip-tls-verify': true }),
+    ['certificate-authority-data'],
+  ],
+  ['two CAs', () => withCluster({ 'certificate-authority': 'missing' }), ['certificate-authority-data']],
+  ['a token and a password', () => withUser({ token: 't', username: 'a', password: 'b' }), ['token']],
+  [
+    'a duplicate name',
+    () => file({ ...config({}), users: [{ name: 'u', user: { token: 't' } }, { name: 'u' }] }),
+    ['the first'],
+  ],
+])('a component reads a file with %s, which the first release accepted', async (_name, prepare, used) => {
+  const warn = vi.fn();
+  await connect({ ...prepare(), userAgent: 'test', logger: { ...silent, warn } }).client.read('/version');
+  expect(seen).toEqual([{ path: '/version', ...bearer('t') }]);
+  expect(warn.mock.calls.map(([, fields]) => fields.used)).toEqual(used);
 });
 
 describe('a connection', () => {

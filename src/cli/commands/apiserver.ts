@@ -141,7 +141,7 @@ async function runApiServer(
     tls,
     serviceCidrs,
     nodePorts: parseNodePortRange(String(flags['service-node-port-range'])),
-    admission: readAdmission(flags),
+    admission: readAdmission(flags, (warning) => logger.warn(warning)),
     ...readTuning(flags),
     version: version === false ? defaultVersion : version,
     serviceAccounts,

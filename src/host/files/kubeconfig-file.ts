@@ -7,6 +7,7 @@ import { urlComponent } from '../../base/percent.ts';
 import type { Reloadable } from '../../base/reloadable.ts';
 import { UserError } from '../../base/user-error.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import type { Logger } from '../../platform/logger.ts';
 import { loadReloadable } from '../../platform/os/disk/reloaded-files.ts';
 import { parseProxyUrl } from '../../platform/os/http/proxy-selection.ts';
 import { readExecPlugin, type ExecPlugin } from '../kubeconfig/exec-plugin.ts';
@@ -55,7 +56,15 @@ interface LoadOptions {
   readonly server?: URL | undefined;
   /** Selects the only cluster and the only user if no context names one. The only context is always selected. */
   readonly allowsSoleEntry?: boolean;
+  /**
+   * If set, conflicting fields are logged instead of rejected, so that a component still starts with a file that
+   * an earlier release accepted.
+   */
+  readonly logger?: Logger;
 }
+
+/** Handles conflicting fields. `used` names the one that applies if this does not throw. */
+type OnConflict = (error: UserError, used: string) => void;
 
 /** Reads the current context of the file that `flag` names. @throws UserError */
 export function readKubeconfig(flag: string, path: string, options: LoadOptions = {}): KubeconfigContext {
@@ -65,13 +74,21 @@ export function readKubeconfig(flag: string, path: string, options: LoadOptions 
 
 /** Merges the selected files and returns the selected context. @throws UserError */
 export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOptions = {}): KubeconfigContext {
-  const { context, cluster, user } = findEntries(selection, options);
+  const onConflict: OnConflict = (error, used) => {
+    if (options.logger === undefined) throw error;
+    options.logger.warn('kubeconfig has conflicting fields', { problem: error.message, used });
+  };
+  const { context, cluster, user } = findEntries(selection, options, onConflict);
   const serverField = cluster.field('server');
   const server = options.server ?? serverUrlOf(serverField);
-  const ca = readPem(cluster, 'certificate-authority');
-  const isUnchecked = cluster.field('insecure-skip-tls-verify').flag();
-  if (isUnchecked && ca.text !== '')
-    throw ca.field.error('a CA cannot be combined with insecure-skip-tls-verify: remove one of them');
+  const ca = readPem(cluster, 'certificate-authority', onConflict);
+  const skipsVerification = cluster.field('insecure-skip-tls-verify').flag();
+  const isUnchecked = skipsVerification && ca.text === '';
+  if (skipsVerification && ca.text !== '')
+    onConflict(
+      ca.field.error('a CA cannot be combined with insecure-skip-tls-verify: remove one of them'),
+      ca.field.name,
+    );
   const proxy = proxyOf(cluster.field('proxy-url'), selection);
   const access = {
     server,
@@ -98,7 +115,7 @@ export function loadKubeconfig(selection: KubeconfigSelection, options: LoadOpti
       `auth-provider "${provider.field('name').text()}" is not supported: use an exec plugin, a token or a client certificate`,
     );
   }
-  const { authorization, client } = credentialsOf(user);
+  const { authorization, client } = credentialsOf(user, onConflict);
   // Credentials in the file take precedence over a plugin.
   const hasOwn = authorization !== '' || client.cert !== '';
   const exec = user.field('exec').isSet ? readExecPlugin(user.field('exec'), cluster, access) : undefined;
@@ -121,13 +138,14 @@ export function parseClusterUrl(text: string): URL | undefined {
 function findEntries(
   { files, context: chosen }: KubeconfigSelection,
   { server, allowsSoleEntry = false }: LoadOptions,
+  onConflict: OnConflict,
 ): Record<'context' | 'cluster' | 'user', YamlField> {
   const roots = files.map(readRoot);
   const where = files.join(', ');
   const entries = {
-    context: merge(roots, 'context'),
-    cluster: merge(roots, 'cluster'),
-    user: merge(roots, 'user'),
+    context: merge(roots, 'context', onConflict),
+    cluster: merge(roots, 'cluster', onConflict),
+    user: merge(roots, 'user', onConflict),
   };
   const absent = roots[0]!.field('');
   const known = (kind: keyof typeof entries): string =>
@@ -164,13 +182,18 @@ function readRoot(path: string): YamlField {
 }
 
 /** Returns the entries of one kind by name. The first file that has a name supplies the whole entry. */
-function merge(roots: readonly YamlField[], kind: string): ReadonlyMap<string, YamlField> {
+function merge(
+  roots: readonly YamlField[],
+  kind: string,
+  onConflict: OnConflict,
+): ReadonlyMap<string, YamlField> {
   const merged = new Map<string, YamlField>();
   for (const root of roots) {
     const names = new Set<string>();
     for (const item of root.field(`${kind}s`).items()) {
       const name = item.field('name').text();
-      if (names.has(name)) throw item.error(`duplicate ${kind} "${name}": rename or remove one`);
+      if (names.has(name))
+        onConflict(item.error(`duplicate ${kind} "${name}": rename or remove one`), 'the first');
       names.add(name);
       if (!merged.has(name)) merged.set(name, item.field(kind));
     }
@@ -205,18 +228,24 @@ function proxyOf(field: YamlField, { files, localCluster }: KubeconfigSelection)
 }
 
 /** Returns the inline `KEY-data` value, or else the contents of the file `KEY`, and the field that supplied it. */
-function readPem(entry: YamlField, key: string): { readonly field: YamlField; readonly text: string } {
+function readPem(
+  entry: YamlField,
+  key: string,
+  onConflict?: OnConflict,
+): { readonly field: YamlField; readonly text: string } {
   const [inline, file] = [entry.field(`${key}-data`), entry.field(key)];
   if (inline.text() === '') return { field: file, text: file.fileText() };
-  if (file.text() !== '') throw file.error(`${key} cannot be combined with ${key}-data: remove one of them`);
+  if (file.text() !== '')
+    onConflict?.(file.error(`${key} cannot be combined with ${key}-data: remove one of them`), inline.name);
   const bytes = decodeBase64(inline.text().replaceAll(/\s/g, ''));
   if (bytes === undefined) throw inline.error(`invalid ${key}-data: expected base64`);
   return { field: inline, text: decodeUtf8(bytes) };
 }
 
-function credentialsOf(user: YamlField): Credentials {
-  const cert = readPem(user, 'client-certificate');
-  const key = cert.text === '' ? undefined : readPem(user, 'client-key');
+/** A reload omits `onConflict`, because the first read has reported the conflicts. */
+function credentialsOf(user: YamlField, onConflict?: OnConflict): Credentials {
+  const cert = readPem(user, 'client-certificate', onConflict);
+  const key = cert.text === '' ? undefined : readPem(user, 'client-key', onConflict);
   const client = { cert: requireCertificates(cert.field, cert.text), key: key?.text ?? '' };
   if (key !== undefined && !isKeyPair(client))
     throw key.field.error(
@@ -228,7 +257,10 @@ function credentialsOf(user: YamlField): Credentials {
     throw tokenField.error(`invalid ${tokenField.name}: expected a token of printable ASCII characters`);
   const login = `${user.field('username').text()}:${user.field('password').text()}`;
   if (token !== '' && login !== ':')
-    throw tokenField.error('a token cannot be combined with a username and password: remove one of them');
+    onConflict?.(
+      tokenField.error('a token cannot be combined with a username and password: remove one of them'),
+      tokenField.name,
+    );
   const basic = login === ':' ? '' : `Basic ${Buffer.from(login).toString('base64')}`;
   return { authorization: token === '' ? basic : `Bearer ${token}`, client };
 }

@@ -8,7 +8,7 @@ import { readAdmissionFile } from '../../../host/files/admission-file.ts';
 const secondsMax = 2 ** 31 - 1;
 
 /** Reads which admission plugins are enabled, and their configuration. @throws UserError */
-export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
+export function readAdmission(flags: ApiServerFlags, warn: (warning: string) => void): AdmissionOptions {
   const file = flags['admission-control-config-file']?.toString();
   return {
     ...readPlugins(flags),
@@ -16,7 +16,7 @@ export function readAdmission(flags: ApiServerFlags): AdmissionOptions {
       notReady: toleratedSeconds(flags, 'default-not-ready-toleration-seconds'),
       unreachable: toleratedSeconds(flags, 'default-unreachable-toleration-seconds'),
     },
-    ...(file !== undefined && readAdmissionFile(file)),
+    ...(file !== undefined && readAdmissionFile(file, warn)),
   };
 }
 

@@ -408,7 +408,7 @@ const audit = [
     'audit-log-mode',
     'blocking',
     'whether requests wait for the audit log; blocking-strict also fails those that cannot be logged',
-    { choices: auditModes },
+    { choices: auditModes, isLenient: true },
   ),
   text('audit-log-version', 'audit.k8s.io/v1', 'API version of events written to the audit log', {
     choices: ['audit.k8s.io/v1'],

@@ -16,7 +16,8 @@ export const admission = group(
     { warn },
   ): Promise<{ readonly admission?: AdmissionConfiguration }> => {
     if (file === undefined) return {};
-    const configuration = (await import('../../../host/files/admission-file.ts')).readAdmissionFile(file);
+    const { readAdmissionFile } = await import('../../../host/files/admission-file.ts');
+    const configuration = readAdmissionFile(file, warn);
     const { podSecurity } = configuration;
     if (
       podSecurity !== undefined &&
