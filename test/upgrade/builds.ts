@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { drydock, runCommand } from '../e2e/live-cluster.ts';
+import { shareOf } from '../thorough.ts';
 import { releaseCommits, releaseDirectories, toolCache } from '../tools.ts';
 
 /** The source tree and the program of each release, oldest first. */
@@ -17,6 +18,14 @@ export const releases = releaseDirectories.map((directory, index) => ({
   root: join(toolCache, directory),
   program: join(toolCache, directory, 'dist/program/cli/drydock.js'),
 }));
+
+/** Reports whether `release` is older than the release with this commit. */
+export function isBefore(release: (typeof releases)[number], commit: string): boolean {
+  return releases.indexOf(release) < releases.findIndex((each) => each.commit === commit);
+}
+
+/** The releases for expensive tests: the oldest and the newest, or all in thorough mode. */
+export const sampledReleases = shareOf(releases, releases.length - 1);
 
 /** Tests of a migration use the oldest release, because its data goes through every step. */
 export const programs = { released: releases[0].program, current: drydock };

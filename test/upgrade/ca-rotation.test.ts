@@ -6,12 +6,12 @@ import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
 import { isThorough } from '../thorough.ts';
-import { programs, releases } from './builds.ts';
+import { isBefore, programs, releases } from './builds.ts';
 
 const polling = { timeout: 120_000, interval: 500 };
 
 it.for(isThorough ? releases : releases.slice(0, 1))(
-  'the CA of $commit is rotated only once all hosts are upgraded, and its snapshot stays readable',
+  'the CA of $commit is rotated only once all hosts support it, and its snapshot stays readable',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async (release) => {
     const hosts = await TestHosts.create(2);
@@ -36,13 +36,15 @@ it.for(isThorough ? releases : releases.slice(0, 1))(
 
     installed[1] = programs.current;
     const rotate = () => cluster.run(server, 'certs', 'rotate-ca', '--grace', '0', '--timeout', '200');
-    expect((await rotate()).stderr).toContain('a server runs an older release');
+    const lacksRotation = isBefore(release, '5df562cb');
+    if (lacksRotation) expect((await rotate()).stderr).toContain('a server runs an older release');
     await cluster.processOf(server).stop();
     await cluster.startServer(server);
-    await vi.waitFor(
-      async () => expect((await rotate()).stderr).toContain(`older release, or no agent: ${agent.name}.`),
-      polling,
-    );
+    if (lacksRotation)
+      await vi.waitFor(
+        async () => expect((await rotate()).stderr).toContain(`older release, or no agent: ${agent.name}.`),
+        polling,
+      );
     await cluster.processOf(agent).stop();
     await cluster.startAgent(agent, false);
     await vi.waitFor(

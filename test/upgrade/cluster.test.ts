@@ -10,7 +10,7 @@ import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { call } from '../e2e/etcd-tools.ts';
 import { Writer } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { releases, Workspace, type Build } from './builds.ts';
+import { isBefore, releases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 import { filesContaining } from './stored-files.ts';
 
@@ -29,6 +29,7 @@ describe.each(releases)(
   'a cluster created by release $commit',
   { ...requires('release'), timeout: 3 * timeout },
   (release) => {
+    const lacksRevocations = isBefore(release, '5df562cb');
     let workspace: Workspace;
     /** Fails over among all servers. */
     let client: ApiClient;
@@ -103,7 +104,9 @@ describe.each(releases)(
 
     it('is upgraded one server at a time under writes, and loses no acknowledged write', async () => {
       await runPod('before');
-      await expect(certs('revoke', '--user', 'kim')).rejects.toThrow('does not support revocations: upgrade');
+      const revoke = () => certs('revoke', '--user', 'kim');
+      if (lacksRevocations) await expect(revoke()).rejects.toThrow('does not support revocations: upgrade');
+      else await vi.waitFor(revoke, polling);
       const writer = new Writer(client, 'write');
       try {
         await writer.progress(20, timeout);
@@ -145,10 +148,8 @@ describe.each(releases)(
 
     it('runs pods on the released agent, which is then upgraded without restarting them', async () => {
       const { containerID, state } = (await runPod('on-released-agent'))!;
-      await vi.waitFor(
-        async () => expect(await certs('revocations')).toContain(`node ${agent} runs an earlier release`),
-        polling,
-      );
+      const expected = lacksRevocations ? `node ${agent} runs an earlier release` : 'kim';
+      await vi.waitFor(async () => expect(await certs('revocations')).toContain(expected), polling);
       expect(await workspace.stop(agent)).toBe(0);
       start(agent, 'current');
       await runPod('on-current-agent');
@@ -169,7 +170,7 @@ describe.each(releases)(
           expect(await certs('revoke', '--node', 'lost')).toContain('3 of 3 servers and 1 of 1 nodes'),
         polling,
       );
-      expect(await statusWith(releasedProxy)).toBe(401);
+      expect(await statusWith(releasedProxy)).toBe(lacksRevocations ? 401 : 200);
       await vi.waitFor(async () => expect(await statusWith(await loadTlsMaterial(proxy))).toBe(200), polling);
     });
 

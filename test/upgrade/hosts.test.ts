@@ -38,7 +38,8 @@ function fetchFrom(host, url: string): Promise<string> {
 
 // cluster.test.ts covers the directories that `drydock init` writes. Those of real hosts come from bootstrapping
 // and joining instead, and configure a pod network.
-it.for(releases)(
+// In CI, test/multi-host/acceptance.test.ts upgrades the hosts of the newest release.
+it.for(isThorough ? releases : releases.slice(0, -1))(
   'the hosts of $commit are upgraded in turn under writes, keep their pod, and restore its snapshot',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async (release) => {

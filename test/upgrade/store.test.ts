@@ -10,8 +10,7 @@ import { Wal } from '../../src/wal/wal.ts';
 import { EtcdProcess, type EtcdOptions } from '../e2e/etcd-process.ts';
 import { base64, call, gateway } from '../e2e/etcd-tools.ts';
 import { requires } from '../requirements.ts';
-import { shareOf } from '../thorough.ts';
-import { releases, Workspace } from './builds.ts';
+import { sampledReleases, Workspace } from './builds.ts';
 
 const allKeys = { key: base64('\0'), range_end: base64('\0') };
 const compactedRevision = 40;
@@ -106,7 +105,7 @@ function digestsOf(directory: string): string[][] {
     ]);
 }
 
-describe.each(shareOf(releases, 2))('store data of release $commit', requires('release'), (release) => {
+describe.each(sampledReleases)('store data of release $commit', requires('release'), (release) => {
   let workspace: Workspace;
   let released: EtcdProcess;
   let written: Awaited<ReturnType<typeof readState>>;

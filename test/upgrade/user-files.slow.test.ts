@@ -7,7 +7,7 @@ import { simulate } from '../../sim/scenario/simulation.ts';
 import { requires } from '../requirements.ts';
 import { engine } from '../sim/engine.ts';
 import { isThorough } from '../thorough.ts';
-import { releases, Workspace, type Build } from './builds.ts';
+import { isBefore, releases, Workspace, type Build } from './builds.ts';
 
 describe.each(releases)(
   'files written for release $commit',
@@ -58,9 +58,10 @@ describe.each(releases)(
       expect(released).toMatchObject([{ policy: 'mine', decisionHash: expect.any(String) }]);
       const { policy, seed, metrics } = released[0];
       expect(metrics.wait).toBeGreaterThan(0);
-      // The release left out the energy after the last submission.
       const { energy, ...unchanged } = metrics;
-      expect(current[0].metrics.energy).toBeGreaterThan(energy);
+      // Earlier releases left out the energy after the last submission.
+      if (isBefore(release, '5df562cb')) expect(current[0].metrics.energy).toBeGreaterThan(energy);
+      else expect(current[0].metrics.energy).toBe(energy);
       const close = Object.entries(unchanged).map(([name, value]) => [name, expect.closeTo(value, 12)]);
       expect(current).toMatchObject([
         {
