@@ -52,7 +52,9 @@ describe('the release archive', { ...requires('archive'), timeout: 300_000 }, ()
   it('has the given Node.js, and only the native modules that it loads', () => {
     const script = `require('lmdb'); require('msgpackr');
       JSON.stringify([process.version, ...Object.keys(require.cache).filter((path) => path.endsWith('.node'))])`;
-    const [version, ...loaded] = JSON.parse(execFileSync('bin/node', ['-p', script], { cwd: directory }));
+    const [version, ...loaded] = JSON.parse(
+      execFileSync(join(directory, 'bin/node'), ['-p', script], { cwd: directory }),
+    );
     const modules = join(directory, 'node_modules');
     const shipped = readdirSync(modules, { recursive: true }).filter((path) => path.endsWith('.node'));
     expect(version).toMatch(/^v24\./);
