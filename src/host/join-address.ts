@@ -51,7 +51,7 @@ export async function chooseServerAddress(
  * @throws UserError
  */
 export async function chooseAgentAddress(
-  { platform, server }: DiscoveredCluster,
+  { platform }: DiscoveredCluster,
   apiServers: readonly Address[],
   given: string | undefined,
 ): Promise<string> {
@@ -61,23 +61,22 @@ export async function chooseAgentAddress(
     const first = must(apiServers[0]);
     const problem = await describeUnreachable(first);
     if (await isOwnAddress(first.host)) throw new UserError(`cannot join: ${problem}`);
-    if (given === undefined) {
-      throw new UserError(
-        `cannot join: ${problem}. To join through ${formatAddress(server)} anyway, although pods on this node will not reach the API, specify this host's --advertise-address`,
-      );
-    }
     platform.logger.warn('pods on this node cannot reach the API', { problem });
   }
   if (given === undefined) return await chooseSource(sources);
   if (isIP(given) === 0) return given;
-  const reject = (reason: string): UserError =>
-    new UserError(
-      `cannot join with --advertise-address ${given}: ${reason}: correct the setting, or remove it`,
+  if (!(await isOwnAddress(given))) {
+    throw new UserError(
+      `cannot join with --advertise-address ${given}: this host does not have that address: correct the setting, or remove it`,
     );
-  if (!(await isOwnAddress(given))) throw reject('this host does not have that address');
+  }
   const candidates = reached.filter(({ host }) => isIP(host) === isIP(given));
-  if (candidates.length > 0 && (await sourcesTo(candidates, given)).every((source) => source === undefined))
-    throw reject(`the servers cannot reach it, but they reach this host at ${await chooseSource(sources)}`);
+  if (candidates.length > 0 && (await sourcesTo(candidates, given)).every((source) => source === undefined)) {
+    platform.logger.warn("the servers cannot reach this node's address", {
+      address: given,
+      remedy: `unless the other nodes reach it, restart with --advertise-address ${await chooseSource(sources)}`,
+    });
+  }
   return given;
 }
 

@@ -13,6 +13,9 @@ ip link set nat0 up
 ip link set nat1 up
 ip route add default via 10.0.2.2`;
 
+/** Another address of the first server, which stands for a load balancer. */
+const balancer = '10.77.0.100';
+
 const closePort = (port) =>
   `nft 'table inet closed { chain input { type filter hook input priority 0; tcp dport ${port} reject with tcp reset; }; }'`;
 const openPorts = 'nft delete table inet closed';
@@ -38,8 +41,8 @@ async function expectNodes(client, expected) {
 
 describe('the address of a host', { ...requires('test-hosts'), timeout: 300_000 }, () => {
   it('is the one from which it reaches the cluster, and a join that cannot work changes nothing', async () => {
-    await using hosts = await TestHosts.create(3);
-    const [h1, h2, h3] = hosts.all;
+    await using hosts = await TestHosts.create(5);
+    const [h1, h2, h3, h4, h5] = hosts.all;
     for (const host of hosts.all) await sh(host, natInterface);
     const cluster = new TestCluster(h1);
     async function failedJoin(host, role, ...flags) {
@@ -58,14 +61,10 @@ describe('the address of a host', { ...requires('test-hosts'), timeout: 300_000 
     for (const stderr of await Promise.all([failedJoin(h2, 'server'), failedJoin(h3, 'agent')]))
       expect(stderr).toMatch(/advertises 10.0.2.15:\d+, but this host has.*restart that server with --adv/);
     await cluster.processOf(h1).stop();
-    await cluster.startServer(h1, ['--advertise-address', h1.address]);
+    await cluster.startServer(h1, ['--advertise-address', h1.address, '--tls-san', balancer]);
 
-    const [server, agent] = await Promise.all([
-      failedJoin(h2, 'server', '--node-ip', '10.0.2.15'),
-      failedJoin(h3, 'agent', '--node-ip', '10.0.2.15'),
-    ]);
+    const server = await failedJoin(h2, 'server', '--node-ip', '10.0.2.15');
     expect(server).toContain('at 10.0.2.15:2380 (another host responds at that address)');
-    expect(agent).toContain(`the servers cannot reach it, but they reach this host at ${h3.address}`);
     expect(await failedJoin(h2, 'server', '--node-ip', h1.address)).toContain('another --advertise-address');
     for (const [host, port] of [
       [h1, 2380],
@@ -84,6 +83,20 @@ describe('the address of a host', { ...requires('test-hosts'), timeout: 300_000 
     expect(await failedJoin(h3, 'agent', '--name', 'twin', '--data-dir', '/var/lib/twin')).toContain(
       'because the node h3 has it',
     );
+
+    // Earlier releases accept these two agents, which work through their tunnels.
+    await sh(h1, `ip address add ${balancer}/24 dev eth0`);
+    for (const { address } of [h1, h2]) await sh(h5, `ip route add prohibit ${address}`);
+    const unreachable = cluster.launchAgent(h4, true, ['--node-ip', '10.0.2.15']);
+    const balanced = cluster.launchAgent(h5, false, [
+      '--server',
+      balancer,
+      '--token',
+      cluster.token('agent'),
+    ]);
+    await Promise.all([unreachable.ready, balanced.ready]);
+    expect(unreachable.process.output).toContain(`restart with --advertise-address ${h4.address}`);
+    expect(balanced.process.output).toContain('pods on this node cannot reach the API');
   });
 
   it('is its lasting IPv6 address if it has no IPv4', async () => {
