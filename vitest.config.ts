@@ -1,7 +1,9 @@
 import { defineConfig } from 'vitest/config';
 
 import { DurationReporter } from './test/duration-reporter.ts';
+import { SampleReporter } from './test/sample-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
+import { sampleNumber } from './test/thorough.ts';
 
 const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
 
@@ -23,7 +25,7 @@ export default defineConfig({
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
     ],
     setupFiles: ['test/seed.ts'],
-    reporters: ['default', new DurationReporter(), new SkipReporter()],
+    reporters: ['default', new DurationReporter(), new SkipReporter(), new SampleReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
     pool: 'forks',
@@ -42,6 +44,7 @@ export default defineConfig({
       NODE_EXTRA_CA_CERTS: '',
       // An exception that a real cluster would contain must fail the test that caused it.
       DRYDOCK_FAIL_ON_EXCEPTION: '1',
+      DRYDOCK_SAMPLE: String(sampleNumber),
     },
     // They only end a test that hangs. In CI, a worker may not have a core to itself.
     testTimeout: 120_000,

@@ -40,6 +40,14 @@ const areCached = (...names: string[]) => names.every((name) => findCachedTool(n
 const seeReferenceData = '(see "Reference data" in CONTRIBUTING.md)';
 const installHostTools = 'run .ci/fetch-host-tools as root';
 
+function paperData(...paths: string[]): Definition {
+  return {
+    probe: () => paths.every((path) => existsSync(`${referenceData}/${path}`)),
+    description: `${paths.join(' and ')} in $DRYDOCK_REFERENCE_DATA`,
+    remedy: `download the paper's data ${seeReferenceData}`,
+  };
+}
+
 export const requirements = {
   'reference-data': {
     probe: () => existsSync(`${referenceData}/kubernetes/recorded/golden`),
@@ -52,11 +60,11 @@ export const requirements = {
     description: 'recorded Kubernetes requests and resource tables',
     remedy: `copy them from a maintainer ${seeReferenceData}`,
   },
-  'published-traces': {
-    probe: () => ['openb', 'fgd/expected'].every((name) => existsSync(`${referenceData}/${name}`)),
-    description: 'the trace and the results of the FGD paper',
-    remedy: `download them ${seeReferenceData}`,
-  },
+  'easy-kth-data': paperData('queueing/easy-kth'),
+  'fgd-data': paperData('openb', 'fgd/expected'),
+  'muri-data': paperData('queueing/muri'),
+  'pollux-data': paperData('pollux/traces', 'pollux/interpolated.csv'),
+  'rlscheduler-data': paperData('queueing/rlscheduler'),
 
   // Privileges and kernel features.
   root: { probe: () => isRoot, description: 'root', remedy: 'run the tests as root' },

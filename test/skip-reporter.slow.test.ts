@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
+import { requirements } from './requirements.ts';
 import { strictModeExemptions } from './strict-mode.ts';
 
 const pathOf = (file: string) => JSON.stringify(join(import.meta.dirname, file));
@@ -71,6 +72,15 @@ describe('the skip reporter', () => {
 });
 
 it('strict mode exempts system packages only if CI cannot install them', () => {
-  expect(strictModeExemptions(false)).toHaveProperty('chromium');
-  expect(strictModeExemptions(true)).not.toHaveProperty('chromium');
+  expect(strictModeExemptions(false, false)).toHaveProperty('chromium');
+  expect(strictModeExemptions(true, false)).not.toHaveProperty('chromium');
+});
+
+it('strict mode exempts no reference data in thorough mode', () => {
+  const parts = Object.entries(requirements).filter(([, { remedy }]) => remedy.includes('Reference data'));
+  expect(parts).toHaveLength(7);
+  for (const [name] of parts) {
+    expect(strictModeExemptions(true, false)).toHaveProperty(name);
+    expect(strictModeExemptions(true, true)).not.toHaveProperty(name);
+  }
 });

@@ -6,6 +6,7 @@ import type { Reporter, TestModule, Vitest } from 'vitest/node';
 
 import { isRoot, requirements, unmetRequirementsOf, type Requirement } from './requirements.ts';
 import { strictModeExemptions } from './strict-mode.ts';
+import { isThorough } from './thorough.ts';
 
 interface SkippedTest {
   readonly file: string;
@@ -29,7 +30,7 @@ export class SkipReporter implements Reporter {
     const isFiltered = !isStrict && this.#vitest.config.testNamePattern !== undefined;
     const skipped = modules.flatMap(findSkipped).filter(({ unmet }) => !isFiltered || unmet.length > 0);
     if (isFiltered && skipped.length === 0) return;
-    const exemptions = isStrict ? strictModeExemptions(isRoot) : {};
+    const exemptions = isStrict ? strictModeExemptions(isRoot, isThorough) : {};
     const lines = skipped.length === 0 ? ['No tests were skipped.'] : summarize(skipped, exemptions);
     const rejected = skipped.filter(
       ({ unmet }) => unmet.length === 0 || !unmet.every((name) => name in exemptions),

@@ -4,15 +4,25 @@ import type { Requirement } from './requirements.ts';
  * Returns the only requirements that may be unmet in strict mode, each with the reason that .ci/run cannot
  * provide it. Never add something that .ci/run installs.
  */
-export function strictModeExemptions(isRoot: boolean): Partial<Record<Requirement, string>> {
+export function strictModeExemptions(
+  isRoot: boolean,
+  isThorough: boolean,
+): Partial<Record<Requirement, string>> {
   const privileges = 'CI does not choose its user';
   const kernel = 'CI does not choose its kernel or distribution';
   const packages = 'only root can install system packages';
   const data = 'the data is neither in the repository nor in a package registry';
   return {
-    'reference-data': data,
-    'request-recordings': data,
-    'published-traces': data,
+    // The release check runs in thorough mode, and needs all of the data.
+    ...(!isThorough && {
+      'reference-data': data,
+      'request-recordings': data,
+      'easy-kth-data': data,
+      'fgd-data': data,
+      'muri-data': data,
+      'pollux-data': data,
+      'rlscheduler-data': data,
+    }),
     'release-history': 'the checkout may be a shallow clone or an exported tree',
     root: privileges,
     'non-root': privileges,

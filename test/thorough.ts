@@ -1,7 +1,44 @@
-/** CI runs a fixed sample of the largest suites. With DRYDOCK_THOROUGH=1, they run all their cases. */
+/** The largest suites run a sample of their cases, which changes with the commit. */
+import { spawnSync } from 'node:child_process';
+import { readdirSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+
+/** With DRYDOCK_THOROUGH=1, the suites run all their cases. */
 export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
 
-/** Returns every `stride`-th case, or all cases in thorough mode. */
+/** Selects the sample of every suite. vitest.config.ts passes it to the workers, so that one run has one number. */
+export const sampleNumber = findSampleNumber(process.env['DRYDOCK_SAMPLE'], join(import.meta.dirname, '..'));
+
+export function findSampleNumber(override: string | undefined, checkout: string): number {
+  if (override) {
+    if (/^\d{1,15}$/.test(override)) return Number(override);
+    throw new Error(`invalid DRYDOCK_SAMPLE "${override}": expected a whole number of at most 15 digits`);
+  }
+  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: checkout, encoding: 'utf8' });
+  if (status === 0) return Number.parseInt(stdout.slice(0, 6), 16);
+  // An exported tree has no commit, but the size of its sources changes with most commits.
+  return readdirSync(join(checkout, 'src'), { recursive: true, encoding: 'utf8' })
+    .filter((path) => path.endsWith('.ts'))
+    .reduce((bytes, path) => bytes + statSync(join(checkout, 'src', path)).size, 0);
+}
+
+/** Returns every `stride`-th case, counted cyclically from `first`. The size and the order do not depend on `first`. */
+export function selectSample<T>(cases: readonly T[], stride: number, first: number): readonly T[] {
+  const { length } = cases;
+  return cases.filter((_, index) => ((index + length - (first % length)) % length) % stride === 0);
+}
+
+/** Returns one case in `stride`, rounded up, or all cases in thorough mode. No case may depend on another. */
 export function shareOf<T>(cases: readonly T[], stride: number): readonly T[] {
-  return isThorough ? cases : cases.filter((_, index) => index % stride === 0);
+  return isThorough ? cases : selectSample(cases, stride, sampleNumber);
+}
+
+/** Returns a list of one case, or all cases in thorough mode. */
+export function oneOf<T>(cases: readonly T[]): readonly T[] {
+  return shareOf(cases, cases.length);
+}
+
+/** Returns the seeds from 1 to `last`. */
+export function seedsUpTo(last: number): readonly number[] {
+  return Array.from({ length: last }, (_, index) => index + 1);
 }

@@ -5,10 +5,11 @@ import { delimiter, join, resolve } from 'node:path';
 /** The directory that the scripts in .ci/ install programs into. */
 export const toolCache = resolve(import.meta.dirname, '../.cache/tools');
 
-/** Recorded Kubernetes responses and published traces, which are not part of the repository. */
-export const referenceData = resolve(
-  process.env['DRYDOCK_REFERENCE_DATA'] || join(import.meta.dirname, '../../shared/data'),
-);
+/**
+ * Recorded Kubernetes responses and published traces, which are not part of the repository. Without the variable,
+ * this path does not exist, so the tests that need the data are skipped.
+ */
+export const referenceData = resolve(process.env['DRYDOCK_REFERENCE_DATA'] || '/nonexistent');
 
 /** The released commits that the current build must stay compatible with, oldest first. */
 export const releaseCommits = readFileSync(resolve(import.meta.dirname, '../.ci/released-commits'), 'utf8')

@@ -82,4 +82,17 @@ jobs:
         run: .ci/run
         timeout-minutes: 90
       - if: env.IS_RELEASE == 'true'
+        name: Download the reference data
+        env:
+          REFERENCE_DATA_URL: ${{ secrets.REFERENCE_DATA_URL }}
+        run: |
+          if [ -z "$REFERENCE_DATA_URL" ]; then
+            echo '::error::the secret REFERENCE_DATA_URL is not set: see "Reference data" in CONTRIBUTING.md'
+            exit 1
+          fi
+          curl --fail --silent --show-error --location --retry 3 --output /tmp/data.tar.gz "$REFERENCE_DATA_URL"
+          mkdir /tmp/reference-data
+          tar -xzf /tmp/data.tar.gz -C /tmp/reference-data
+          echo DRYDOCK_REFERENCE_DATA=/tmp/reference-data >>"$GITHUB_ENV"
+      - if: env.IS_RELEASE == 'true'
         run: .ci/release-check

@@ -29,7 +29,7 @@ const data = referenceData;
  */
 const tolerances = { allocatedPercent: 0.01, fragmentedPercent: 0.00501, fragmentedOfFreePercent: 0.00501 };
 
-describe('the experiment of "Beware of Fragmentation"', requires('published-traces'), () => {
+describe('the experiment of "Beware of Fragmentation"', requires('fgd-data'), () => {
   let nodes: readonly Node[];
   let published: readonly PublishedRun[];
   beforeAll(() => {

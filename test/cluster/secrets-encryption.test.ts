@@ -13,7 +13,7 @@ import { withOverrides } from '../../src/etcd/client/client.ts';
 import { EtcdError } from '../../src/etcd/errors.ts';
 import { osCiphers } from '../../src/platform/os/crypto/ciphers.ts';
 import { StoreCluster } from '../etcd/store-cluster.ts';
-import { isThorough } from '../thorough.ts';
+import { seedsUpTo, shareOf } from '../thorough.ts';
 
 const prefix = '/registry/secrets/default/';
 const allSecrets = { key: prefix, rangeEnd: '/registry/secrets/default0' };
@@ -188,7 +188,7 @@ describe('the encryption of Secrets in a cluster', () => {
     expect(await keyring()).toEqual(before);
   });
 
-  it.each(Array.from({ length: isThorough ? 60 : 4 }, (_, seed) => seed + 1))(
+  it.each(shareOf(seedsUpTo(60), 16))(
     'loses no write when a server loses power during a rotation (seed %i)',
     async (seed) => {
       const { servers, hosts } = await newCluster(seed);

@@ -7,7 +7,7 @@ import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { MixedCluster, type Mixture } from './mixed-cluster.ts';
 
 const protobuf = 'application/vnd.kubernetes.protobuf';
@@ -17,7 +17,7 @@ const mixtures: readonly Mixture[] = [
   { ours: ['etcd', 'kube-controller-manager', 'kube-scheduler', 'kube-proxy'], contentType: protobuf },
 ];
 
-describe.each(isThorough ? mixtures : mixtures.slice(0, 1))(
+describe.each(oneOf(mixtures))(
   'a Kubernetes cluster with drydock’s $ours, using $contentType',
   { ...requires('test-hosts', 'containerd', 'kubernetes', 'kubectl'), timeout: 180_000 },
   (mixture) => {

@@ -11,10 +11,10 @@ import { ApiServerProcess } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { unnamedNode, unnamedPod } from '../scheduler/cluster-arbitraries.ts';
-import { isThorough } from '../thorough.ts';
+import { oneOf, seedsUpTo } from '../thorough.ts';
 import { startComponent } from './programs.ts';
 
-const seeds = Array.from({ length: isThorough ? 30 : 1 }, (_, index) => index + 1);
+const seeds = oneOf(seedsUpTo(30));
 const nodeCount = 20;
 const podCount = 100;
 /** Older pods are deleted, so that the cluster never fills up. */

@@ -5,7 +5,7 @@ import { specimenOf, specimens, type Specimen } from '../api/specimens/specimens
 import { ApiServerProcess, type ApiServerOptions, type Flavour } from '../e2e/apiserver-process.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { shareOf } from '../thorough.ts';
 
 const protobuf = 'application/vnd.kubernetes.protobuf';
 const handovers: readonly (readonly [Flavour, Flavour, string])[] = [
@@ -48,7 +48,7 @@ const gadgets = specimenOf(
 const objects = [gadgets, serviceWith('holder', { ...address, ...port }), ...specimens];
 
 describe('one store shared by both API servers', requires('kubernetes'), () => {
-  it.each(isThorough ? handovers : handovers.slice(0, 2))(
+  it.each(shareOf(handovers, 2))(
     'data written by %s is read by %s (%s)',
     { timeout: 180_000 },
     async (writer, reader, mediaType) => {

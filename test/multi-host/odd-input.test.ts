@@ -17,28 +17,28 @@ import type { Address } from '../../src/platform/network.ts';
 import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { shareOf } from '../thorough.ts';
 
 /**
  * Strings that a real kernel rejects and the simulator accepts, so test/sim/any-object.slow.test.ts cannot cover
  * them. One of them may be created as a hostPath, so it is below /run, which is private to the test host.
  */
 const oddStrings = ['a\0b', `/run/€ \ud800%\n'"$(false)\\`, 'x'.repeat(140_000)];
-/** Fields whose values go directly to a system call. Thorough mode tries all fields. */
-const sampledFields = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
+/** Fields whose values go directly to a system call. Every sample has them. */
+const systemCallFields = /env\.0\.value|readinessProbe|livenessProbe|postStart\.exec\.command\.1/;
 const podsAtOnce = 8;
 /** Enough time for a valid pod to start and be probed. */
 const podLifetimeMillis = 4000;
 const usualSpec: unknown = parse(readFileSync(new URL('odd-pod.yaml', import.meta.url), 'utf8'));
 
 /** Returns copies of `value` in which one string at a time is replaced by each odd string. */
-function variantsOf(value: unknown, path: string): readonly unknown[] {
-  if (typeof value === 'string') return isThorough || sampledFields.test(path) ? oddStrings : [];
+function variantsOf(value: unknown, path: string, includes: (path: string) => boolean): readonly unknown[] {
+  if (typeof value === 'string') return includes(path) ? oddStrings : [];
   if (typeof value !== 'object' || value === null) return [];
   const replaced = (key: string, odd: unknown): unknown =>
     Array.isArray(value) ? value.with(Number(key), odd) : { ...value, [key]: odd };
   return Object.entries(value).flatMap(([key, inner]) =>
-    variantsOf(inner, `${path}.${key}`).map((odd) => replaced(key, odd)),
+    variantsOf(inner, `${path}.${key}`, includes).map((odd) => replaced(key, odd)),
   );
 }
 
@@ -113,7 +113,14 @@ describe('the server and the agent survive', requires('test-hosts'), () => {
   });
 
   it('odd strings in a pod', { timeout: 600_000 }, async () => {
-    await inParallel([...variantsOf(usualSpec, 'spec').entries()], podsAtOnce, async ([index, spec]) => {
+    const variants = [
+      ...variantsOf(usualSpec, 'spec', (path) => systemCallFields.test(path)),
+      ...shareOf(
+        variantsOf(usualSpec, 'spec', (path) => !systemCallFields.test(path)),
+        20,
+      ),
+    ];
+    await inParallel([...variants.entries()], podsAtOnce, async ([index, spec]) => {
       try {
         await create(`odd-${index}`, spec);
       } catch (error) {

@@ -17,7 +17,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { shareOf } from '../thorough.ts';
+import { isThorough } from '../thorough.ts';
 import { checkout, createRepository, globalInstallArguments, packTarball } from './install.ts';
 import { unprivilegedUser } from './unprivileged-user.ts';
 
@@ -42,7 +42,7 @@ const methods = [
 ];
 
 // Installing from a git URL downloads the build tools and builds again, so only thorough mode does it.
-const sampled = shareOf(methods, 2);
+const sampled = isThorough ? methods : methods.slice(0, 1);
 
 describe.each(sampled)('the package installed from $name', { timeout: 120_000 }, ({ name, prepare }) => {
   let home: string;

@@ -8,7 +8,7 @@ import { SchedulingCycle } from '../../src/scheduler/cycle/cycle.ts';
 import type { Plugin, Profile } from '../../src/scheduler/framework.ts';
 import { plugins } from '../../src/scheduler/plugins/registry.ts';
 import { PodViews, type PodView } from '../../src/scheduler/state/pod-view.ts';
-import { isThorough } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { oracles, ratioShape, type Oracle, type World } from './kube-reference.ts';
 import { normalizedScores } from './naive.ts';
 import { anyHistory, type History } from './cluster-arbitraries.ts';
@@ -19,7 +19,9 @@ import type { NodeSnapshot } from '../../src/scheduler/state/node-snapshot.ts';
  * node's reasons, each plugin's scores and the set of best nodes. A case is one pod in one cluster, and more
  * than ten thousand run in thorough mode.
  */
-const cases = Number(process.env['DRYDOCK_SCHEDULER_CASES'] ?? (isThorough ? 10_500 : 3500));
+const cases = Number(process.env['DRYDOCK_SCHEDULER_CASES'] ?? 10_500);
+/** The generated histories are divided into consecutive parts, of which a sample has one. */
+const parts = [0, 1, 2];
 
 /** Mean number of pods in a generated history. */
 const podsMean = 7;
@@ -81,15 +83,19 @@ const settings: [string, Profile['plugins'], Readonly<Record<string, Oracle>>][]
 ];
 
 describe.each(settings)('compared with the reference implementation %s', (_, enabledPlugins, expected) => {
-  it('gives the same reasons, scores and best nodes', { timeout: 120_000 }, () => {
-    const rounds = Math.ceil(cases / settings.length / podsMean);
-    fc.assert(
-      fc.property(anyHistory, (history) => {
-        runHistory(history, enabledPlugins, (evaluation) => compare(evaluation, enabledPlugins, expected));
-      }),
-      { numRuns: rounds },
-    );
-  });
+  it.each(oneOf(parts))(
+    'gives the same reasons, scores and best nodes in part %i',
+    { timeout: 120_000 },
+    (part) => {
+      const rounds = Math.ceil(cases / parts.length / settings.length / podsMean);
+      fc.assert(
+        fc.property(anyHistory, (history) => {
+          runHistory(history, enabledPlugins, (evaluation) => compare(evaluation, enabledPlugins, expected));
+        }),
+        { numRuns: rounds, path: String(part * rounds) },
+      );
+    },
+  );
 });
 
 interface Evaluation {

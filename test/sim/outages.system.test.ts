@@ -14,7 +14,7 @@ import { replan } from '../../sim/search/application/remedies/replan.ts';
 import { verifyRemedies } from '../../sim/search/application/remedies/verify.ts';
 import { loadTest } from '../../src/cli/commands/sim/test-application.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { isThorough, shareOf } from '../thorough.ts';
 import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../../examples/outages');
@@ -29,8 +29,10 @@ const rows = [...page.matchAll(/^\| \[(.+?)\].*\| `(--.+)` \| `(.+)` \| (yes|no)
   },
 );
 
-/** Their fixed twins and remedies also run without DRYDOCK_THOROUGH. */
-const sample = new Set(['no-budget', 'multi-attach', 'probe-kills-start']);
+/** The examples whose remedies are verified, and whose fixed twins run. */
+const sample = new Set(shareOf(rows, 14).map(({ name }) => name));
+/** With all faults, these examples have a second finding, which has a patch although their own cause has none. */
+const patchedForAnotherCause = new Set(isThorough ? ['not-evicted'] : []);
 
 async function run(file, flags, verify) {
   const [input, old] = [new ApplicationInput(), new ApplicationInput()];
@@ -87,20 +89,19 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
 
   it.each(rows)('report $name as $cause', async ({ name, cause, hasPatch, flags }) => {
     const file = join(root, name, 'faulty.yaml');
-    const verifies = isThorough || sample.has(name);
+    const verifies = sample.has(name);
     const result = await run(file, flagsOf(flags), verifies ? 'always' : 'never');
     const finding = result.report.findings.find((one) => one.cause === cause);
     expect(result.report).toMatchObject({ verdict: 'failed', drydockViolations: [] });
     expect(finding).toMatchObject({ severity: flags.failOn ?? 'error', file, line: expect.any(Number) });
     expect(finding.remedy?.isVerified === true).toBe(verifies && hasPatch);
     const changes = await changesFor(result);
-    // With all faults, a cause that has no patch can come with another finding that has one.
-    expect(changes.length > 0).toBe(hasPatch || result.report.findings.some((one) => one.remedy?.isVerified));
+    expect(changes.length > 0).toBe(hasPatch || patchedForAnotherCause.has(name));
     const objects = kustomize(file, changes, result.test.sources[0][0]);
     for (const { after } of changes) expect(objects).toContainEqual(after);
   });
 
-  it.each(rows.filter(({ name }) => isThorough || sample.has(name)))(
+  it.each(rows.filter(({ name }) => sample.has(name)))(
     'pass once $name is fixed',
     async ({ name, flags }) => {
       const { report } = await run(join(root, name, 'fixed.yaml'), flagsOf(flags), 'on-failure');

@@ -8,7 +8,7 @@ import type { SimulationOptions } from '../../sim/scenario/simulation-options.ts
 import type { SimulationReport } from '../../sim/scenario/report.ts';
 import type { StoreConnection } from '../../sim/scenario/workloads/kv-workload.ts';
 import { AssertionError } from '../../src/base/assert.ts';
-import { isThorough, shareOf } from '../thorough.ts';
+import { oneOf, shareOf } from '../thorough.ts';
 import { engine, slowEngine } from './engine.ts';
 import { changed, losePuts, repeatReads, skipEvents } from './faulty-clients.ts';
 
@@ -62,13 +62,8 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'zone-outage.yaml': { seeds: [1], reaches: ['crash'] },
 };
 
-/** The longest runs. Other scenarios and test/sim/swarm.slow.test.ts have the same faults. */
-const thoroughOnly = new Set([
-  'api-races.yaml',
-  'agent-loss.yaml',
-  'relist-herd.yaml',
-  'rolling-restart.yaml',
-]);
+/** A sample has one of these. Other scenarios and test/sim/swarm.slow.test.ts have the same faults. */
+const longest = ['api-races.yaml', 'agent-loss.yaml', 'relist-herd.yaml', 'rolling-restart.yaml'];
 
 const directory = 'scenarios';
 const readFile = (path: string): string => readFileSync(`${directory}/${path}`, 'utf8');
@@ -109,9 +104,9 @@ describe('every scenario', () => {
   });
   const runTwice = new Set(shareOf(firsts, 5).map(({ file }) => file));
   for (const { file, scenario } of scenarios) {
-    if (thoroughOnly.has(file) && !isThorough) continue;
+    if (longest.includes(file) && !oneOf(longest).includes(file)) continue;
     const twice = runTwice.has(file);
-    for (const seed of shareOf(cases[file]?.seeds ?? [], 2)) {
+    for (const seed of cases[file]?.seeds ?? []) {
       it(
         `${file} passes with seed ${seed}${twice ? ', deterministically' : ''}`,
         { timeout: 180_000 },

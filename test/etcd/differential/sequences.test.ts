@@ -1,17 +1,16 @@
 import { describe, expect, it } from 'vitest';
 
 import { requires } from '../../requirements.ts';
-import { isThorough } from '../../thorough.ts';
+import { oneOf, seedsUpTo } from '../../thorough.ts';
 import { authEnabledSequence } from './auth-enabled-sequence.ts';
 import { Pair } from './pair.ts';
 import { dataSequence } from './sequence.ts';
 
 const length = 120;
 /** Set DRYDOCK_DIFFERENTIAL_SEEDS=FIRST-LAST to run other seeds, or to repeat one. */
-const [first = 1, last = first] = (process.env['DRYDOCK_DIFFERENTIAL_SEEDS'] ?? (isThorough ? '1-4' : '1'))
-  .split('-')
-  .map(Number);
-const seeds = Array.from({ length: last - first + 1 }, (_, i) => first + i);
+const [first, last = first] = process.env['DRYDOCK_DIFFERENTIAL_SEEDS']?.split('-').map(Number) ?? [];
+const seeds =
+  first === undefined ? oneOf(seedsUpTo(4)) : Array.from({ length: last - first + 1 }, (_, i) => first + i);
 
 const kinds = {
   data: { sequence: dataSequence, flags: [] },

@@ -4,6 +4,7 @@ import type { GuestEnvironment } from '../../../sim/cluster/guests/guest.ts';
 import { encodeProtobuf } from '../../../src/api/formats/protobuf.ts';
 import { formatTime } from '../../../src/api/formats/time.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8, readAllBytes } from '../../../src/base/bytes.ts';
+import { shareOf } from '../../thorough.ts';
 import { runScripted, scenarioWith, send } from '../guests/scripted-guest.ts';
 
 const json = 'application/json';
@@ -68,12 +69,15 @@ function clientOf(guest: GuestEnvironment, type: string) {
 type Client = ReturnType<typeof clientOf>;
 
 describe.each(
-  [
-    ['full', json],
-    ['lean', protobuf],
-    ['full', protobuf],
-    ['lean', json],
-  ].slice(0, process.env['DRYDOCK_THOROUGH'] === '1' ? 4 : 2),
+  shareOf(
+    [
+      ['full', json],
+      ['full', protobuf],
+      ['lean', protobuf],
+      ['lean', json],
+    ],
+    2,
+  ),
 )('a guest on a %s control plane that uses %s', (plane, type) => {
   /** Runs the script after 2 s. */
   const run = (objects: object[], timeline: object[], script: (client: Client) => Promise<unknown>) => {

@@ -107,6 +107,7 @@ export const easyKth: Experiment = {
       if (table !== undefined && rows.length === 0)
         warn(`${name} has ${count} jobs, which is the length of no row of published.csv`);
       for (const { policy, parameters, setting } of settings) {
+        if (options.selects?.(setting) === false) continue;
         const traces = [loaded];
         yield await compare(
           {

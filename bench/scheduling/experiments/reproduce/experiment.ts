@@ -20,6 +20,8 @@ export interface ExperimentOptions {
   readonly data: string;
   /** The names of the traces to run, or `all`. Undefined selects the experiment's default. */
   readonly traces: readonly string[] | 'all' | undefined;
+  /** Returns whether to run a setting, given its name in the results. By default, all settings run. */
+  readonly selects?: (setting: string) => boolean;
   readonly warn: (line: string) => void;
 }
 

@@ -66,6 +66,7 @@ export const fgd: Experiment = {
     for (const { name, path } of original.length > 0 ? original : files) {
       const trace = prepareTrace(nodes, validRows(path, readOpenbPods, warn));
       for (const policy of policies) {
+        if (options.selects?.(policy) === false) continue;
         const source = await loadPolicy(policy, { warn });
         const ours = runFgd(trace, source.create(), seed).columns.at(-1)!;
         const plain = runFgd(trace, { ...source.create(), tieBreak: 'kube' }, seed).columns.at(-1)!;

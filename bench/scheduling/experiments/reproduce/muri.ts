@@ -72,6 +72,7 @@ export const muri: Experiment = {
         ({ trace, jobs }) => trace === name && jobs === onNodes.trace.jobs.length,
       );
       for (const [i, { policy, publishedAs, quirks, cluster }] of settings.entries()) {
+        if (options.selects?.(policy) === false) continue;
         const row = table?.find((each) => each.trace === name && [publishedAs, policy].includes(each.policy));
         yield await compare(
           {

@@ -51,6 +51,7 @@ export const pollux: Experiment = {
         };
       });
       for (const [setting, policy] of Object.entries(policies)) {
+        if (options.selects?.(setting) === false) continue;
         const published = publishedMeans(directory, load, setting, warn);
         const results: Result[] = [];
         for (const { workload, rounded, plain, delay } of workloads) {

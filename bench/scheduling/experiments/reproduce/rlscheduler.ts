@@ -79,10 +79,12 @@ export const rlscheduler: Experiment = {
       for (const backfill of [0, 1]) {
         const row = table?.find((each) => each.trace === name && each.backfill === backfill);
         for (const [i, order] of orders.entries()) {
+          const setting = backfill === 1 ? `${order} with backfilling` : order;
+          if (options.selects?.(setting) === false) continue;
           yield await compare(
             {
               trace: name,
-              setting: backfill === 1 ? `${order} with backfilling` : order,
+              setting,
               metrics: ['slowdown'],
               published: { slowdown: isPaper ? paperResults.slowdowns[backfill]![i] : row?.values[order] },
               exact: { policy: `committed(order=${order},backfill=${backfill === 1},wait=unset)`, traces },

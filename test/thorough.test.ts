@@ -1,0 +1,39 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+
+import { findSampleNumber, seedsUpTo, selectSample } from './thorough.ts';
+
+it.each([
+  [1, 2],
+  [3, 2],
+  [7, 6],
+  [42, 14],
+  [5, 61],
+])(
+  'samples of %i cases with stride %i have one size, keep the order and cover all cases',
+  (length, stride) => {
+    const cases = seedsUpTo(length);
+    const samples = seedsUpTo(stride).map((number) => selectSample(cases, stride, 1000 + number));
+    for (const sample of samples) {
+      expect(sample).toHaveLength(Math.ceil(length / stride));
+      expect(sample).toEqual(sample.toSorted((a, b) => a - b));
+    }
+    expect(new Set(samples.flat())).toEqual(new Set(cases));
+  },
+);
+
+it('DRYDOCK_SAMPLE overrides the sample number', () => {
+  expect(findSampleNumber('0', '.')).toBe(0);
+  expect(() => findSampleNumber('-1', '.')).toThrow('invalid DRYDOCK_SAMPLE "-1"');
+});
+
+it('the sample number of a tree without git changes with its sources', () => {
+  const checkout = mkdtempSync(join(tmpdir(), 'drydock-sample-'));
+  onTestFinished(() => rmSync(checkout, { recursive: true }));
+  mkdirSync(join(checkout, 'src'));
+  const before = findSampleNumber(undefined, checkout);
+  writeFileSync(join(checkout, 'src/a.ts'), 'export {};');
+  expect(findSampleNumber(undefined, checkout)).not.toBe(before);
+});
