@@ -5,7 +5,6 @@ import { join } from 'node:path';
 
 import Table from 'cli-table3';
 
-import { stdoutColors as colors } from '../../src/host/terminal/colors.ts';
 import { machine } from './machine.ts';
 
 export const results = join(process.cwd(), 'bench/results');
@@ -13,9 +12,7 @@ export const results = join(process.cwd(), 'bench/results');
 /** Renders rows that have the same keys, which become the headings. Columns of figures are right-aligned. */
 export function renderTable(rows: readonly Readonly<Record<string, string>>[]): string {
   const head = Object.keys(rows[0] ?? {});
-  const colAligns = head.map((key) =>
-    rows.every((row) => /^([≤≥]|[-\d.,]*$)/.test(row[key]!)) ? 'right' : 'left',
-  );
+  const colAligns = head.map((key) => (rows.every((row) => /^[-\d.,]*$/.test(row[key]!)) ? 'right' : 'left'));
   const table = new Table({ head, colAligns, style: { head: [], border: [], compact: true } });
   table.push(...rows.map((row) => Object.values(row)));
   return table.toString();
@@ -25,10 +22,6 @@ export function renderTable(rows: readonly Readonly<Record<string, string>>[]): 
 export function formatFigure(value = NaN): string {
   if (Number.isNaN(value)) return '';
   return value >= 100 ? Math.round(value).toLocaleString('en') : value.toFixed(value >= 10 ? 1 : 2);
-}
-
-export function markTarget(target: string, isMet: boolean): string {
-  return `${target} ${isMet ? colors.green('✔') : colors.red('✘')}`;
 }
 
 export function progress(text: string): void {

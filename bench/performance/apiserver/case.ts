@@ -8,13 +8,8 @@ export interface Figure {
   readonly title: string;
   readonly unit: string;
   readonly value: number;
-  /**
-   * Reference value from kube-apiserver 1.36.2 on an idle two-core machine, with TLS, JSON and etcd with
-   * fsync.
-   */
+  /** The value of the kube-apiserver that `--real` names, in the same run. */
   readonly real?: number;
-  /** Upper bound for `value`. If absent, the value is only reported. */
-  readonly target?: number;
 }
 
 /** The environment of a case. The first case creates `pods` pods, which all later cases use. */

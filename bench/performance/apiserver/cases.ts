@@ -41,7 +41,7 @@ export function contextOf(server: Server, client: LoadClient, scale: number, tur
   return { server, client, scale, turn, pods: Math.ceil(podCount * scale) };
 }
 
-/** Encodes a typical Deployment pod. It is 2.3 kB when stored, like the pods behind the reference values. */
+/** Encodes a typical Deployment pod. It is 2.3 kB when stored. */
 function encodePod(name: string): Uint8Array {
   return encodeUtf8(
     JSON.stringify({
@@ -76,7 +76,7 @@ const nameOf = (index: number): string => `web-${String(index).padStart(5, '0')}
 
 async function* create(context: Context): AsyncGenerator<Figure, void> {
   const { server, client, pods: count } = context;
-  yield { title: 'ready', unit: 'ms', value: server.readyMillis, real: 7000, target: 1000 };
+  yield { title: 'ready', unit: 'ms', value: server.readyMillis };
   const send = (index: number): ReturnType<LoadClient['request']> =>
     client.request('POST', pods, encodePod(nameOf(index)));
   // Warm up, because the first requests are slower. JIT compilation is still a quarter of the cost of the
@@ -84,7 +84,7 @@ async function* create(context: Context): AsyncGenerator<Figure, void> {
   const warm = Math.ceil(count / 5);
   await measureCpuMicros(context, warm, send, 201);
   const value = await measureCpuMicros(context, count - warm, (index) => send(warm + index), 201);
-  yield { title: 'create a pod', unit: 'µs CPU', value, real: 2550, target: 640 };
+  yield { title: 'create a pod', unit: 'µs CPU', value };
 }
 
 async function* get(context: Context): AsyncGenerator<Figure, void> {
@@ -93,7 +93,7 @@ async function* get(context: Context): AsyncGenerator<Figure, void> {
     client.request('GET', `${pods}/${nameOf(index % count)}`);
   await measureCpuMicros(context, Math.ceil(count / 5), send, 200);
   const value = await measureCpuMicros(context, 2 * count, send, 200);
-  yield { title: 'get a pod', unit: 'µs CPU', value, real: 875, target: 130 };
+  yield { title: 'get a pod', unit: 'µs CPU', value };
 }
 
 /** Makes every patch unique, because the server does not write a no-op patch. */
@@ -109,24 +109,24 @@ async function* patch(context: Context): AsyncGenerator<Figure, void> {
   const warm = Math.ceil(count / 5);
   await measureCpuMicros(context, warm, (index) => patchOne(context, index), 200);
   const value = await measureCpuMicros(context, count - warm, (index) => patchOne(context, index), 200);
-  yield { title: 'merge patch a pod', unit: 'µs CPU', value, real: 3300, target: 825 };
+  yield { title: 'merge patch a pod', unit: 'µs CPU', value };
 }
 
 async function* list(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
   // CPU time has a resolution of 10 ms, so the cheaper page requests need more repetitions.
-  for (const [title, query, lists, real, target] of [
-    [`list ${count} pods`, '', 100, 303_000, 15_000],
-    ['list a page of 500', '?limit=500', 1000, 32_000, 1600],
+  for (const [title, query, lists] of [
+    [`list ${count} pods`, '', 100],
+    ['list a page of 500', '?limit=500', 1000],
   ] as const) {
     const send = (): ReturnType<LoadClient['request']> => client.request('GET', pods + query);
     await measureCpuMicros(context, Math.ceil((lists * scale) / 5), send, 200);
     const micros = await measureCpuMicros(context, Math.ceil(lists * scale), send, 200);
-    yield { title, unit: 'ms CPU', value: micros / 1000, real: real / 1000, target: target / 1000 };
+    yield { title, unit: 'ms CPU', value: micros / 1000 };
   }
 }
 
-/** Lists in pages, as kubectl does. The reference value is that of a first page, multiplied by 10.6. */
+/** Lists in pages, as kubectl does. */
 async function* pages(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
   const send = async (token = ''): ReturnType<LoadClient['request']> => {
@@ -136,13 +136,7 @@ async function* pages(context: Context): AsyncGenerator<Figure, void> {
   };
   await measureCpuMicros(context, Math.ceil(20 * scale), () => send(), 200);
   const micros = await measureCpuMicros(context, Math.ceil(100 * scale), () => send(), 200);
-  yield {
-    title: `list ${count} pods in pages of 500`,
-    unit: 'ms CPU',
-    value: micros / 1000,
-    real: 339,
-    target: 17,
-  };
+  yield { title: `list ${count} pods in pages of 500`, unit: 'ms CPU', value: micros / 1000 };
 }
 
 /** Measures the cost of one event per watcher, excluding the cost of the write itself. */
@@ -174,19 +168,17 @@ async function* watch(context: Context): AsyncGenerator<Figure, void> {
     title: `event per watcher, ${watcherCount} watchers`,
     unit: 'µs CPU',
     value: micros / (events * watcherCount),
-    real: 29,
-    target: 4.4,
   };
 }
 
 async function* memory({ server }: Context): AsyncGenerator<Figure, void> {
   const value = server.residentBytes() / 1e6;
-  yield { title: 'resident memory after the cases', unit: 'MB', value, real: 527, target: 264 };
+  yield { title: 'resident memory after the cases', unit: 'MB', value };
 }
 
 /**
  * Measures gzipped lists, as all Go clients request them: JSON for `kubectl get -o json`, protobuf for
- * components and a Table for `kubectl get`. There are no reference values for these.
+ * components and a Table for `kubectl get`.
  */
 async function* goLists(context: Context): AsyncGenerator<Figure, void> {
   const { client, scale, pods: count } = context;
@@ -215,5 +207,5 @@ async function* createLater(context: Context): AsyncGenerator<Figure, void> {
     client.request('POST', path, encodePod(nameOf(created++)));
   await measureCpuMicros(context, count, send, 201);
   const value = await measureCpuMicros(context, count, send, 201);
-  yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value, real: 2550, target: 640 };
+  yield { title: `create a pod, after ${2 * count}`, unit: 'µs CPU', value };
 }

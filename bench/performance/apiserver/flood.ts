@@ -58,7 +58,7 @@ export async function* flood({ server, scale }: Context): AsyncGenerator<Figure,
   for (const [index, name] of Object.keys(requests).entries()) {
     for (const percent of [50, 90, 99]) {
       const value = quantile(flooded[index]!, percent / 100) / quantile(baseline[index]!, percent / 100);
-      yield { title: `${name} during a flood: p${percent}`, unit: '× baseline', value, target: 2 };
+      yield { title: `${name} during a flood: p${percent}`, unit: '× baseline', value };
     }
   }
 }

@@ -117,7 +117,7 @@ export async function* heartbeats({ server, client, scale }: Context): AsyncGene
   await Promise.all(requests);
   const cpuShare = (server.cpuMillis() - cpuAt) / (performance.now() - wallAt);
   const title = `heartbeats of ${count} nodes`;
-  yield { title: `${title}: p50`, unit: 'ms', value: quantile(latencies, 0.5), target: 20 };
-  yield { title: `${title}: p99`, unit: 'ms', value: quantile(latencies, 0.99), target: 100 };
-  yield { title: `${title}: share of a core`, unit: '% CPU', value: cpuShare * 100, target: 50 };
+  yield { title: `${title}: p50`, unit: 'ms', value: quantile(latencies, 0.5) };
+  yield { title: `${title}: p99`, unit: 'ms', value: quantile(latencies, 0.99) };
+  yield { title: `${title}: share of a core`, unit: '% CPU', value: cpuShare * 100 };
 }

@@ -4,15 +4,7 @@ import { Command, Option } from 'commander';
 
 import { Semaphore } from '../../../src/base/semaphore.ts';
 import { Workspace } from '../etcd/processes.ts';
-import {
-  formatFigure,
-  markTarget,
-  progress,
-  renderTable,
-  results,
-  runAndExit,
-  saveResults,
-} from '../report.ts';
+import { formatFigure, progress, renderTable, results, runAndExit, saveResults } from '../report.ts';
 import type { Case, Context, Figure } from './case.ts';
 import { cases, contextOf, pacedCases } from './cases.ts';
 import { Http1Client, Http2Client } from './client.ts';
@@ -20,8 +12,7 @@ import { Server } from './server.ts';
 
 /**
  * Compares `drydock apiserver` with kube-apiserver by the CPU time that the server process spends per
- * operation, which is nearly independent of other load on the machine. Benchmarks are not tests, so a missed
- * target does not fail the run.
+ * operation, which is nearly independent of other load on the machine.
  */
 interface Options {
   readonly real?: string;
@@ -42,10 +33,7 @@ const realFlags = [
 
 const options = new Command('npm run bench -- apiserver')
   .description("measure the API server's CPU time per operation, memory and startup time")
-  .option(
-    '--real <path>',
-    'kube-apiserver binary to measure too, instead of using reference values from another machine',
-  )
+  .option('--real <path>', 'kube-apiserver binary to compare with')
   .option('--http1', 'use HTTP/1.1 instead of HTTP/2, which Kubernetes clients use')
   .option('--quick', 'run a tenth of the workload, as a smoke test')
   .addOption(
@@ -59,14 +47,13 @@ const options = new Command('npm run bench -- apiserver')
   .parse()
   .opts<Options>();
 
-function cellsOf({ title, unit, value, real, target }: Figure): Record<string, string> {
+function cellsOf({ title, unit, value, real }: Figure): Record<string, string> {
   return {
     case: title,
     unit,
     'kube-apiserver': formatFigure(real),
     drydock: formatFigure(value),
     ratio: formatFigure(value / (real ?? NaN)),
-    target: target === undefined ? '' : markTarget(`≤ ${formatFigure(target)}`, value <= target),
   };
 }
 
@@ -82,13 +69,10 @@ async function runCase(run: Case, context: Context): Promise<readonly Figure[]> 
   return figures;
 }
 
-/** Replaces the reference value with the one measured in this run. Relative targets are scaled to match. */
+/** Adds kube-apiserver's value, if it was measured. */
 function beside(figure: Figure, reference: readonly Figure[]): Figure {
   const real = reference.find(({ title }) => title === figure.title)?.value;
-  if (real === undefined) return figure;
-  if (figure.title === 'ready' || figure.real === undefined || figure.target === undefined)
-    return { ...figure, real };
-  return { ...figure, real, target: (figure.target * real) / figure.real };
+  return real === undefined ? figure : { ...figure, real };
 }
 
 async function main(): Promise<void> {

@@ -20,19 +20,11 @@ import { Store, type Contestant } from './store.ts';
 import { watchLoad } from './watch-load.ts';
 import { quantile } from '../../scheduling/statistics/summary.ts';
 
-/** A performance target: a bound on either the ratio drydock ÷ etcd or drydock's absolute value. */
-export interface Target {
-  readonly of: 'ratio' | 'drydock';
-  readonly bound: 'at least' | 'at most';
-  readonly value: number;
-}
-
-/** One row of the results table. A row without a target is informational. */
+/** One row of the results table. */
 export interface Row {
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  readonly target?: Target;
 }
 
 /** Measured values by row ID. */
@@ -72,9 +64,6 @@ export interface BenchCase {
 const listPrefix = 'list/';
 const inFlight = 256;
 const connections = 8;
-
-const atLeast = (ratio: number): Target => ({ of: 'ratio', bound: 'at least', value: ratio });
-export const atMost = (ratio: number): Target => ({ of: 'ratio', bound: 'at most', value: ratio });
 
 /** Starts a store and preloads it with 10,000 keys of 256 bytes. */
 export async function preloadedStore(
@@ -126,8 +115,6 @@ async function withCpu<T>(
 interface ReadOptions {
   readonly name: string;
   readonly title: string;
-  readonly target: Target;
-  readonly cpuTarget?: Target;
   readonly body: Buffer;
   readonly connections: number;
   readonly inFlight: number;
@@ -146,12 +133,11 @@ function readCase(options: ReadOptions): BenchCase {
     name,
     fixture: 'one',
     rows: [
-      { id: name, title: options.title, unit: 'req/s', target: options.target },
+      { id: name, title: options.title, unit: 'req/s' },
       {
         id: `${name}-cpu`,
         title: '  server CPU per request',
         unit: 'µs',
-        ...(options.cpuTarget !== undefined && { target: options.cpuTarget }),
       },
     ],
     async measure({ workspace, h2loadProgram, seconds }, fixture) {
@@ -187,8 +173,6 @@ const reads: readonly BenchCase[] = [
   readCase({
     name: 'range',
     title: 'range of one key, linearizable, 256 in flight over 8 connections',
-    target: atLeast(3),
-    cpuTarget: atMost(0.3),
     body: rangeRequest(firstKey),
     connections,
     inFlight: inFlight / connections,
@@ -198,8 +182,6 @@ const reads: readonly BenchCase[] = [
   readCase({
     name: 'range-serializable',
     title: 'range of one key, serializable, 256 in flight over 8 connections',
-    target: atLeast(3),
-    cpuTarget: atMost(0.3),
     body: rangeRequest(firstKey, { serializable: true }),
     connections,
     inFlight: inFlight / connections,
@@ -209,7 +191,6 @@ const reads: readonly BenchCase[] = [
   readCase({
     name: 'list',
     title: 'list of 10,000 keys of 256 B, 4 clients',
-    target: atLeast(5),
     body: rangeRequest(listPrefix, { prefix: true }),
     connections: 4,
     inFlight: 1,
@@ -219,7 +200,6 @@ const reads: readonly BenchCase[] = [
   readCase({
     name: 'page',
     title: 'page of 500 out of 10,000 keys of 256 B, 16 clients',
-    target: atLeast(10),
     body: rangeRequest(listPrefix, { prefix: true, limit: 500 }),
     connections: 16,
     inFlight: 1,
@@ -232,18 +212,8 @@ const start: BenchCase = {
   name: 'start',
   fixture: 'none',
   rows: [
-    {
-      id: 'start',
-      title: 'process start to ready, empty',
-      unit: 'ms',
-      target: { of: 'drydock', bound: 'at most', value: 500 },
-    },
-    {
-      id: 'restart',
-      title: 'process start to ready, after 100,000 puts',
-      unit: 'ms',
-      target: { of: 'drydock', bound: 'at most', value: 500 },
-    },
+    { id: 'start', title: 'process start to ready, empty', unit: 'ms' },
+    { id: 'restart', title: 'process start to ready, after 100,000 puts', unit: 'ms' },
   ],
   async measure({ contestant, workspace, quick }) {
     const store = await preloadedStore(contestant, workspace, 'one');
@@ -264,13 +234,8 @@ const putMany: BenchCase = {
   name: 'put',
   fixture: 'one',
   rows: [
-    {
-      id: 'put',
-      title: 'put of 256 B to 10,000 keys, 256 in flight over 8 connections',
-      unit: 'req/s',
-      target: atLeast(2),
-    },
-    { id: 'put-cpu', title: '  server CPU per put', unit: 'µs', target: atMost(0.4) },
+    { id: 'put', title: 'put of 256 B to 10,000 keys, 256 in flight over 8 connections', unit: 'req/s' },
+    { id: 'put-cpu', title: '  server CPU per put', unit: 'µs' },
   ],
   async measure({ seconds }, fixture) {
     const store = must(fixture);
@@ -292,12 +257,7 @@ const putLong: BenchCase = {
   name: 'put-long',
   fixture: 'one',
   rows: [
-    {
-      id: 'put-long',
-      title: 'put of 256 B, 256 in flight, in rounds of at least 10 s',
-      unit: 'req/s',
-      target: atLeast(2.5),
-    },
+    { id: 'put-long', title: 'put of 256 B, 256 in flight, in rounds of at least 10 s', unit: 'req/s' },
     { id: 'put-long-cpu', title: '  server CPU per put', unit: 'µs' },
   ],
   async measure(context, fixture) {
@@ -312,13 +272,8 @@ const putOneKey: BenchCase = {
   name: 'put-h2load',
   fixture: 'one',
   rows: [
-    {
-      id: 'put-h2load',
-      title: 'put of 256 B to one key, with h2load',
-      unit: 'req/s',
-      target: atLeast(2),
-    },
-    { id: 'put-h2load-cpu', title: '  server CPU per put', unit: 'µs', target: atMost(0.4) },
+    { id: 'put-h2load', title: 'put of 256 B to one key, with h2load', unit: 'req/s' },
+    { id: 'put-h2load-cpu', title: '  server CPU per put', unit: 'µs' },
   ],
   async measure({ workspace, h2loadProgram, seconds }, fixture) {
     const store = must(fixture);
@@ -336,7 +291,7 @@ const putOne: BenchCase = {
   name: 'put-one',
   fixture: 'one',
   rows: [
-    { id: 'put-one', title: 'put of 256 B, 1 client: p50 latency', unit: 'ms', target: atMost(1) },
+    { id: 'put-one', title: 'put of 256 B, 1 client: p50 latency', unit: 'ms' },
     { id: 'put-one-p99', title: '  p99 latency', unit: 'ms' },
   ],
   async measure({ workspace, h2loadProgram, seconds }, fixture) {
@@ -376,12 +331,7 @@ const watches: BenchCase = {
   name: 'watch',
   fixture: 'one',
   rows: [
-    {
-      id: 'watch',
-      title: '100 watchers of one prefix on 10 streams, 256 puts in flight',
-      unit: 'events/s',
-      target: atLeast(3),
-    },
+    { id: 'watch', title: '100 watchers of one prefix on 10 streams, 256 puts in flight', unit: 'events/s' },
     { id: 'watch-cpu', title: '  server CPU per event', unit: 'µs' },
   ],
   async measure({ quick }, fixture) {
@@ -408,20 +358,19 @@ interface ClusterOptions {
   readonly name: string;
   readonly title: string;
   readonly fixture: Fixture;
-  readonly target: Target;
   readonly portOf: (store: Store) => Promise<number>;
 }
 
 /** Returns a case that measures the peak rate of puts, and then their latency at half of etcd's peak rate. */
-function clusterCase({ name, title, fixture, target, portOf }: ClusterOptions): BenchCase {
+function clusterCase({ name, title, fixture, portOf }: ClusterOptions): BenchCase {
   return {
     name,
     fixture,
     rows: [
-      { id: name, title, unit: 'req/s', target },
+      { id: name, title, unit: 'req/s' },
       { id: `${name}-cpu`, title: '  CPU of all members per put', unit: 'µs' },
       { id: `${name}-p50`, title: "  at half of etcd's rate: p50 latency", unit: 'ms' },
-      { id: `${name}-p99`, title: '    p99 latency', unit: 'ms', target: atMost(1) },
+      { id: `${name}-p99`, title: '    p99 latency', unit: 'ms' },
       { id: `${name}-paced-cpu`, title: '    CPU of all members per put', unit: 'µs' },
     ],
     async measure({ seconds, etcdFigures }, members) {
@@ -454,7 +403,6 @@ const three = clusterCase({
   name: 'three',
   title: '3 members on this machine: put of 256 B to the leader, 256 in flight',
   fixture: 'three',
-  target: atLeast(3),
   portOf: (store) => store.leaderPort(),
 });
 
@@ -462,7 +410,6 @@ const follower = clusterCase({
   name: 'follower',
   title: '3 members, TLS for clients and peers: put to a follower, 256 in flight',
   fixture: 'three-tls',
-  target: atLeast(2),
   portOf: (store) => store.followerPort(),
 });
 
@@ -474,14 +421,9 @@ const memory: BenchCase = {
   fixture: 'none',
   once: true,
   rows: [
-    {
-      id: 'memory',
-      title: 'resident memory after 500,000 puts of 256 B to 10,000 keys',
-      unit: 'MiB',
-      target: atMost(1.5),
-    },
+    { id: 'memory', title: 'resident memory after 500,000 puts of 256 B to 10,000 keys', unit: 'MiB' },
     { id: 'memory-anonymous', title: '  without mapped files', unit: 'MiB' },
-    { id: 'memory-compacted', title: '  after compaction', unit: 'MiB', target: atMost(1.5) },
+    { id: 'memory-compacted', title: '  after compaction', unit: 'MiB' },
     { id: 'memory-compacted-anonymous', title: '  after compaction, without mapped files', unit: 'MiB' },
   ],
   async measure({ contestant, workspace, quick }) {

@@ -14,9 +14,8 @@ import { Store, type Contestant } from './store.ts';
  * Compares drydock's store with etcd, using the same requests and the same disk, with fsync enabled in both.
  *
  * This file selects cases, runs their rounds and saves the results. cases.ts and scale-cases.ts define the
- * measurements,
- * store.ts runs the servers, and connection.ts and h2load.ts are the clients. Benchmarks are not tests, so a
- * missed target does not fail the run. The method guarantees that:
+ * measurements, store.ts runs the servers, and connection.ts and h2load.ts are the clients.
+ * The method guarantees that:
  *
  * 1. The two stores alternate in every round, and only medians from the same run are compared.
  * 2. Every response is checked to be OK. A failed request fails the run instead of entering the results.

@@ -1,5 +1,5 @@
-import { formatFigure, markTarget } from '../report.ts';
-import type { BenchCase, Figures, Target } from './cases.ts';
+import { formatFigure } from '../report.ts';
+import type { BenchCase, Figures } from './cases.ts';
 import { median } from '../../scheduling/statistics/summary.ts';
 
 /** A row as saved in bench/results/etcd.json. */
@@ -12,7 +12,6 @@ export interface MeasuredRow {
   readonly etcd: number;
   readonly drydock: number;
   readonly ratio: number;
-  readonly target?: Target & { readonly met: boolean };
   readonly rounds: { readonly etcd: readonly number[]; readonly drydock: readonly number[] };
 }
 
@@ -35,21 +34,17 @@ export function measuredRows({ name, rows }: BenchCase, rounds: Rounds, keys: nu
       unit: row.unit,
       ...medians,
       ratio,
-      ...(row.target !== undefined && { target: evaluateTarget(row.target, ratio, medians.drydock) }),
       rounds: { etcd, drydock },
     };
   });
 }
 
-function evaluateTarget(target: Target, ratio: number, drydock: number): Target & { readonly met: boolean } {
-  const figure = target.of === 'ratio' ? ratio : drydock;
-  return { ...target, met: target.bound === 'at least' ? figure >= target.value : figure <= target.value };
-}
-
-export function cellsOf({ title, unit, etcd, drydock, ratio, target }: MeasuredRow): Record<string, string> {
-  const figures = { etcd: formatFigure(etcd), drydock: formatFigure(drydock), ratio: formatFigure(ratio) };
-  if (target === undefined) return { case: title, unit, ...figures, target: '' };
-  const sign = target.bound === 'at least' ? '≥' : '≤';
-  const limit = target.of === 'ratio' ? target.value.toFixed(1) : `${target.value} ${unit}`;
-  return { case: title, unit, ...figures, target: markTarget(`${sign} ${limit}`, target.met) };
+export function cellsOf({ title, unit, etcd, drydock, ratio }: MeasuredRow): Record<string, string> {
+  return {
+    case: title,
+    unit,
+    etcd: formatFigure(etcd),
+    drydock: formatFigure(drydock),
+    ratio: formatFigure(ratio),
+  };
 }

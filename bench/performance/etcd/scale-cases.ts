@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { median } from '../../scheduling/statistics/summary.ts';
-import { atMost, mebibyte, settleMillis, type BenchCase, type CaseContext, type Figures } from './cases.ts';
+import { mebibyte, settleMillis, type BenchCase, type CaseContext, type Figures } from './cases.ts';
 import { Connection, type Method } from './connection.ts';
 import { keyOf, value } from './put-load.ts';
 import {
@@ -105,15 +105,10 @@ const million: BenchCase = {
   fixture: 'none',
   once: true,
   rows: [
-    {
-      id: 'million-memory',
-      title: 'resident memory after loading KEYS keys of 100 B',
-      unit: 'MiB',
-      target: atMost(0.8),
-    },
+    { id: 'million-memory', title: 'resident memory after loading KEYS keys of 100 B', unit: 'MiB' },
     { id: 'million-memory-anonymous', title: '  without mapped files', unit: 'MiB' },
-    { id: 'million-memory-restarted', title: '  after a restart', unit: 'MiB', target: atMost(0.8) },
-    { id: 'million-restart', title: 'process start to ready, KEYS keys', unit: 'ms', target: atMost(0.5) },
+    { id: 'million-memory-restarted', title: '  after a restart', unit: 'MiB' },
+    { id: 'million-restart', title: 'process start to ready, KEYS keys', unit: 'ms' },
     { id: 'million-load', title: 'loading KEYS keys in transactions of 125', unit: 'ms' },
   ],
   measure: (context) => measureSize(context, context.keys),
@@ -132,12 +127,7 @@ const growth: BenchCase = {
   once: true,
   onRequest: true,
   withoutEtcd: true,
-  rows: Object.entries(growthRows).map(([id, title]) => ({
-    id: `growth-${id}`,
-    title,
-    unit: 'times',
-    target: { of: 'drydock', bound: 'at most', value: 12 },
-  })),
+  rows: Object.entries(growthRows).map(([id, title]) => ({ id: `growth-${id}`, title, unit: 'times' })),
   async measure(context) {
     const small = await measureSize(context, context.keys);
     const large = await measureSize(context, 10 * context.keys);
@@ -247,12 +237,7 @@ const stall: BenchCase = {
   fixture: 'none',
   once: true,
   rows: [
-    {
-      id: 'stall',
-      title: 'longest wait for a health check (event-loop stall), KEYS keys',
-      unit: 'ms',
-      target: { of: 'drydock', bound: 'at most', value: 100 },
-    },
+    { id: 'stall', title: 'longest wait for a health check (event-loop stall), KEYS keys', unit: 'ms' },
     ...stallSteps.map(([id, title]) => ({ id: `stall-${id}`, title: `  ${title}`, unit: 'ms' })),
   ],
   async measure(context) {
@@ -278,12 +263,7 @@ const watchers: BenchCase = {
   fixture: 'none',
   once: true,
   rows: [
-    {
-      id: 'watchers',
-      title: 'CPU per put with 50,000 watchers of distinct prefixes, 1 client',
-      unit: 'µs',
-      target: atMost(0.5),
-    },
+    { id: 'watchers', title: 'CPU per put with 50,000 watchers of distinct prefixes, 1 client', unit: 'µs' },
     { id: 'watchers-added', title: '  with a new watcher before each put', unit: 'µs' },
   ],
   async measure({ contestant, workspace, quick }) {

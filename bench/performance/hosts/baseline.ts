@@ -11,15 +11,11 @@ export function baselineCommand({ baseline }: BenchOptions): readonly string[] |
 }
 
 /** Returns `figure`, followed by the baseline's values and the ratio of the medians if there are any. */
-export function compared(figure: Figure, baseline: readonly number[] = [], ratioMax?: number): Figure[] {
+export function compared(figure: Figure, baseline: readonly number[] = []): Figure[] {
   if (baseline.length === 0) return [figure];
   return [
     figure,
     { title: `${figure.title}: baseline`, values: baseline },
-    {
-      title: `${figure.title}: ratio`,
-      values: [median(figure.values) / median(baseline)],
-      ...(ratioMax !== undefined && { atMost: ratioMax }),
-    },
+    { title: `${figure.title}: ratio`, values: [median(figure.values) / median(baseline)] },
   ];
 }

@@ -18,7 +18,6 @@ export interface Figure {
   readonly title: string;
   /** One value per host or repetition. */
   readonly values: readonly number[];
-  readonly atMost?: number;
 }
 
 /** A measurement that creates and closes its own test hosts. To add one, write a file in cases/ and register it. */

@@ -1,16 +1,15 @@
-/** Measures clusters on test hosts. A missed target does not fail the run. */
+/** Measures clusters on test hosts. */
 
 import { Argument, Command, Option } from 'commander';
 
 import { positive } from '../../../sim/live/soak/options.ts';
 import { missingForHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
-import { formatFigure, markTarget, renderTable } from '../report.ts';
+import { formatFigure, renderTable } from '../report.ts';
 import type { BenchOptions, Figure } from './bench-case.ts';
 import { benchCases } from './cases/registry.ts';
 
-function cellsOf({ title, values, atMost }: Figure): Record<string, string> {
-  const target = atMost === undefined ? '' : markTarget(`≤ ${atMost}`, Math.max(...values) <= atMost);
-  return { case: title, each: values.map((value) => formatFigure(value)).join('  '), target };
+function cellsOf({ title, values }: Figure): Record<string, string> {
+  return { case: title, each: values.map((value) => formatFigure(value)).join('  ') };
 }
 
 const caseHelp = Object.entries(benchCases).map(([name, { summary }]) => `  ${name.padEnd(10)}${summary}`);
@@ -24,10 +23,7 @@ const command = new Command('npm run bench -- hosts')
   )
   .option('--seconds <n>', 'duration of the idle CPU measurement in seconds', positive, 60)
   .option('--rounds <n>', 'repetitions of the measurements that yield one value', positive, 3)
-  .option(
-    '--baseline <file>',
-    'also run up, pods and crds with this dist/program/cli/drydock.js; the ratios of up and pods assume commit 7896a48c',
-  )
+  .option('--baseline <file>', 'also run up, pods and crds with this dist/program/cli/drydock.js')
   .option('--runtime <name>', 'container runtime in pods, idle and failover, as in `drydock agent`')
   .option('--nodes <n>', 'fake nodes in limits', positive, 100)
   .option('--json', 'print JSON instead of the table')

@@ -8,16 +8,9 @@ export interface ReplayCase {
   readonly policy?: string;
   /** The flags of `drydock bench replay` that select the trace. Undefined if the trace needs `--data`. */
   readonly flags: readonly string[] | undefined;
-  readonly cpuSecondsMax?: number;
-  readonly megabytesMax?: number;
   /** An earlier case with a tenth of the jobs. */
   readonly tenthCase?: string;
-  /** The target for the CPU time relative to commit 7896a48c, which `--baseline` runs. */
-  readonly relativeMax?: number;
 }
-
-/** Ten times the jobs may take this many times the CPU time. */
-export const growthMax = 12;
 
 /** `data` is the directory that holds the recorded traces. */
 export function casesOf(data: string | undefined): readonly ReplayCase[] {
@@ -36,29 +29,16 @@ export function casesOf(data: string | undefined): readonly ReplayCase[] {
   const philly = recorded('philly', 'sia/philly.csv', '--cluster', '64x32c256g8gpu');
   const policies = ['fcfs', 'kube-default'];
   return [
-    { name: 'kth-easy', policy: 'easy', flags: kth, cpuSecondsMax: 2, megabytesMax: 200 },
-    {
-      name: 'pollux',
-      flags: data === undefined ? undefined : ['pollux', '--data', data],
-      cpuSecondsMax: 60,
-      megabytesMax: 500,
-    },
-    ...policies.map((policy) => ({ name: `philly-${policy}`, policy, flags: philly, cpuSecondsMax: 15 })),
+    { name: 'kth-easy', policy: 'easy', flags: kth },
+    { name: 'pollux', flags: data === undefined ? undefined : ['pollux', '--data', data] },
+    ...policies.map((policy) => ({ name: `philly-${policy}`, policy, flags: philly })),
     ...['easy', 'tiresias'].flatMap((policy) => [
       { name: `2k-${policy}`, policy, flags: overloaded(0.1) },
       { name: `20k-${policy}`, policy, flags: overloaded(1), tenthCase: `2k-${policy}` },
     ]),
     ...policies.flatMap((policy) => [
       { name: `100k-${policy}`, policy, flags: synthetic(100_000) },
-      {
-        name: `million-${policy}`,
-        policy,
-        flags: synthetic(1_000_000),
-        cpuSecondsMax: 60,
-        megabytesMax: 1000,
-        ...(policy === 'kube-default' && { relativeMax: 0.5 }),
-        tenthCase: `100k-${policy}`,
-      },
+      { name: `million-${policy}`, policy, flags: synthetic(1_000_000), tenthCase: `100k-${policy}` },
     ]),
   ];
 }

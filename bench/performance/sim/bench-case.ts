@@ -1,21 +1,23 @@
-/** One row of the results table. A row without a target is informational. */
+/** One row of the results table. */
 export interface Row {
   readonly id: string;
   readonly title: string;
   readonly unit: string;
-  readonly atLeast?: number;
-  readonly atMost?: number;
 }
 
-/** Measured values by row ID. */
+/** Measured values by row ID. A row without a value is left out. */
 export type Figures = Readonly<Record<string, number>>;
+
+export interface CaseOptions {
+  /** The number of seeds of a sweep. */
+  readonly seeds?: number;
+  /** The drydock.js of a build to compare with. */
+  readonly baseline?: string;
+}
 
 export interface BenchCase {
   readonly name: string;
   readonly rows: readonly Row[];
-  /**
-   * Runs the case. With `quick`, it runs only part of the workload, as a smoke test. `seeds` is the value of
-   * --seeds.
-   */
-  readonly measure: (quick: boolean, seeds: number | undefined) => Promise<Figures>;
+  /** Runs the case. With `quick`, it runs only part of the workload, as a smoke test. */
+  readonly measure: (quick: boolean, options: CaseOptions) => Promise<Figures>;
 }

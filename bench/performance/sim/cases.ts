@@ -11,12 +11,11 @@ import { Trace } from '../../../sim/engine/core/trace.ts';
 import type { BenchCase } from './bench-case.ts';
 import { clusterSeeds } from './cluster-seeds.ts';
 import { CpuTime } from './cpu-time.ts';
-import { controllerReplay } from './controller-replay.ts';
 import { goController } from './go-controller.ts';
 import { describeFailure, residentMegabytes } from './runs.ts';
 import { fullStack, largeCluster, storeOnly } from './scenarios.ts';
 import { upstreamSeeds } from './upstream-seeds.ts';
-import { applicationTests } from './application-test.ts';
+import { testCommands } from './test-commands.ts';
 
 export const cases: readonly BenchCase[] = [
   {
@@ -35,20 +34,10 @@ export const cases: readonly BenchCase[] = [
   {
     name: 'store',
     rows: [
-      {
-        id: 'speed',
-        title: '5 members with faults, clients and checkers',
-        unit: 'simulated s per CPU s',
-        atLeast: 300,
-      },
+      { id: 'speed', title: '5 members with faults, clients and checkers', unit: 'simulated s per CPU s' },
       { id: 'event', title: '… cost per event', unit: 'µs' },
       { id: 'operations', title: '… client load', unit: 'operations per simulated s' },
-      {
-        id: 'sweep',
-        title: '… in the next 150 seeds, as in a sweep',
-        unit: 'simulated s per CPU s',
-        atLeast: 300,
-      },
+      { id: 'sweep', title: '… in the next 150 seeds, as in a sweep', unit: 'simulated s per CPU s' },
     ],
     async measure(quick) {
       const scenario = readScenario(storeOnly);
@@ -68,7 +57,7 @@ export const cases: readonly BenchCase[] = [
   {
     name: 'swarm',
     rows: [
-      { id: 'seeds', title: 'seeds of 10 simulated s', unit: 'per core-hour', atLeast: 200_000 / 24 },
+      { id: 'seeds', title: 'seeds of 10 simulated s', unit: 'per core-hour' },
       { id: 'speed', title: '… including setup and teardown', unit: 'simulated s per CPU s' },
       { id: 'failed', title: '… failed, and excluded from the rate', unit: 'seeds' },
       { id: 'resident', title: '… memory growth in the second half', unit: 'MB' },
@@ -97,14 +86,8 @@ export const cases: readonly BenchCase[] = [
         id: 'speed',
         title: '3 servers and 10 agents with faults and checkers',
         unit: 'simulated s per CPU s',
-        atLeast: 30,
       },
-      {
-        id: 'fast',
-        title: '… with 1 s heartbeats, for fast failover',
-        unit: 'simulated s per CPU s',
-        atLeast: 30,
-      },
+      { id: 'fast', title: '… with 1 s heartbeats, for fast failover', unit: 'simulated s per CPU s' },
     ],
     async measure(quick) {
       const speedOf = async (timing: 'default' | 'fast'): Promise<number> => {
@@ -119,12 +102,7 @@ export const cases: readonly BenchCase[] = [
   {
     name: 'large',
     rows: [
-      {
-        id: 'speed',
-        title: '1,000 nodes and 10,000 pods, steady state',
-        unit: 'simulated s per CPU s',
-        atLeast: 1,
-      },
+      { id: 'speed', title: '1,000 nodes and 10,000 pods, steady state', unit: 'simulated s per CPU s' },
       { id: 'whole', title: '… including startup', unit: 'simulated s per CPU s' },
       { id: 'start', title: '… cost per pod start', unit: 'ms of CPU' },
       { id: 'resident', title: '… memory', unit: 'MB' },
@@ -146,8 +124,7 @@ export const cases: readonly BenchCase[] = [
   },
   goController,
   upstreamSeeds,
-  controllerReplay,
-  ...applicationTests,
+  ...testCommands,
 ];
 
 interface RunTotals {

@@ -24,13 +24,13 @@ interface Part {
 export const clusterSeeds: BenchCase = {
   name: 'cluster-seeds',
   rows: [
-    { id: 'seeds', title: '3 servers and 3 agents, 30 simulated s', unit: 'per core-hour', atLeast: 3000 },
-    { id: 'warm', title: '… in the second half of the sweep', unit: 'per core-hour', atLeast: 3000 },
-    { id: 'resident', title: '… peak memory of the process', unit: 'MB', atMost: 1000 },
+    { id: 'seeds', title: '3 servers and 3 agents, 30 simulated s', unit: 'per core-hour' },
+    { id: 'warm', title: '… in the second half of the sweep', unit: 'per core-hour' },
+    { id: 'resident', title: '… peak memory of the process', unit: 'MB' },
     { id: 'growth', title: '… growth of the peak in the second half', unit: 'MB' },
-    { id: 'replaced', title: '… workers replaced because of their memory', unit: 'workers', atMost: 0 },
+    { id: 'replaced', title: '… workers replaced because of their memory', unit: 'workers' },
   ],
-  async measure(quick, seeds = quick ? seedsMin : seedsDefault) {
+  async measure(quick, { seeds = quick ? seedsMin : seedsDefault }) {
     tuneEngineForSweeps();
     const text = scenarioText(clusterRollout);
     const source = { type: 'text', text, file: clusterRollout.name, directory: process.cwd() } as const;

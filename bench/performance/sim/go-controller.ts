@@ -27,13 +27,8 @@ const raw: RawScenario = {
 export const goController: BenchCase = {
   name: 'go-controller',
   rows: [
-    {
-      id: 'speed',
-      title: 'the Go example operator, with one crash',
-      unit: 'simulated s per CPU s',
-      atLeast: 30,
-    },
-    { id: 'resident', title: '… peak memory', unit: 'MB', atMost: 1500 },
+    { id: 'speed', title: 'the Go example operator, with one crash', unit: 'simulated s per CPU s' },
+    { id: 'resident', title: '… peak memory', unit: 'MB' },
     { id: 'growth', title: '… growth of the peak in the second half', unit: 'MB' },
   ],
   async measure(quick) {

@@ -1,16 +1,16 @@
 import { Command, InvalidArgumentError } from 'commander';
 
-import { progress, renderTable, runAndExit, saveResults } from '../report.ts';
+import { formatFigure, progress, renderTable, runAndExit, saveResults } from '../report.ts';
+import type { CaseOptions, Row } from './bench-case.ts';
 import { cases } from './cases.ts';
 import { seedsDefault, seedsMin } from './cluster-seeds.ts';
-import { cellsOf, measuredRows, type MeasuredRow } from './report.ts';
 
 /**
  * Measures the simulator's speed in simulated seconds per CPU second, for a store, a full cluster and a large
  * cluster.
  *
  * This file selects cases and saves the results. cases.ts defines the measurements and scenarios.ts the
- * scenarios. Benchmarks are not tests, so a missed target does not fail the run. The method guarantees that:
+ * scenarios. The method guarantees that:
  *
  * 1. It measures the CPU time of all threads instead of wall time, because the machine may be busy.
  * 2. Every run uses all applicable checkers. A failed run never improves a result: it aborts the benchmark
@@ -18,9 +18,14 @@ import { cellsOf, measuredRows, type MeasuredRow } from './report.ts';
  * 3. Short runs have an unmeasured warm-up, because the JIT is warm during a sweep.
  */
 
-interface Options {
+/** A row as saved in bench/results/sim.json. */
+interface MeasuredRow extends Row {
+  readonly case: string;
+  readonly figure: number;
+}
+
+interface Options extends CaseOptions {
   readonly only: readonly string[];
-  readonly seeds?: number;
   readonly quick?: boolean;
   readonly json?: boolean;
 }
@@ -32,6 +37,7 @@ const program = new Command('npm run bench -- sim')
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`, collectCase, [])
   .option('--only <case>', 'same as naming the case, repeatable', collectCase, [])
   .option('--seeds <n>', `number of seeds of the cluster-seeds case (default: ${seedsDefault})`, parseSeeds)
+  .option('--baseline <file>', 'also run test-* and controller-replay with this dist/program/cli/drydock.js')
   .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
   .addHelpText('after', `\nThe results are also saved in bench/results/sim.json.`);
@@ -48,14 +54,22 @@ function parseSeeds(text: string): number {
   return seeds;
 }
 
+function cellsOf(row: MeasuredRow): Record<string, string> {
+  return { case: row.case, '': row.title, figure: formatFigure(row.figure), unit: row.unit };
+}
+
 async function main(): Promise<void> {
-  const { only, seeds, quick = false, json = false } = program.parse().opts<Options>();
+  const { only, quick = false, json = false, ...options } = program.parse().opts<Options>();
   const selected = [...program.args, ...only];
   const rows: MeasuredRow[] = [];
   for (const benchCase of cases) {
     if (selected.length > 0 && !selected.includes(benchCase.name)) continue;
     progress(benchCase.name);
-    rows.push(...measuredRows(benchCase, await benchCase.measure(quick, seeds)));
+    const figures = await benchCase.measure(quick, options);
+    for (const row of benchCase.rows) {
+      const figure = figures[row.id];
+      if (figure !== undefined) rows.push({ case: benchCase.name, ...row, figure });
+    }
   }
   progress('');
   saveResults('sim', { quick, rows }, renderTable(rows.map(cellsOf)), json);

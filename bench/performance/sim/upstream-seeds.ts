@@ -10,8 +10,8 @@ export const upstreamSeeds: BenchCase = {
   name: 'upstream-seeds',
   rows: [
     { id: 'upstream', title: "a warm swarm seed with Kubernetes' controllers and scheduler", unit: 'CPU s' },
-    { id: 'ratio', title: "… relative to drydock's", unit: 'times', atMost: 5 },
-    { id: 'resident', title: '… peak memory of the process', unit: 'MB', atMost: 2000 },
+    { id: 'ratio', title: "… relative to drydock's", unit: 'times' },
+    { id: 'resident', title: '… peak memory of the process', unit: 'MB' },
   ],
   async measure(quick) {
     tuneEngineForSweeps();

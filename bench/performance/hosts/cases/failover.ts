@@ -23,10 +23,9 @@ export const failover: BenchCase = {
         {
           title: 'server restart until ready, ms',
           values: restarts.map(({ serves }) => serves),
-          atMost: 1000,
         },
         { title: 'server restart until first write, ms', values: restarts.map(({ writes }) => writes) },
-        { title: 'host loss until next write, ms', values: outages, atMost: 3000 },
+        { title: 'host loss until next write, ms', values: outages },
       ];
     }),
 };

@@ -21,12 +21,12 @@ export const idle: BenchCase = {
       const memory = pids.map((pid) => residentBytes(pid).total / 1e6);
       const joins = [...joinMillis.values()];
       return [
-        { title: 'server join, ms', values: joins.slice(0, -agents.length), atMost: 3000 },
-        { title: 'agent join, ms', values: joins.slice(-agents.length), atMost: 3000 },
-        { title: 'idle server CPU, % of a core', values: cpu.slice(0, servers.length), atMost: 2 },
-        { title: 'idle agent CPU, % of a core', values: cpu.slice(servers.length), atMost: 2 },
-        { title: 'server memory, MB', values: memory.slice(0, servers.length), atMost: 200 },
-        { title: 'agent memory, MB', values: memory.slice(servers.length), atMost: 80 },
+        { title: 'server join, ms', values: joins.slice(0, -agents.length) },
+        { title: 'agent join, ms', values: joins.slice(-agents.length) },
+        { title: 'idle server CPU, % of a core', values: cpu.slice(0, servers.length) },
+        { title: 'idle agent CPU, % of a core', values: cpu.slice(servers.length) },
+        { title: 'server memory, MB', values: memory.slice(0, servers.length) },
+        { title: 'agent memory, MB', values: memory.slice(servers.length) },
       ];
     }),
 };

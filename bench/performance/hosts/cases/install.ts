@@ -26,7 +26,7 @@ export const install: BenchCase = {
       execFileSync(process.execPath, [script, release], { stdio: ['ignore', 'ignore', 'inherit'] });
       const values: number[] = [];
       while (values.length < options.rounds) values.push(await installCluster(release, options));
-      return [{ title: 'three empty hosts to a ready cluster, ms', values, atMost: 30_000 }];
+      return [{ title: 'three empty hosts to a ready cluster, ms', values }];
     } finally {
       rmSync(release, { recursive: true, force: true });
     }

@@ -23,11 +23,7 @@ export const pods: BenchCase = {
     const own = await withStandardCluster(options, measure);
     return [
       ...compared({ title: `${atOnce} pods at once, p50, ms`, values: own.p50 }, other?.p50),
-      ...compared(
-        { title: `${atOnce} pods at once, p99, ms`, values: own.p99, atMost: 4000 },
-        other?.p99,
-        0.5,
-      ),
+      ...compared({ title: `${atOnce} pods at once, p99, ms`, values: own.p99 }, other?.p99),
       ...compared(
         { title: 'start and deletion on all hosts, CPU s', values: own.cpuSeconds },
         other?.cpuSeconds,

@@ -31,7 +31,6 @@ export const restore: BenchCase = {
       {
         title: 'snapshot to a serving cluster on empty hosts, 10,000 objects, ms',
         values: rounds.map(({ three }) => three),
-        atMost: 60_000,
       },
     ];
   },

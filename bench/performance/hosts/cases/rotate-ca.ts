@@ -24,7 +24,7 @@ export const rotateCa: BenchCase = {
         assert(code === 0, stderr);
         values.push(performance.now() - startedAt);
       }
-      return [{ title: 'CA rotation on three hosts, with its grace period, ms', values, atMost: 120_000 }];
+      return [{ title: 'CA rotation on three hosts, with its grace period, ms', values }];
     } finally {
       await hosts.close();
     }

@@ -83,16 +83,12 @@ async function measureOn(servers: readonly TestHost[], options: BenchOptions): P
   load.close();
   const leaderChanges = processes[0]!.hasEnded ? Number.NaN : (await sumOfTerms(admin)) - termsBefore;
   return [
-    ...[...waits].map(([step, values]) => ({
-      title: `longest /livez wait, ${step}, ms`,
-      values,
-      atMost: 500,
-    })),
-    { title: 'server memory growth, MB', values: peaks.map((peak, i) => peak - before[i]!), atMost: 300 },
-    { title: 'leader changes', values: [leaderChanges], atMost: 0 },
-    { title: 'server exits', values: [processes.filter(({ hasEnded }) => hasEnded).length], atMost: 0 },
+    ...[...waits].map(([step, values]) => ({ title: `longest /livez wait, ${step}, ms`, values })),
+    { title: 'server memory growth, MB', values: peaks.map((peak, i) => peak - before[i]!) },
+    { title: 'leader changes', values: [leaderChanges] },
+    { title: 'server exits', values: [processes.filter(({ hasEnded }) => hasEnded).length] },
     { title: 'rewrites of 1 MB', values: [rewrites] },
-    { title: 'failed rewrites', values: [failures], atMost: 0 },
+    { title: 'failed rewrites', values: [failures] },
   ];
 }
 

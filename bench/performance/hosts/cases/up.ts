@@ -20,7 +20,7 @@ export const up: BenchCase = {
       await addRun(own, drydock);
     }
     return [
-      ...compared({ title: 'up --once, CPU s', values: own.cpuSeconds }, other.cpuSeconds, 0.5),
+      ...compared({ title: 'up --once, CPU s', values: own.cpuSeconds }, other.cpuSeconds),
       ...compared({ title: 'up --once, s', values: own.seconds }, other.seconds),
     ];
   },

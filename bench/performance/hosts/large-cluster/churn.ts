@@ -12,7 +12,7 @@ type Send = (client: LoadClient, index: number) => Promise<BufferedResponse>;
 
 /**
  * Deletes ten of `pods` per second, which the cluster replaces, and measures these and other requests. Each is
- * sent when it is due, to the next of `clients`. The targets are Kubernetes' objectives for API latency.
+ * sent when it is due, to the next of `clients`.
  */
 export async function measureChurn(
   clients: readonly LoadClient[],
@@ -50,16 +50,16 @@ export async function measureChurn(
     sendAll(clients.length, (client) => client.request('GET', '/api/v1/pods')),
   ]);
   return [
-    latency('write of a pod', [...deletes, ...patches], 1000),
-    latency('get of a pod', gets, 1000),
-    latency("list of a Deployment's pods", selections, 30_000),
-    latency("list of a namespace's pods", lists, 30_000),
-    { title: 'list of all pods, ms', values: fullLists, atMost: 30_000 },
-    { title: 'failed requests', values: [failures], atMost: 0 },
+    latency('write of a pod', [...deletes, ...patches]),
+    latency('get of a pod', gets),
+    latency("list of a Deployment's pods", selections),
+    latency("list of a namespace's pods", lists),
+    { title: 'list of all pods, ms', values: fullLists },
+    { title: 'failed requests', values: [failures] },
   ];
 }
 
-function latency(request: string, millis: readonly number[], atMost: number): Figure {
+function latency(request: string, millis: readonly number[]): Figure {
   const values = [0.5, 0.99].map((share) => quantile(millis, share));
-  return { title: `${request}, p50 and p99, ms`, values, atMost };
+  return { title: `${request}, p50 and p99, ms`, values };
 }

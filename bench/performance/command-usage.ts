@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 
-import { assert } from '../../../src/base/assert.ts';
-
 export const program = 'dist/program/cli/drydock.js';
 
 /** Makes a process write its resource usage to file descriptor 3 when it exits. */
-const usageHook = `data:text/javascript,import { writeSync } from 'node:fs'; process.on('exit', () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
+const usageHook = `data:text/javascript,import { writeSync } from 'node:fs';
+import { isMainThread } from 'node:worker_threads';
+if (isMainThread) process.on('exit', () => writeSync(3, JSON.stringify(process.resourceUsage())));`;
 
 export interface Usage {
   readonly cpuSeconds: number;
@@ -20,7 +20,7 @@ export function measureCommand(words: readonly string[], input = ''): Usage {
     encoding: 'utf8',
     maxBuffer: 2 ** 26,
   });
-  assert(status === 0, () => `${words.join(' ')} exited with ${status}:\n${stdout}${stderr}`);
+  if (status !== 0) throw new Error(`${words.join(' ')} exited with ${status}:\n${stdout}${stderr}`);
   const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(output[3]!) as NodeJS.ResourceUsage;
   return { cpuSeconds: (userCPUTime + systemCPUTime) / 1e6, megabytes: (maxRSS * 1024) / 1e6 };
 }
