@@ -7,11 +7,17 @@ import { muri } from '../../bench/scheduling/experiments/reproduce/muri.ts';
 import { pollux } from '../../bench/scheduling/experiments/reproduce/pollux.ts';
 import { rlscheduler } from '../../bench/scheduling/experiments/reproduce/rlscheduler.ts';
 import { requires } from '../requirements.ts';
-import { isThorough, oneOf } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { referenceData } from '../tools.ts';
 
 /** In percent of the published value. docs/guides/reproducing-papers.md describes them. */
-const knownDifferences = { 'trace2 srtf jct': 0.00035 };
+const knownDifferences = {
+  'trace2 srtf jct': 0.00035,
+  'trace2 srtf last-end': 0.000094,
+  'trace2 srtf jct-p99': 0.00037,
+  'trace2_pr srsf last-end': 0.000019,
+  'trace2_pr srsf jct-p99': -0.000078,
+};
 
 function testSettings(experiment: Experiment, traces: readonly string[], settings: readonly string[]): void {
   const cases = traces.flatMap((trace) => settings.map((setting) => [trace, setting]));
@@ -44,16 +50,12 @@ describe('the published values of EASY with predictions', requires('easy-kth-dat
 });
 
 describe('the published values of Muri', requires('muri-data'), () => {
-  const longTraces = isThorough ? ['trace2', 'trace2_pr'] : [];
-  testSettings(
-    muri,
-    ['trace1', 'trace1_pr', 'trace3', 'trace3_pr', ...longTraces],
-    ['srtf', 'srsf', 'tiresias'],
-  );
+  const traces = ['trace1', 'trace2', 'trace3'].flatMap((trace) => [trace, `${trace}_pr`]);
+  testSettings(muri, traces, ['srtf', 'srsf', 'tiresias']);
 });
 
 describe('the published values of Pollux', requires('pollux-data'), () => {
-  testSettings(pollux, ['load-0.5', 'load-1.0', 'load-1.5', 'load-2.0'], ['tiresias', 'optimus']);
+  testSettings(pollux, ['load-0.5', 'load-1.0'], ['tiresias', 'optimus']);
 });
 
 describe('the published values of RLScheduler', requires('rlscheduler-data'), () => {

@@ -8,6 +8,7 @@ import type { KvOperation } from '../../sim/cluster/kv-history.ts';
 import type { MemberObserver } from '../../src/etcd/member/observer.ts';
 import { decodeProposal } from '../../src/etcd/member/proposal-codec.ts';
 import type { LeaseId } from '../../src/mvcc/types.ts';
+import { shareOf } from '../thorough.ts';
 
 export const keyPrefix = 'k/';
 const keyCount = 4;
@@ -114,10 +115,13 @@ interface SeededRun {
   run(faultMillis: number): Promise<void>;
 }
 
-/** Returns `count` consecutive seeds, starting at $FIRST_SEED or 1, and the regression seeds. */
+/** Returns the regression seeds, and a sample of `count` seeds from $FIRST_SEED or 1. With $SEEDS, it returns all. */
 export function seedsOf(count: number, regressionSeeds: readonly number[]): readonly number[] {
   const first = Number(process.env['FIRST_SEED'] ?? 1);
-  return [...new Set([...Array.from({ length: count }, (_, i) => first + i), ...regressionSeeds])];
+  const range = Array.from({ length: count }, (_, i) => first + i);
+  return [
+    ...new Set([...(process.env['SEEDS'] === undefined ? shareOf(range, 4) : range), ...regressionSeeds]),
+  ];
 }
 
 /**

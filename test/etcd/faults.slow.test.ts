@@ -1,11 +1,10 @@
 import { describe, it } from 'vitest';
 
-import { isThorough } from '../thorough.ts';
 import { expectSeedsToPass, seedsOf } from './fault-harness.ts';
 import { FaultRun } from './faults.ts';
 
 /** The number of seeds. For a soak run, set SEEDS=500, and FIRST_SEED to start at another seed. */
-const count = Number(process.env['SEEDS'] ?? (isThorough ? 10 : 3));
+const count = Number(process.env['SEEDS'] ?? 10);
 /**
  * Seeds that detect specific bugs: trusting what an unfinished fsync left in the page cache (29, 40, 46), and
  * a deposed leader revoking leases (109, 183, 240).

@@ -14,7 +14,7 @@ import { replan } from '../../sim/search/application/remedies/replan.ts';
 import { verifyRemedies } from '../../sim/search/application/remedies/verify.ts';
 import { loadTest } from '../../src/cli/commands/sim/test-application.ts';
 import { requires } from '../requirements.ts';
-import { isThorough, shareOf } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { findTool } from '../tools.ts';
 
 const root = resolve(import.meta.dirname, '../../examples/outages');
@@ -29,10 +29,10 @@ const rows = [...page.matchAll(/^\| \[(.+?)\].*\| `(--.+)` \| `(.+)` \| (yes|no)
   },
 );
 
-/** The examples whose remedies are verified, and whose fixed twins run. */
-const sample = new Set(shareOf(rows, 14).map(({ name }) => name));
+/** The examples that run with all faults, with verification of their remedies, and with their fixed twins. */
+const sample = new Set(oneOf(rows).map(({ name }) => name));
 /** With all faults, these examples have a second finding, which has a patch although their own cause has none. */
-const patchedForAnotherCause = new Set(isThorough ? ['not-evicted'] : []);
+const patchedForAnotherCause = new Set(['not-evicted']);
 
 async function run(file, flags, verify) {
   const [input, old] = [new ApplicationInput(), new ApplicationInput()];
@@ -85,18 +85,18 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
     expect(['README.md', ...rows.map(({ name }) => name)].toSorted()).toEqual(readdirSync(root).toSorted());
   });
 
-  const flagsOf = (flags) => (isThorough ? { ...flags, seed: undefined, faults: undefined } : flags);
+  const withAllFaults = (flags) => ({ ...flags, seed: undefined, faults: undefined });
 
   it.each(rows)('report $name as $cause', async ({ name, cause, hasPatch, flags }) => {
     const file = join(root, name, 'faulty.yaml');
     const verifies = sample.has(name);
-    const result = await run(file, flagsOf(flags), verifies ? 'always' : 'never');
+    const result = await run(file, verifies ? withAllFaults(flags) : flags, verifies ? 'always' : 'never');
     const finding = result.report.findings.find((one) => one.cause === cause);
     expect(result.report).toMatchObject({ verdict: 'failed', drydockViolations: [] });
     expect(finding).toMatchObject({ severity: flags.failOn ?? 'error', file, line: expect.any(Number) });
     expect(finding.remedy?.isVerified === true).toBe(verifies && hasPatch);
     const changes = await changesFor(result);
-    expect(changes.length > 0).toBe(hasPatch || patchedForAnotherCause.has(name));
+    expect(changes.length > 0).toBe(hasPatch || (verifies && patchedForAnotherCause.has(name)));
     const objects = kustomize(file, changes, result.test.sources[0][0]);
     for (const { after } of changes) expect(objects).toContainEqual(after);
   });
@@ -104,7 +104,7 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
   it.each(rows.filter(({ name }) => sample.has(name)))(
     'pass once $name is fixed',
     async ({ name, flags }) => {
-      const { report } = await run(join(root, name, 'fixed.yaml'), flagsOf(flags), 'on-failure');
+      const { report } = await run(join(root, name, 'fixed.yaml'), withAllFaults(flags), 'on-failure');
       expect(report.findings.filter(({ severity }) => severity === 'error')).toEqual([]);
       expect([report.verdict, report.verification]).toEqual(['passed', undefined]);
     },

@@ -24,7 +24,7 @@ export function isBefore(release: (typeof releases)[number], commit: string): bo
   return releases.indexOf(release) < releases.findIndex((each) => each.commit === commit);
 }
 
-/** The releases for expensive tests: the oldest and the newest, or all in thorough mode. */
+/** The releases for expensive tests: two of them, or all in thorough mode. */
 export const sampledReleases = shareOf(releases, releases.length - 1);
 
 /** Tests of a migration use the oldest release, because its data goes through every step. */

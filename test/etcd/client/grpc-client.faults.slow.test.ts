@@ -1,11 +1,10 @@
 import { describe, it } from 'vitest';
 
-import { isThorough } from '../../thorough.ts';
 import { expectSeedsToPass, seedsOf } from '../fault-harness.ts';
 import { ClientFaultRun } from './grpc-client.faults.ts';
 
 /** The number of seeds. For a soak run, set SEEDS=500, and FIRST_SEED to start at another seed. */
-const count = Number(process.env['SEEDS'] ?? (isThorough ? 6 : 2));
+const count = Number(process.env['SEEDS'] ?? 6);
 /**
  * Seeds that detect specific bugs: retrying a put or transaction that may have taken effect (24, 10), a
  * member without a quorum reporting a valid token as invalid (1048), and two concurrent streams (1252).
