@@ -5,12 +5,12 @@ import { nodes, secrets } from '../../src/client/resources.ts';
 import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { TestCluster } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { isBefore, programs, releases } from './builds.ts';
 
 const polling = { timeout: 120_000, interval: 500 };
 
-it.for(isThorough ? releases : releases.slice(0, 1))(
+it.for(oneOf(releases))(
   'the CA of $commit is rotated only once all hosts support it, and its snapshot stays readable',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async (release) => {

@@ -6,7 +6,7 @@ import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
 import { requires } from '../requirements.ts';
 import { engine } from '../sim/engine.ts';
-import { isThorough } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { isBefore, releases, Workspace, type Build } from './builds.ts';
 
 describe.each(releases)(
@@ -27,7 +27,7 @@ describe.each(releases)(
       expect(files.map((file) => parseScenario(read(file), file, read)).filter(({ ok }) => !ok)).toEqual([]);
     });
 
-    it.each(isThorough ? files : [])('%s passes with seed 1', { timeout: 300_000 }, async (file) => {
+    it.each(oneOf(files))('%s passes with seed 1', { timeout: 300_000 }, async (file) => {
       const report = await simulate(parseScenario(read(file), file, read).value, { seed: 1, engine });
       expect(report).toMatchObject({ verdict: 'passed', violations: [] });
     });

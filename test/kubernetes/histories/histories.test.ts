@@ -3,15 +3,17 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { ApiServerProcess } from '../../e2e/apiserver-process.ts';
 import { requires } from '../../requirements.ts';
-import { isThorough } from '../../thorough.ts';
+import { isThorough, shareOf } from '../../thorough.ts';
 import { KnownDifferences, type Difference } from '../known-differences.ts';
 import { runHistory, type StepResult } from './history.ts';
 import { templates } from './templates.ts';
 
-const historiesOfEachKind = isThorough ? 20 : 2;
+const seeds = shareOf([...Array(20).keys()], 10);
 const stepsMax = 20;
-/** Fewer than the maximum, because a history ends at a known difference in the stored object. */
-const expectedSteps = isThorough ? 6304 : 626;
+/** By seed. Some are fewer than the maximum, because a history ends at a known difference in the stored object. */
+const expectedSteps = [
+  306, 320, 320, 320, 319, 320, 303, 320, 316, 311, 317, 310, 320, 310, 314, 304, 320, 320, 318, 316,
+];
 
 function findUniqueStatements({ response, state }: StepResult, other: StepResult): readonly string[] {
   const shared = new Set([...other.response, ...other.state]);
@@ -25,7 +27,7 @@ describe(
     let upstream: ApiServerProcess;
     let drydock: ApiServerProcess;
     const known = new KnownDifferences('histories');
-    let stepCount = 0;
+    const stepCounts = new Map(seeds.map((seed) => [seed, 0]));
 
     beforeAll(async () => {
       const flags = [
@@ -44,7 +46,7 @@ describe(
 
     it.for(templates)('for a $resource.kind', { timeout: 300_000 }, async (template) => {
       const results: (Difference & { sent: string })[] = [];
-      for (let seed = 0; seed < historiesOfEachKind; seed++) {
+      for (const seed of seeds) {
         const name = `${template.name}-${seed}`;
         const histories = [upstream, drydock].map((server) => runHistory(server, { ...template, name }));
         for (let step = 0; step < stepsMax; step++) {
@@ -58,16 +60,16 @@ describe(
             upstream: findUniqueStatements(theirs, ours),
             drydock: findUniqueStatements(ours, theirs),
           });
+          stepCounts.set(seed, stepCounts.get(seed) + 1);
           // Once the stored objects differ, all later steps would differ too.
           if (!equalJson(theirs.state.toSorted(), ours.state.toSorted())) break;
         }
       }
-      stepCount += results.length;
       known.expectExactly(template.resource.kind, results, { isSample: !isThorough });
     });
 
     it('in the expected number of steps, with known differences only for existing kinds', () => {
-      expect(stepCount).toBe(expectedSteps);
+      expect([...stepCounts.values()]).toEqual(seeds.map((seed) => expectedSteps[seed]));
       const kinds = new Set(templates.map(({ resource }) => resource.kind));
       expect(known.cases.filter(({ group }) => !kinds.has(group))).toEqual([]);
     });
