@@ -126,7 +126,7 @@ export function leaseService(context: ServiceContext): GrpcMethods {
   const leases = unary(async (bytes, call) => {
     pb.LeaseLeasesRequest.decode(bytes);
     requireServing(context, call);
-    await authorizeLeaseKeys(context, call, 'read', 'all');
+    if (member.auth.enabled) await authorizeLeaseKeys(context, call, 'read', 'all');
     const status = new ProtoWriter();
     const expiryOf = (id: LeaseId): number | undefined => member.leaseExpiryMillis(id);
     const read: StoreRead<Message> = (store, budget) =>
