@@ -36,7 +36,7 @@ import { configureContainerdHosts, openContainerd, type RuntimeChoice } from '..
 import { updateCniPodCidr } from '../runtime/cni-pod-cidr.ts';
 import { findLogRoot } from '../runtime/log-root.ts';
 import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
-import { containerdNode, openNodeRuntime } from '../runtime/node-runtime.ts';
+import { containerdNode, openNodeRuntime, reportIsolation } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
 import { excludeClusterFromProxy } from './proxy-exclusions.ts';
@@ -207,8 +207,8 @@ function runtimeAdapters(
         }
       );
     },
-    openEmbeddedRuntime: (podCidr, network) =>
-      openNodeRuntime(platform, {
+    async openEmbeddedRuntime(podCidr, network) {
+      const opened = await openNodeRuntime(platform, {
         directory,
         podCidr,
         choice: runtime,
@@ -216,7 +216,10 @@ function runtimeAdapters(
         logBounds: options.logBounds,
         network,
         logRoot,
-      }),
+      });
+      reportIsolation(platform, directory, opened);
+      return opened;
+    },
     stopPods: (podCidr) =>
       cleanUpNode(directory, { ...config, podCidr }, options.containerRuntimeEndpoint, stopPods),
     changePodCidr(previous, podCidr) {

@@ -95,7 +95,6 @@ export async function openNodeRuntime(
       const severity = feature === 'limits' && !requiresRoot(isolation.level) ? 'info' : 'warn';
       platform.logger[severity]('container runtime feature is unavailable', { feature, problem });
     }
-    if (options.onlyStops !== true) reportIsolation(platform, directory, isolation.description);
     const images = await openImages(platform, directory, programPath, options.registries);
     return {
       runtime: await EmbeddedRuntime.open(platform, {
@@ -123,7 +122,9 @@ export async function openNodeRuntime(
 /** Names the agent's process and its isolation, for `drydock check`, whose own PATH may lead to another runtime. */
 const isolationReport = 'isolation/report';
 
-function reportIsolation({ logger }: Platform, directory: string, description: string): void {
+/** Records the OCI runtime of an agent that is starting, and warns if it is vulnerable. */
+export function reportIsolation({ logger }: Platform, directory: string, { annotations }: NodeRuntime): void {
+  const description = annotations['drydock.dev/isolation'] ?? '';
   const finding = checkOciRuntime(description);
   if (finding === undefined) return;
   const { found, remedy } = finding;
