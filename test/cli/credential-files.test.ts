@@ -293,7 +293,7 @@ it('a host presents its renewed certificate, and reports one that it cannot load
   write({ 'ca.crt': first.ca, 'host.crt': first.cert, 'host.key': first.key });
   const address = await serve('mutual', platformWith(watchCertificate('test', directory)));
   write({ 'serving.crt': second.cert, 'serving.key': first.key });
-  await expect(reloadCertificates()).rejects.toThrow('serving.key does not match');
+  await expect(reloadCertificates(directory)).rejects.toThrow('serving.key does not match');
   expect(await serverSeenBy(address, alice)).toBe('first');
   write({ 'serving.key': second.key });
   expect(await serverSeenBy(address, alice)).toBe('second');

@@ -82,7 +82,7 @@ export async function ensureValidClient(
     if (!isApiError(error, 'Unauthorized')) throw error;
     await reissue();
   }
-  await reloadCertificates();
+  await reloadCertificates(pkiDirectory);
 }
 
 /** Replaces a client certificate that has expired or is not valid yet. @throws UserError that says how to rejoin */

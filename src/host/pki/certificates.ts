@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, renameSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 
 import { reloadNow } from '../../base/reloadable.ts';
 import { DiskError } from '../../platform/errors.ts';
@@ -57,17 +57,18 @@ export function isSignedByAny(certificate: X509Certificate, bundle: string): boo
   return certificateBlocks(bundle).some((ca) => certificate.verify(new X509Certificate(ca).publicKey));
 }
 
-const watched: TlsMaterial[] = [];
+/** Each watched certificate, with its directory. */
+const watched = new Map<TlsMaterial, string>();
 
 /** Makes every `watchCertificate` check now. For a process that has renewed a certificate itself. */
 export function loadRenewedCertificates(): void {
-  for (const tls of watched) reloadNow(tls);
+  for (const tls of watched.keys()) reloadNow(tls);
 }
 
-/** Like `loadRenewedCertificates`, but rejects with UserError unless this thread now uses the files. */
-export async function reloadCertificates(): Promise<void> {
-  for (const { updates } of watched) {
-    const error = updates?.check();
+/** Like `loadRenewedCertificates`, but rejects with UserError unless this thread now uses the files below `root`. */
+export async function reloadCertificates(root = '/'): Promise<void> {
+  for (const [{ updates }, directory] of watched) {
+    const error = directory.startsWith(resolve(root)) ? updates?.check() : undefined;
     if (error !== undefined) throw error;
   }
 }
@@ -86,7 +87,7 @@ export function watchCertificate(
       throw new UserError(`${directory}/${tlsFiles.servingKey} does not match ${tlsFiles.servingCert}`);
     return material;
   });
-  watched.push(tls);
+  watched.set(tls, resolve(directory));
   return tls;
 }
 

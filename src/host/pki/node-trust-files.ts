@@ -35,7 +35,7 @@ export function nodeTrustFiles(pkiDirectory: string): NodeTrustStore {
       const text = `${[...wanted, ...needed].join('\n')}\n`;
       for (const path of [proxyComponent, ''].map((name) => join(pkiDirectory, name, tlsFiles.ca)))
         if (readTextIfExists(path) !== text) writeFileAtomically(path, text);
-      await reloadCertificates();
+      await reloadCertificates(pkiDirectory);
     },
   };
 }
