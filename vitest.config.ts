@@ -1,5 +1,6 @@
 import { defineConfig } from 'vitest/config';
 
+import { cacheDirectory } from './src/host/files/cache-directory.ts';
 import { DurationReporter } from './test/duration-reporter.ts';
 import { SampleReporter } from './test/sample-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
@@ -18,13 +19,22 @@ export default defineConfig({
   test: {
     projects: [
       // Needs only Node.js. `npm test` runs this project, and `npm run test:system` runs the other two.
-      { extends: true, test: { name: 'unit', include: ['test/**/*.test.ts'], exclude: [...system, slow] } },
+      {
+        extends: true,
+        test: {
+          name: 'unit',
+          include: ['test/**/*.test.ts'],
+          exclude: [...system, slow],
+          // The default of Node.js 24. With the 16 MiB of earlier versions, short-lived objects get promoted.
+          execArgv: ['--max-semi-space-size=64'],
+        },
+      },
       // Long simulations and searches. They have no real deadlines, so they can share a core with other tests.
       { extends: true, test: { name: 'slow', include: [slow], testTimeout: 300_000 } },
       // Real processes, hosts, browsers, outside programs or reference data.
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
     ],
-    setupFiles: ['test/seed.ts'],
+    setupFiles: ['test/seed.ts', 'test/tune-engine.ts'],
     reporters: ['default', new DurationReporter(), new SkipReporter(), new SampleReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
@@ -42,6 +52,10 @@ export default defineConfig({
       PATH: `${process.env['PATH']}:/usr/sbin:/sbin`,
       // Loading extra CAs adds 0.1 s to each of about a thousand processes, and no test needs them.
       NODE_EXTRA_CA_CERTS: '',
+      // With Go's default, kubectl and helm spend a quarter of their startup on garbage collection.
+      GOGC: '400',
+      // Otherwise each new test host would compile the program and save the code again.
+      DRYDOCK_TEST_HOST_CACHE: cacheDirectory(),
       // An exception that a real cluster would contain must fail the test that caused it.
       DRYDOCK_FAIL_ON_EXCEPTION: '1',
       DRYDOCK_SAMPLE: String(sampleNumber),

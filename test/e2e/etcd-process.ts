@@ -128,7 +128,9 @@ export class EtcdProcess {
       flavour === 'etcd'
         ? [must(findTool('etcd'), 'etcd is not installed'), own]
         : [process.execPath, [program, 'etcd', ...own]];
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    // Tests bound the memory of a member, so etcd runs with Go's default.
+    const env = { ...process.env, GOGC: undefined };
+    const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#child = child;
     this.#output = '';
     await new Promise<void>((resolve_, reject) => {

@@ -299,13 +299,16 @@ export class TestHost {
 
   #spawn(command: string, args: readonly string[], options: SpawnOptions): ChildProcess {
     assert(this.isUp, `${this.name} is down`);
-    const { group } = this.#options;
+    const { group, init } = this.#options;
     return spawn('bash', ['-c', hostScript, 'host', 'run', group, String(this.#init), command, ...args], {
       ...options,
       cwd: '/',
       env: {
         PATH: process.env['PATH'],
         HOME: '/var/lib/home',
+        // A host with systemd runs its own installation, so it also has its own cache.
+        XDG_CACHE_HOME: init === 'bash' ? process.env['DRYDOCK_TEST_HOST_CACHE'] : undefined,
+        GOGC: process.env['GOGC'],
         NO_COLOR: '1',
         DRYDOCK_FAIL_ON_EXCEPTION: process.env['DRYDOCK_FAIL_ON_EXCEPTION'],
       },
