@@ -133,15 +133,18 @@ export async function eventually(
 ): Promise<number> {
   const startedAt = performance.now();
   let latest = '';
-  while (performance.now() - startedAt < millisMax) {
+  for (;;) {
     try {
       if (await reached()) return performance.now() - startedAt;
     } catch (error) {
       latest = String(error);
     }
-    await new Promise((resume) => setTimeout(resume, 50));
+    const elapsedMillis = performance.now() - startedAt;
+    if (elapsedMillis >= millisMax) throw new Error(`${what}: not within ${millisMax} ms. ${latest}`);
+    // Many checks start a process, so a long wait polls less often.
+    const pauseMillis = Math.min(50 + elapsedMillis / 10, 500, millisMax - elapsedMillis);
+    await new Promise((resume) => setTimeout(resume, pauseMillis));
   }
-  throw new Error(`${what}: not within ${millisMax} ms. ${latest}`);
 }
 
 function mentions(file: string, text: string): boolean {

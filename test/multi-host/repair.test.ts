@@ -15,7 +15,7 @@ import { TestCluster } from './test-cluster.ts';
 
 const namespace = 'default';
 const image = 'drydock.test/shell:1';
-const until = (read) => expect.poll(read, { timeout: 90_000, interval: 200 });
+const until = (read) => expect.poll(read, { timeout: 90_000, interval: 500 });
 const shell = async (host, script) => (await host.run('sh', ['-c', script])).stdout.trim();
 const configOf = (host, role) =>
   JSON.parse(readFileSync(host.pathOf(`/var/lib/drydock/${role}/${role}.json`), 'utf8'));
