@@ -141,13 +141,11 @@ describe('World', () => {
 
   it('gives the same hash in another process', async () => {
     const script = `
-      import { createServer } from 'vite';
-      const server = await createServer({ configFile: false, logLevel: 'silent', server: { middlewareMode: true } });
-      const { hashOfSmallRun } = await server.ssrLoadModule('/test/sim/small-run.ts');
+      import { hashOfSmallRun } from './test/sim/small-run.ts';
       console.log(await hashOfSmallRun(7));
-      await server.close();
     `;
-    const output = execFileSync(process.execPath, ['--input-type=module', '-e', script], {
+    const flags = ['--import', './test/strip-types.js', '--input-type=module'];
+    const output = execFileSync(process.execPath, [...flags, '-e', script], {
       encoding: 'utf8',
     });
     const { hashOfSmallRun } = await import('./small-run.ts');

@@ -176,7 +176,7 @@ describe.each(releases)(
 
     it.each(['status --data-dir cluster', 'explain pod before --kubeconfig cluster/kubeconfig'])(
       'is described by `%s` with the JSON fields of the release',
-      (command) => expectReleasedFields(workspace, ...command.split(' ')),
+      (command) => expectReleasedFields([workspace], ...command.split(' ')),
     );
 
     it('yields a recording of the released scheduler that the current build replays identically', async () => {

@@ -7,22 +7,18 @@ import { expectReleasedFields } from './json-fields.ts';
 
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 
-describe.each(releases)(
-  'the JSON output of release $commit',
-  { ...requires('release'), timeout: 120_000 },
-  (release) => {
-    const scenario = join(release.root, 'scenarios/single-node-lost-write.yaml');
-    let workspace;
-    beforeAll(() => void (workspace = new Workspace(release)));
-    afterAll(() => workspace.close());
+describe('the JSON output of each release', { ...requires('release'), timeout: 300_000 }, () => {
+  const scenario = join(releases[0].root, 'scenarios/single-node-lost-write.yaml');
+  let workspaces;
+  beforeAll(() => void (workspaces = releases.map((release) => new Workspace(release))));
+  afterAll(() => Promise.all(workspaces.map((workspace) => workspace.close())));
 
-    it.each([
-      ['sim', `sim ${scenario}`],
-      ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --twice`],
-      ['sim replay', `sim replay ${scenario} --seed 1 --futures 1 --points 1`],
-      ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --patience 60`],
-    ])('has no field that %s has lost', async (_, command) => {
-      await expectReleasedFields(workspace, ...command.split(' '));
-    });
-  },
-);
+  it.each([
+    ['sim', `sim ${scenario}`],
+    ['a sweep', `sim ${scenario} --seeds 1..2 --jobs 1 --twice`],
+    ['sim replay', `sim replay ${scenario} --seed 1 --futures 1 --points 1`],
+    ['bench compare', `bench compare ${trace} --seeds 1..2 --faults --patience 60`],
+  ])('has no field that %s has lost', async (_, command) => {
+    await expectReleasedFields(workspaces, ...command.split(' '));
+  });
+});

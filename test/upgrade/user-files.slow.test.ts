@@ -33,8 +33,8 @@ describe.each(releases)(
     });
 
     // The first simulates only a store. The second simulates a whole cluster and loads a manifest.
-    // Those of the newest release run only in thorough mode, above, because CI runs their current versions.
-    const sample = release === releases.at(-1) ? [] : ['single-node-lost-write', 'leader-crash'];
+    // The copies in later releases differ only in their wording.
+    const sample = release === releases[0] ? ['single-node-lost-write', 'leader-crash'] : [];
     it.each(sample)('the scenario %s passes', async (scenario) => {
       const report = await workspace.run('current', 'sim', join(scenarios, `${scenario}.yaml`), '--json');
       expect(JSON.parse(report)).toMatchObject({ scenario, verdict: 'passed', violations: [] });
