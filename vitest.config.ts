@@ -50,8 +50,9 @@ export default defineConfig({
     env: {
       // Tests that open the runtime directly need pivot_root, which is not on a non-root user's PATH on Debian.
       PATH: `${process.env['PATH']}:/usr/sbin:/sbin`,
-      // Loading extra CAs adds 0.1 s to each of about a thousand processes, and no test needs them.
+      // Loading extra CAs adds 0.1 s to each of about a thousand processes, and only npm needs them.
       NODE_EXTRA_CA_CERTS: '',
+      DRYDOCK_TEST_NPM_CA_CERTS: process.env['NODE_EXTRA_CA_CERTS'] ?? '',
       // With Go's default, kubectl and helm spend a quarter of their startup on garbage collection.
       GOGC: '400',
       // Otherwise each new test host would compile the program and save the code again.

@@ -9,6 +9,12 @@ const exec = promisify(execFile);
 
 export const checkout = resolve(import.meta.dirname, '../..');
 
+/** Restores the machine's extra CAs, which vitest.config.ts removes, because the npm registry may need them. */
+export const npmEnvironment = {
+  ...process.env,
+  NODE_EXTRA_CA_CERTS: process.env['DRYDOCK_TEST_NPM_CA_CERTS'],
+};
+
 /** Packs the current build into `directory` and returns the tarball's path. */
 export async function packTarball(directory: string): Promise<string> {
   // A rebuild would replace files that other tests are running. npm 10 runs `prepare` despite
@@ -44,6 +50,9 @@ export function globalInstallArguments(prefix: string, spec: string): string[] {
 
 /** Packs this checkout, installs the tarball below `directory`, and returns the program's path. */
 export async function installPackage(directory: string): Promise<string> {
-  await exec('npm', globalInstallArguments(directory, await packTarball(directory)), { cwd: directory });
+  await exec('npm', globalInstallArguments(directory, await packTarball(directory)), {
+    cwd: directory,
+    env: npmEnvironment,
+  });
   return join(directory, 'bin/drydock');
 }

@@ -2,6 +2,7 @@ import { execFile, execFileSync, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 
 import { isRoot } from '../requirements.ts';
+import { npmEnvironment } from './install.ts';
 
 const nobody = { uid: 65_534, gid: 65_534 };
 
@@ -15,7 +16,7 @@ export function unprivilegedUser(home: string) {
     spawnSync('npm', ['--version'], { ...nobody, cwd: '/', env: { PATH: process.env['PATH'], HOME: home } })
       .status === 0;
   // `npm test` exports its own settings, which would change what npm does in the child.
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_')));
+  const env = Object.fromEntries(Object.entries(npmEnvironment).filter(([name]) => !name.startsWith('npm_')));
   if (switchesUser) env['HOME'] = home;
   for (const setting of ['registry', 'cafile']) {
     const value = execFileSync('npm', ['config', 'get', setting], { encoding: 'utf8' }).trim();
