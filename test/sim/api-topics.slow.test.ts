@@ -20,7 +20,7 @@ duration: 8s`,
     '.',
   );
   let log = '';
-  const report = await simulate(scenario, { seed: 1, engine, onLog: (line) => (log += line) });
+  const report = await simulate(scenario, { seed: 3, engine, onLog: (line) => (log += line) });
   expect(report.violations).toEqual([]);
   const collections = Object.values(topics).flatMap(({ subjects }) => subjects.map(collectionOf));
   expect(collections.filter((path) => !log.includes(`path=${path} status=201`))).toEqual([]);

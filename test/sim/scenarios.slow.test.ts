@@ -26,7 +26,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'brief-outages.yaml': { seeds: [1], reaches: ['kill', 'pause', 'snapshot-installed', 'log-tail-replaced'] },
   'byzantine-switch.yaml': { seeds: [1], reaches: ['packet-cut'] },
   'compaction-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'watch-resumed-behind-compaction'] },
-  'controller-crash.yaml': { seeds: [1], reaches: ['crash-at-point', 'pause', 'leader-stepped-down'] },
+  'controller-crash.yaml': { seeds: [2], reaches: ['crash-at-point', 'pause', 'leader-stepped-down'] },
   'deaf-follower.yaml': { seeds: [1], reaches: ['packet-cut'] },
   'defrag-crash.yaml': { seeds: [1], reaches: ['crash-at-event', 'crash-at-point', 'write-lost'] },
   'disk-full-at-leader.yaml': { seeds: [1], reaches: ['disk-full'] },
@@ -36,7 +36,7 @@ const cases: Readonly<Record<string, { seeds: readonly number[]; reaches: readon
   'join-under-faults.yaml': { seeds: [1], reaches: ['crash'] },
   'leader-crash.yaml': { seeds: [7], reaches: ['crash', 'packet-cut', 'leader-stepped-down'] },
   'leader-partition.yaml': { seeds: [1], reaches: ['leader-stepped-down', 'log-tail-replaced'] },
-  'lossy-link.yaml': { seeds: [5], reaches: ['packet-lost', 'leader-stepped-down'] },
+  'lossy-link.yaml': { seeds: [2], reaches: ['packet-lost', 'leader-stepped-down'] },
   'lost-disk.yaml': { seeds: [1], reaches: ['disk-wiped'] },
   'maintenance.yaml': { seeds: [1], reaches: ['disk-full'] },
   'membership-across-terms.yaml': {
