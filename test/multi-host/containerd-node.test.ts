@@ -158,14 +158,17 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
   });
 
   it('removes the bridge ports of deleted pods', async () => {
-    const atBridge = async () => (await node.run('bridge', ['link'])).stdout;
-    expect(await atBridge()).not.toBe('');
+    const atBridge = async () => {
+      const { stdout } = await node.run('ip', ['-json', 'link', 'show', 'master', 'drydock0']);
+      return JSON.parse(stdout).map(({ ifalias }) => ifalias);
+    };
+    expect((await atBridge()).length).toBeGreaterThan(1);
     for (const name of ['web', 'first', 'second']) await client.resource(pods).delete(name, { namespace });
     await eventually(
       'no pod',
       millisMax,
       async () => (await client.resource(pods).list()).items.length === 0,
     );
-    await eventually('no link', millisMax, async () => (await atBridge()) === '');
+    await expect.poll(atBridge, { timeout: millisMax, interval: 200 }).toEqual(['dns']);
   });
 });
