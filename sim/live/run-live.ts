@@ -309,7 +309,9 @@ class LiveRun {
    */
   #check(checkers: readonly Checker[]): void {
     const { revisions } = this.#truth;
-    const cutShort = this.#violations.some(({ checker }) => checker === 'crash' || checker === 'assertion');
+    const cutShort = this.#violations.some(({ checker }) =>
+      ['crash', 'assertion', 'scenario'].includes(checker),
+    );
     const missing = this.#offlineChecker.missing(revisions);
     if (missing === undefined) this.#violations.push(...this.#offlineChecker.check(checkers, revisions));
     else if (!cutShort) {
