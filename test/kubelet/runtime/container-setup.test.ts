@@ -145,7 +145,10 @@ function defineTests(level: 'oci' | 'namespaces') {
         const log = await logOf(runtime, id, { follow: false, timestamps: false });
         expect(log.split(/\s+/).toSorted()).toEqual(['', 'err', 'out']);
       }, 30_000);
-      const result = await execOutput(runtime, id, ['sh', '-c', `${script}; exit 3`], { terminal });
+      // runc configures the terminal after the command has started. Earlier lines get a second carriage return.
+      const result = await execOutput(runtime, id, ['sh', '-c', `sleep 0.5; ${script}; exit 3`], {
+        terminal,
+      });
       expect(result).toEqual(
         terminal
           ? { exitCode: 3, stdout: 'out\r\nerr\r\n', stderr: '' }
