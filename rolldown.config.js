@@ -5,7 +5,6 @@ import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
 import { isolatedDeclarationSync } from 'rolldown/experimental';
-import { Visitor } from 'rolldown/utils';
 
 /**
  * Self-contained browser scripts: the page and worker of `drydock sim view`, and the web console.
@@ -23,38 +22,6 @@ const browserScripts = Object.entries({
  * and sucrase is loaded only for a policy file. They must be `dependencies` in package.json.
  */
 const external = ['lmdb', 'msgpackr', 'bcryptjs', 'sucrase'];
-
-/**
- * Rewrites `{ ...a, b }` as the equivalent `{ ...null, ...a, b }`. Node 20 creates a new hidden class for the
- * first form whenever `a` lacks `b`. That takes 2 µs instead of 0.1 µs and causes inline cache misses in all
- * code that reads the object. The same happens to `{ ...a }` when a field is added later.
- *
- * @type {import('rolldown').Plugin}
- */
-const sharedShapes = {
-  name: 'shared-shapes',
-  renderChunk(code) {
-    // Line numbers do not change, so the source map stays valid.
-    return { code: withSharedShapes(code, this.parse(code)), map: null };
-  },
-};
-
-/**
- * @param {string} code
- * @param {Parameters<Visitor['visit']>[0]} syntaxTree
- */
-function withSharedShapes(code, syntaxTree) {
-  /** @type {number[]} */
-  const offsets = [];
-  new Visitor({
-    ObjectExpression({ properties }) {
-      if (properties[0]?.type === 'SpreadElement') offsets.push(properties[0].start);
-    },
-  }).visit(syntaxTree);
-  return [0, ...offsets.sort((a, b) => a - b)]
-    .map((from, i) => code.slice(from, offsets[i]))
-    .join('...null, ');
-}
 
 /** The modules behind `exports` in package.json, by output name. */
 const libraryEntries = {
@@ -110,7 +77,7 @@ const program = {
   },
   platform: 'node',
   external,
-  plugins: [sharedShapes, declarations],
+  plugins: [declarations],
   output: {
     dir: 'dist/program/cli',
     cleanDir: true,
@@ -145,29 +112,7 @@ export const simulatorBenchmark = {
   input: 'bench/performance/sim/main.ts',
   platform: 'node',
   external,
-  plugins: [sharedShapes],
   output: { file: 'dist/program/bench/sim.js', minify: false, codeSplitting: false },
-};
-
-/** @type {Map<string, string>} */
-const rewrittenModules = new Map();
-
-/**
- * Like `sharedShapes`, for many bundles of nearly the same modules: it parses each module only once.
- *
- * @type {import('rolldown').Plugin}
- */
-const cachedSharedShapes = {
-  name: 'cached-shared-shapes',
-  transform: {
-    filter: { id: /\.ts$/, code: /\{\s*\.\.\./ },
-    handler(code) {
-      const rewritten =
-        rewrittenModules.get(code) ?? withSharedShapes(code, this.parse(code, { lang: 'ts' }));
-      rewrittenModules.set(code, rewritten);
-      return rewritten;
-    },
-  },
 };
 
 /**
@@ -188,7 +133,7 @@ export function mutantBundle(dir, plugins) {
     },
     platform: 'node',
     external,
-    plugins: [...plugins, cachedSharedShapes],
+    plugins,
     checks: { pluginTimings: false },
     output: { dir, minify: false, charset: 'ascii', comments: false },
   };

@@ -1,4 +1,4 @@
-import { tuneEngineForSweeps } from '../sim/runner/engine-tuning.ts';
+import { tuneEngineForGuests } from '../sim/runner/engine-tuning.ts';
 
-// Like a sweep, a test run has one worker per core, and runs most functions only a few times.
-tuneEngineForSweeps();
+// Some tests run Go controllers in the worker itself.
+tuneEngineForGuests();

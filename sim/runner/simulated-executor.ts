@@ -9,7 +9,7 @@ import type { ControllerTest } from '../scenario/controller-run/controller-test.
 import type { Executor } from '../scenario/controller-run/executor.ts';
 import type { RunRecord, RunRequest } from '../scenario/controller-run/run-record.ts';
 import { loadTestScenario } from './controller-simulation.ts';
-import { tuneEngineForSweeps } from './engine-tuning.ts';
+import { tuneEngineForGuests } from './engine-tuning.ts';
 import { RunCache } from './run-cache.ts';
 
 export interface WorkerRequest {
@@ -58,7 +58,7 @@ export class SimulatedExecutor implements Executor {
       statSync(script).mtimeMs,
     ]);
     if (reusesRuns) this.#cache.load();
-    tuneEngineForSweeps();
+    tuneEngineForGuests();
     this.concurrency = concurrency;
     const resourceLimits = { maxYoungGenerationSizeMb: youngGenerationMegabytes };
     this.#pool = new WorkerPool({

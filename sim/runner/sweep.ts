@@ -5,7 +5,7 @@ import { probes } from '../checks/probes/registry.ts';
 import { aliases } from '../scenario/aliases.ts';
 import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
-import { tuneEngineForSweeps } from './engine-tuning.ts';
+import { tuneEngineForGuests } from './engine-tuning.ts';
 import { SimulationThread } from './simulation-thread.ts';
 import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
 import { seedCount, seedsIn, type Seeds } from './seeds.ts';
@@ -83,7 +83,7 @@ const mainThreadSeedsMax = 100;
  * is steered by coverage, and skips seeds.
  */
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
-  tuneEngineForSweeps();
+  tuneEngineForGuests();
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();
   const totals = new Totals();

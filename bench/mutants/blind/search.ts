@@ -2,7 +2,6 @@
 
 import { setEnvironmentData } from 'node:worker_threads';
 
-import { tuneEngineForSweeps } from '../../../sim/runner/engine-tuning.ts';
 import { seedsIn } from '../../../sim/runner/seeds.ts';
 import { SimulationThread } from '../../../sim/runner/simulation-thread.ts';
 import { generateScenario, scopeOf, type SwarmScope } from '../../../sim/search/swarm/scopes.ts';
@@ -26,7 +25,6 @@ const { names, firstSeed, cpuSecondsMax, scope } = JSON.parse(must(process.argv[
 const enabled = new Int32Array(new SharedArrayBuffer(4 * names.length));
 const lastEffects = new Float64Array(new SharedArrayBuffer(8 * names.length));
 setEnvironmentData(switchesKey, { names, enabled, lastEffects } satisfies Switches);
-tuneEngineForSweeps();
 
 const job = { source: { type: 'swarm', ...(scope && { scope }) }, twice: false } as const;
 const steering = new Steering(

@@ -1,5 +1,4 @@
 import { assert } from '../../../src/base/assert.ts';
-import { tuneEngineForSweeps } from '../../../sim/runner/engine-tuning.ts';
 import { SimulationThread } from '../../../sim/runner/simulation-thread.ts';
 import { scenarioText } from '../../../sim/search/swarm/generate-scenario.ts';
 import type { BenchCase } from './bench-case.ts';
@@ -31,7 +30,6 @@ export const clusterSeeds: BenchCase = {
     { id: 'replaced', title: '… workers replaced because of their memory', unit: 'workers' },
   ],
   async measure(quick, { seeds = quick ? seedsMin : seedsDefault }) {
-    tuneEngineForSweeps();
     const text = scenarioText(clusterRollout);
     const source = { type: 'text', text, file: clusterRollout.name, directory: process.cwd() } as const;
     const thread = new SimulationThread({ source, twice: false });

@@ -1,4 +1,4 @@
-import { tuneEngineForSweeps } from '../../../sim/runner/engine-tuning.ts';
+import { tuneEngineForGuests } from '../../../sim/runner/engine-tuning.ts';
 import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { loadScenario, selectSource } from '../../../sim/runner/source.ts';
 import type { BenchCase } from './bench-case.ts';
@@ -14,7 +14,7 @@ export const upstreamSeeds: BenchCase = {
     { id: 'resident', title: '… peak memory of the process', unit: 'MB' },
   ],
   async measure(quick) {
-    tuneEngineForSweeps();
+    tuneEngineForGuests();
     const source = selectSource(undefined, { swarm: true, replace: 'workloads,scheduler' });
     const [warmUpSeeds, seeds] = quick ? [1, 1] : [3, 20];
     const seconds = { ours: 0, upstream: 0 };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 
 import { Command } from 'commander';
 
-import { tuneEngineForSweeps } from '../../../sim/runner/engine-tuning.ts';
+import { tuneEngineForGuests } from '../../../sim/runner/engine-tuning.ts';
 import type { ReplaceFlags } from '../../../sim/runner/replace-flags.ts';
 import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { parseSeeds, seedsIn } from '../../../sim/runner/seeds.ts';
@@ -96,7 +96,7 @@ async function main(): Promise<void> {
   const options = program.parse().opts<Options>();
   const seeds = parseSeeds(options.seeds, undefined);
   const source = selectSource(undefined, { ...options, swarm: true });
-  tuneEngineForSweeps();
+  tuneEngineForGuests();
   if (options.findings === true) await checkFindings(options);
   const runs = new StoredRuns(options.results, options.resume === true);
   const totals = new Totals();

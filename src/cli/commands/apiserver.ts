@@ -7,7 +7,7 @@ import { ApiServer, defaultVersion, type ApiServerOptions } from '../../apiserve
 import { NetworkError } from '../../platform/errors.ts';
 import type { ServerTls } from '../../platform/http.ts';
 import { checkCertificateRequest } from '../../platform/os/crypto/certificate-request.ts';
-import { optimizeSooner, tuneForService } from '../../platform/os/engine-limits.ts';
+import { tuneForService } from '../../platform/os/engine-limits.ts';
 import { gzipIfLarge } from '../../platform/os/http/gzip.ts';
 import { physicalMemoryBytes } from '../../platform/os/memory-limits.ts';
 import { createOsPlatform } from '../../platform/os/os-platform.ts';
@@ -161,7 +161,6 @@ async function runApiServer(
     files: consoleFiles(),
     compress: gzipIfLarge,
     memoryBytes: physicalMemoryBytes(),
-    onBootstrapped: optimizeSooner,
     ...(proxyClient !== undefined && { proxyClient }),
   });
   let failure: string | undefined;

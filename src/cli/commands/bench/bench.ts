@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 
-import { disableParallelScavengeOnFewCores, limitHeapGrowth } from '../../../platform/os/engine-limits.ts';
+import { limitHeapGrowth } from '../../../platform/os/engine-limits.ts';
 
 type AddCommand = (parent: Command) => void;
 
@@ -34,7 +34,6 @@ export async function loadBenchCommand([command, subcommand = '']: readonly stri
     bench.hook('preAction', (_, action) => {
       if (!replayingCommands.has(action.name())) return;
       limitHeapGrowth(heapGrowthPercent);
-      disableParallelScavengeOnFewCores();
     });
   };
 }
