@@ -51,6 +51,23 @@ describe('versions of Node.js', { ...requires('node-versions'), timeout: 480_000
     expect(readdirSync(foreign)).toEqual([]);
   });
 
+  it("keep a server's young generation at the size that it has on Node.js 20", async () => {
+    const script = `
+      const { limitYoungGeneration } = await import('./src/platform/os/engine-limits.ts');
+      const kept = [];
+      globalThis.setInterval = (check) => ((globalThis.check = check), { unref() {} });
+      if (process.argv[1] === 'limited') limitYoungGeneration();
+      for (let i = 0; i < 400; i++, globalThis.check?.()) kept.push(Array.from({ length: 10_000 }, () => ({ i })));
+      const { getHeapSpaceStatistics } = await import('node:v8');
+      console.log(String(getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size >> 20));`;
+    const mebibytesWhen = async (mode) => {
+      const args = ['--max-semi-space-size=64', '--input-type=module', '--eval', script, mode];
+      return Number((await promisify(execFile)(join(toolCache, 'node/24/bin/node'), args)).stdout);
+    };
+    expect(await mebibytesWhen('default')).toBeGreaterThan(32);
+    expect(await mebibytesWhen('limited')).toBeLessThanOrEqual(32);
+  });
+
   it('give a guest Temporal on the simulated clock, and print no deprecation warning', async () => {
     write(
       'guest.cjs',

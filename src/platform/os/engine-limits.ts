@@ -1,4 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
 
 import { physicalMemoryBytes } from './memory-limits.ts';
 
@@ -24,4 +24,22 @@ const smallHost = { memoryBytesMax: 1.5 * 1024 ** 3, heapGrowthPercent: 30 };
 export function tuneForService(): void {
   const isSmall = physicalMemoryBytes() <= smallHost.memoryBytesMax;
   limitHeapGrowth(isSmall ? smallHost.heapGrowthPercent : serviceHeapGrowthPercent);
+}
+
+/** The size of both semi-spaces under Node.js 20. Later versions let them grow to 128 MiB. */
+const youngGenerationBytesMax = 32 * 1024 ** 2;
+const youngGenerationCheckMillis = 100;
+
+/**
+ * Stops the growth of the young generation while that of the calling thread is at its limit. V8 reads
+ * `--max-semi-space-size` only at startup, and installed units do not pass it.
+ */
+export function limitYoungGeneration(): void {
+  let factor = 2;
+  setInterval(() => {
+    const young = getHeapSpaceStatistics().find(({ space_name: name }) => name === 'new_space');
+    const wanted = (young?.space_size ?? 0) < youngGenerationBytesMax ? 2 : 1;
+    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
+    factor = wanted;
+  }, youngGenerationCheckMillis).unref();
 }
