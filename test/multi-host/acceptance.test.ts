@@ -528,7 +528,7 @@ describe(
           });
 
           it.each(faults)(
-            'names the fault "$name" in check --cluster',
+            'names the fault $name in check --cluster',
             async ({ inject, repair, expected }) => {
               const context = { h1, h2, h3, kubectl };
               await inject(context);

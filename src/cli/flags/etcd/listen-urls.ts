@@ -15,7 +15,7 @@ export function readListenUrls(flags: EtcdFlags, warn: (warning: string) => void
   for (const flag of ['listen-client-urls', 'listen-peer-urls'] as const) {
     if (read(flag).length === 0) throw usageError(`--${flag} requires at least one URL`);
   }
-  // All peer links use one scheme. It is https, unless peers are told to dial a port that only has http.
+  // All peer links use one scheme. It is https, unless an advertised port only has http.
   const peerUrls = read('listen-peer-urls');
   const [advertised] = read('initial-advertise-peer-urls');
   const dialled = peerUrls.filter(({ address }) => address.port === advertised?.address.port);
