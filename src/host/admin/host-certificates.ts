@@ -6,11 +6,15 @@ import { humanDuration } from '../../api/formats/duration.ts';
 import { UserError } from '../../base/user-error.ts';
 import { createApiClient } from '../../client/http-api-client.ts';
 import { createComponentPlatform } from '../component.ts';
-import { nodeCertificates, obtainCertificate } from '../../cluster/certificates/node-certificates.ts';
+import {
+  nodeCertificates,
+  obtainCertificate,
+  type NodeCertificate,
+} from '../../cluster/certificates/node-certificates.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { hasUntimelyCertificate, nodeCertificateFiles } from '../pki/node-certificate-files.ts';
 import { validityOf, type Validity } from '../pki/validity.ts';
-import { clockRemedy } from '../../platform/errors.ts';
+import { clockRemedy, NetworkError } from '../../platform/errors.ts';
 import type { Finding } from './finding.ts';
 
 const daySeconds = 24 * 60 * 60;
@@ -96,5 +100,14 @@ export async function renewAgentCertificates(agent: AgentConfig): Promise<void> 
   });
   const store = nodeCertificateFiles(pkiDirectory);
   const requester = { clock: platform.clock, client, store, nodeName, address: kubeletListen.host };
-  for (const kind of nodeCertificates) await obtainCertificate(requester, kind);
+  // The client moves on from a server that is down, but does not repeat a write. A second signing request is harmless.
+  const obtain = async (kind: NodeCertificate, attemptsLeft: number): Promise<void> => {
+    try {
+      await obtainCertificate(requester, kind);
+    } catch (error) {
+      if (!(error instanceof NetworkError) || attemptsLeft <= 1) throw error;
+      await obtain(kind, attemptsLeft - 1);
+    }
+  };
+  for (const kind of nodeCertificates) await obtain(kind, apiServers.length);
 }
