@@ -58,9 +58,11 @@ export async function chooseAgentAddress(
   const sources = await sourcesTo(apiServers);
   const reached = apiServers.filter((_, i) => sources[i] !== undefined);
   if (reached.length === 0) {
-    const first = must(apiServers[0]);
-    const problem = await describeUnreachable(first);
-    if (await isOwnAddress(first.host)) throw new UserError(`cannot join: ${problem}`);
+    // The previous address of a server that has just moved can still be listed.
+    const areOwn = await Promise.all(apiServers.map(({ host }) => isOwnAddress(host)));
+    const foreign = apiServers.find((_, i) => !areOwn[i]);
+    const problem = await describeUnreachable(foreign ?? must(apiServers[0]));
+    if (foreign === undefined) throw new UserError(`cannot join: ${problem}`);
     platform.logger.warn('pods on this node cannot reach the API', { problem });
   }
   if (given === undefined) return await chooseSource(sources);
