@@ -51,7 +51,7 @@ export async function chooseServerAddress(
  * @throws UserError
  */
 export async function chooseAgentAddress(
-  { platform }: DiscoveredCluster,
+  { platform, server }: DiscoveredCluster,
   apiServers: readonly Address[],
   given: string | undefined,
 ): Promise<string> {
@@ -65,7 +65,8 @@ export async function chooseAgentAddress(
     if (foreign === undefined) throw new UserError(`cannot join: ${problem}`);
     platform.logger.warn('pods on this node cannot reach the API', { problem });
   }
-  if (given === undefined) return await chooseSource(sources);
+  if (given === undefined)
+    return await chooseSource(reached.length > 0 ? sources : await sourcesTo([server]));
   if (isIP(given) === 0) return given;
   if (!(await isOwnAddress(given))) {
     throw new UserError(

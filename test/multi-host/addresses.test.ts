@@ -97,6 +97,7 @@ describe('the address of a host', { ...requires('test-hosts'), timeout: 300_000 
     await Promise.all([unreachable.ready, balanced.ready]);
     expect(unreachable.process.output).toContain(`restart with --advertise-address ${h4.address}`);
     expect(balanced.process.output).toContain('pods on this node cannot reach the API');
+    expect(balanced.process.output).toContain(`server=${h5.address}:10250`);
   });
 
   it('is its lasting IPv6 address if it has no IPv4', async () => {
