@@ -62,7 +62,7 @@ export function connectCommand(
     );
   }
   const { platform, transport, urls, servers } = open(context, logger);
-  const http = new ServerChoice(transport, servers);
+  const http = new ServerChoice(transport, servers, selection?.prefersThisHost);
   return {
     platform,
     client: createApiClient(withHttp(platform, http), { servers: [http.current], tls: 'mutual', userAgent }),

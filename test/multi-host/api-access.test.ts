@@ -74,6 +74,15 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       const outputs = await Promise.all(up.map((host) => succeed(host.run('ip', ['address']))));
       return up.filter((_, i) => outputs[i].includes(virtualIp));
     };
+    // A server's own snapshots do not follow the address.
+    for (const host of servers.slice(1)) {
+      const [path] = (await succeed(cluster.run(host, 'snapshot', 'save'))).split(':');
+      expect(path).toContain(`/on-demand-${host.name}-`);
+      expect(await succeed(cluster.run(host, 'snapshot', 'list'))).toContain(path);
+    }
+    const remote = await cluster.run(client, 'snapshot', 'save', '--kubeconfig', copy, '--context', 'h1');
+    expect(remote.stderr).toContain('The file is on the server h1.');
+
     for (let round = 0; round < servers.length; round++) {
       await eventually(() => succeed(write('--request-timeout=5s')));
       const [holder, ...others] = await holders();

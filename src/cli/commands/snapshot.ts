@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 
 import type { Command } from 'commander';
 
+import { parseSnapshotName } from '../../cluster/backup/snapshot-names.ts';
 import type { AdministratorOptions } from '../../host/admin/administrator.ts';
 import { downloadSnapshot, requestSnapshot, requestSnapshotList } from '../../host/admin/snapshots.ts';
 import type { Trailer } from '../../host/backup/sealed-keys.ts';
@@ -41,6 +42,10 @@ export function addSnapshotCommand(program: Command): void {
     if (file === undefined) {
       const { locations, bytes } = await requestSnapshot(options);
       process.stdout.write(locations.map((location) => `${location}: ${bytes} bytes saved\n`).join(''));
+      const [path = ''] = locations;
+      const server = parseSnapshotName(basename(path))?.server;
+      if (server !== undefined && !existsSync(path))
+        process.stderr.write(`The file is on the server ${server}. To save one here, specify a file name.\n`);
       return;
     }
     const { bytes, trailer } = await downloadSnapshot(file, options);

@@ -20,6 +20,15 @@ export function connectAsAdministrator(options: AdministratorOptions): Administr
   return connectCommand(selectKubeconfig(options), 'drydock');
 }
 
+/** Connects for a request about one server's own files: that of `--context`, or else this host's. @throws UserError */
+export function connectToThisHost(options: AdministratorOptions): Administrator {
+  const selection = selectKubeconfig(options);
+  return connectCommand(
+    selection && { ...selection, prefersThisHost: options.context === undefined },
+    'drydock',
+  );
+}
+
 /**
  * Sends a request to one of drydock's own endpoints and parses the JSON response.
  *

@@ -13,6 +13,7 @@ import { verifySnapshot, type VerifiedSnapshot } from '../backup/snapshot-reader
 import { syncPath } from '../files/atomic-file.ts';
 import {
   connectAsAdministrator,
+  connectToThisHost,
   requestJson,
   requestStream,
   type AdministratorOptions,
@@ -48,7 +49,7 @@ export async function downloadSnapshot(
 /** Makes a server save a snapshot to its directory and its bucket. @throws UserError, NetworkError */
 export async function requestSnapshot(options: AdministratorOptions): Promise<SavedSnapshot> {
   return (await requestJson(
-    connectAsAdministrator(options),
+    connectToThisHost(options),
     'POST',
     snapshotsPath,
     saveMillisMax,
@@ -57,9 +58,5 @@ export async function requestSnapshot(options: AdministratorOptions): Promise<Sa
 
 /** Returns the snapshots in a server's directory and bucket. @throws UserError, NetworkError */
 export async function requestSnapshotList(options: AdministratorOptions): Promise<readonly StoredSnapshot[]> {
-  return (await requestJson(
-    connectAsAdministrator(options),
-    'GET',
-    snapshotsPath,
-  )) as readonly StoredSnapshot[];
+  return (await requestJson(connectToThisHost(options), 'GET', snapshotsPath)) as readonly StoredSnapshot[];
 }

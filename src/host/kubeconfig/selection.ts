@@ -23,6 +23,8 @@ export interface KubeconfigSelection {
   readonly context?: string | undefined;
   /** The data directory of `drydock up`, if that cluster is selected. */
   readonly localCluster?: string;
+  /** Whether to use this host's server, if the kubeconfig lists it, instead of a virtual IP or a load balancer. */
+  readonly prefersThisHost?: boolean;
 }
 
 const localClusterDefault = '.drydock';

@@ -1,9 +1,11 @@
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { emptyBytes } from '../../base/bytes.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Http } from '../../platform/http.ts';
 import type { Address } from '../../platform/network.ts';
+import { isOwnAddress } from '../machine-address.ts';
 
 /** How long each server has to respond before the next one is tried as well. */
 const headStartMillis = 300;
@@ -16,13 +18,16 @@ const probeMillisMax = 5000;
 export class ServerChoice implements Http {
   readonly #http: Http;
   readonly #servers: readonly Address[];
+  readonly #prefersThisHost: boolean;
   #chosen: Promise<Address> | undefined;
   /** The chosen server, or the first until one is chosen. */
   current: Address;
 
-  constructor(http: Http, servers: readonly Address[]) {
+  /** With `prefersThisHost`, other servers are tried only if this host has none that responds. */
+  constructor(http: Http, servers: readonly Address[], prefersThisHost = false) {
     this.#http = http;
     this.#servers = servers;
+    this.#prefersThisHost = prefersThisHost;
     this.current = servers[0]!;
   }
 
@@ -44,18 +49,31 @@ export class ServerChoice implements Http {
     if (this.#servers.length === 1) return first;
     const done = new AbortController();
     const { signal } = done;
-    const probe = { method: 'GET', path: '/livez?exclude=etcd', headers: {}, body: emptyBytes };
-    const probes = this.#servers.map(async (server, i) => {
-      await sleep(i * headStartMillis, undefined, { signal });
-      const options = { tls: 'mutual', signal, timeoutMillis: probeMillisMax } as const;
-      const { status } = await this.#http.request(server, probe, options);
-      // A load balancer responds like this if it has no server.
-      if (status >= 502) throw new NetworkError('EOTHER', `status ${status}`);
-      return server;
-    });
+    const probeAll = (): Promise<Address> =>
+      Promise.any(
+        this.#servers.map(async (server, i) => {
+          await sleep(i * headStartMillis, undefined, { signal });
+          return await this.#probe(server, signal);
+        }),
+      );
+    const own = this.#prefersThisHost ? await findOwnServer(this.#servers) : undefined;
+    const responding = own === undefined ? probeAll() : this.#probe(own, signal).catch(probeAll);
     // If no server responds, the request to the first one reports why.
-    return await Promise.any(probes)
-      .catch(() => first)
-      .finally(() => done.abort());
+    return await responding.catch(() => first).finally(() => done.abort());
   }
+
+  async #probe(server: Address, signal: AbortSignal): Promise<Address> {
+    const request = { method: 'GET', path: '/livez?exclude=etcd', headers: {}, body: emptyBytes };
+    const options = { tls: 'mutual', signal, timeoutMillis: probeMillisMax } as const;
+    const { status } = await this.#http.request(server, request, options);
+    // A load balancer responds like this if it has no server.
+    if (status >= 502) throw new NetworkError('EOTHER', `status ${status}`);
+    return server;
+  }
+}
+
+async function findOwnServer(servers: readonly Address[]): Promise<Address | undefined> {
+  for (const server of servers)
+    if (isIP(server.host) !== 0 && (await isOwnAddress(server.host))) return server;
+  return undefined;
 }
