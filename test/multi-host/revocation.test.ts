@@ -123,7 +123,9 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
   });
 
   it('include the certificates of a removed server, which can join again', async () => {
-    expect(await drydock('server', 'remove', h2.name)).toMatch(/revoked its certificates.*certs rotate-ca/s);
+    expect(await drydock('server', 'remove', h2.name)).toMatch(
+      /revoked its certificates.*kubectl delete node h2.*certs rotate-ca/s,
+    );
     expect(await cluster.processOf(h2).exited).toBe(1);
     const paths = ['server/pki', 'server/pki/admin', 'server/pki/kube-scheduler', 'agent/pki'];
     revoked.push(...(await Promise.all(paths.map((path) => tlsOf(h2, path)))));

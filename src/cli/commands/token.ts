@@ -47,6 +47,11 @@ Examples:
       const flag = joiner === 'server' ? '--join' : '--server';
       const line = options.quiet === true ? text : `drydock ${joiner} ${flag} ${serverUrl()} --token ${text}`;
       process.stdout.write(`${line}\n`);
+      if (options.quiet === true) return;
+      process.stderr.write(
+        'To install drydock as a service there, replace `drydock` with `sh install.sh`.\n',
+      );
+      if (joiner === 'server') process.stderr.write('Add --agent if the host should also run pods.\n');
     });
 
   addAdministratorOption(

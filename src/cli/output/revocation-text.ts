@@ -42,7 +42,7 @@ export function removalText(name: string, { revocation }: Partial<RemovalReport>
   return [
     `revoked its certificates, including every copy of its kubeconfig unless release 0.1.0 issued that\n`,
     includesNode
-      ? ''
+      ? `if ${name} ran pods, also run \`kubectl delete node ${name}\`\n`
       : `the node ${name} joined separately and stays valid: see \`drydock certs revoke --node\`\n`,
     includesCaller
       ? 'this command used such a copy: get a new one with `drydock kubeconfig` on another server\n'

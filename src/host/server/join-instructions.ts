@@ -82,6 +82,9 @@ export function joinInstructions(
     const file = join(directory, tokenFiles[joiner]);
     return process.stdout.isTTY ? readFileSync(file, 'utf8').trim() : `$(cat ${file})`;
   };
+  const tokenNote = process.stdout.isTTY
+    ? ''
+    : 'The token files exist only on this host, so copy their contents into these commands.\n';
   return `
 The cluster runs. To use it from this host:
   export KUBECONFIG=${join(directory, kubeconfigFile)}
@@ -90,7 +93,7 @@ To add a node that runs pods, run this on it:
   ${program} agent --server ${url} --token ${tokenArgument('agent')}
 To tolerate the loss of any one server, run this on two more hosts:
   ${program} server${runsAgent(directory, undefined) ? ' --agent' : ''} --join ${url} --token ${tokenArgument('server')}
-${hasOwnToken ? 'Your own token lets servers and agents join, and does not expire. The agent token expires' : 'The tokens expire'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
+${tokenNote}${hasOwnToken ? 'Your own token lets servers and agents join, and does not expire. The agent token expires' : 'The tokens expire'} after ${tokenHoursDefault} hours; \`drydock token create\` creates new ones.
 
 `;
 }
