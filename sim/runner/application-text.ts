@@ -24,6 +24,7 @@ const notesShownMax: Readonly<Record<string, number>> = {
   reference: 3,
   everything: 3,
   service: 3,
+  fault: 2,
   object: 3,
 };
 

@@ -109,6 +109,9 @@ describe('shipped scenarios', () => {
     const json = async (...args: string[]) => JSON.parse(await drydock('sim', ...args, '--json'));
     expect(await json(name, '--seeds', '1..1')).toMatchObject({ seeds: 1, passed: 1 });
     expect(await json('replay', name, '--seed', '1', '--until', '1s')).toMatchObject({ scenario: name });
+    expect(await drydock('sim', 'replay', name, '--seed', '1', '--until', '1s')).toMatch(
+      /incomplete.*the run stopped at 1s/s,
+    );
     expect(await json('view', name)).toMatchObject({ report: { scenario: name } });
     expect(await drydock('sim', 'history', name)).toMatch(/^\{"index":0,/);
     await expect(drydock('sim', 'shrink', name, '--seed', '1')).rejects.toThrow('seed 1 passes');

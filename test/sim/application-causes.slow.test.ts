@@ -140,7 +140,7 @@ describe('sim test', () => {
   });
 
   it('reports replicas that are not replaced while a zone is down', async () => {
-    const { found, fields } = await run(
+    const { found, fields, report } = await run(
       [
         spread('strict'),
         spread('sound', { nodeTaintsPolicy: 'Honor' }),
@@ -155,6 +155,7 @@ describe('sim test', () => {
       'tolerant: capacity-loss warning simulated',
     ]);
     expect(fields).toEqual(['topologySpreadConstraints', 'tolerations']);
+    expect(report.untested.map(({ text }) => text).join()).toContain('add placement to --faults');
   });
 
   it('reports a rollout that leaves less than half of the replicas for long', async () => {

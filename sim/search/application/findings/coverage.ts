@@ -67,11 +67,12 @@ export function allAssumptions({
 }
 
 export function untestedOf(
-  { application: { settings }, skipped, notes }: TestPlan,
+  { application: { settings, exposure }, skipped, notes }: TestPlan,
   reach: Reach,
 ): readonly Untested[] {
   const applicable = settings.faults.filter((kind) => !skipped.some(({ fault }) => fault === kind));
   const omitted = applicable.filter((kind) => reach.faults[kind] === undefined);
+  const losesHosts = applicable.includes('node-loss') || applicable.includes('zone-loss');
   const entries = (topic: Untested['topic'], isGap: boolean, texts: readonly (string | false)[]) =>
     texts.flatMap((text) => (text === false ? [] : { topic, text, isGap }));
   return [
@@ -100,6 +101,10 @@ export function untestedOf(
     ),
     ...entries('fault', false, [
       reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
+      losesHosts &&
+        exposure.hasReplicas &&
+        !settings.faults.includes('placement') &&
+        'Replicas may have survived only because they happened to be spread; add placement to --faults.',
     ]),
     ...entries(
       'skipped',

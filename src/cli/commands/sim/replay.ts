@@ -61,13 +61,16 @@ Examples:
         return;
       }
       const fromMillis = options.from === undefined ? 0 : parseTime('--from', options.from);
-      const until = options.until === undefined ? {} : { untilMillis: parseTime('--until', options.until) };
+      const untilMillis = options.until === undefined ? Infinity : parseTime('--until', options.until);
       const onLog = (line: string): void => {
         if (Number.parseFloat(line) * 1000 >= fromMillis) process.stderr.write(`${line}\n`);
       };
-      const report = await runTimedSimulation(scenario, { seed, onLog, ...until });
+      const report = await runTimedSimulation(scenario, { seed, onLog, untilMillis });
+      const hasStoppedEarly = report.simulatedMillis >= untilMillis;
+      const stopped = `the run stopped at ${options.until}, before the final expectations and availability bounds`;
+      const shown = hasStoppedEarly ? { ...report, untested: [stopped, ...(report.untested ?? [])] } : report;
       process.stdout.write(
-        options.json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderRun(scenario, report)}\n`,
+        options.json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderRun(scenario, shown)}\n`,
       );
       if (report.verdict === 'failed') process.exitCode = 1;
     });
