@@ -39,8 +39,13 @@ export function renderMeans(runs: readonly RunResult[], comparison: Comparison):
 
 /** Renders the first policy's means, and every other policy's paired difference from it. */
 export function renderDifferences(runs: readonly RunResult[], comparison: Comparison): string {
-  const notes = [traceSummary(runs), ...meansNotes(comparison), ...significanceNotes(comparison)];
-  return renderTable(differencesTable(comparison, comparison.policies[0]!.policy), notes);
+  const baseline = comparison.policies[0]!.policy;
+  return renderTable(differencesTable(comparison, baseline), [
+    traceSummary(runs),
+    `The columns of the other policies show their difference from ${baseline}.`,
+    ...meansNotes(comparison),
+    ...significanceNotes(comparison),
+  ]);
 }
 
 /** Renders the paired difference that faults make to each policy on the same traces. */
