@@ -9,7 +9,7 @@ import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { Allocation, JobSpec } from './job.ts';
-import { countByNode, packPods, podsDiffer, podSetsOf } from './pod-sets.ts';
+import { countByNode, packPods, podOrders, podsDiffer, podSetsOf, type PodOrder } from './pod-sets.ts';
 import type { Candidate, Placement } from './queue-policy.ts';
 import { multipliedShape, roomOn } from './room.ts';
 
@@ -95,14 +95,13 @@ export class JobPlacer {
     const counts = countByNode(names);
     const last = this.#lastNodes.get(job);
     const isAsLast = [...countByNode(last)].every(([node, count]) => counts.get(node) === count);
-    return (
-      this.#allocateNamed(job, id, isAsLast ? last : undefined) ??
-      this.#allocateNamed(job, id, names) ??
-      this.#allocateNamed(
-        job,
-        id,
-        this.#pack(job, ({ name }) => counts.get(name) ?? 0),
-      )
+    const limit: NodeLimit = ({ name }) => counts.get(name) ?? 0;
+    return this.#inAnyOrder(
+      job,
+      (order) =>
+        this.#allocateNamed(job, id, isAsLast ? last : undefined, order) ??
+        this.#allocateNamed(job, id, names, order) ??
+        this.#allocateNamed(job, id, this.#pack(job, limit), order),
     );
   }
 
@@ -120,21 +119,46 @@ export class JobPlacer {
     }
     if (!podsDiffer(job.pods)) return this.#allocateByScore(job, id, limit);
     // A small pod may take the only node on which a later pod fits.
-    return this.#allocateByScore(job, id, limit) ?? this.#allocateNamed(job, id, this.#pack(job, limit));
+    return this.#inAnyOrder(
+      job,
+      (order) =>
+        this.#allocateByScore(job, id, limit, order) ??
+        this.#allocateNamed(job, id, this.#pack(job, limit), order),
+    );
+  }
+
+  /** Returns the first successful attempt for a gang whose pods differ. */
+  #inAnyOrder(
+    job: JobSpec,
+    attempt: (order: PodOrder) => readonly Allocation[] | undefined,
+  ): readonly Allocation[] | undefined {
+    const countNodes = (pod: PodView): number => this.#cycle.feasible(pod, this.#cluster.snapshot()).length;
+    for (const order of podOrders(must(job.pods), countNodes)) {
+      const allocations = attempt(order);
+      if (allocations === undefined) continue;
+      this.#lastNodes.set(
+        job,
+        allocations.map(({ node }) => node.name),
+      );
+      return allocations;
+    }
+    return undefined;
   }
 
   #allocateByScore(
     job: JobSpec,
     id: number,
     limit: NodeLimit | undefined,
+    order?: PodOrder,
   ): readonly Allocation[] | undefined {
-    if (limit === undefined) return this.#allocatePods(job, id);
+    if (limit === undefined) return this.#allocatePods(job, id, order);
     // The limits are read before any pod is allocated, so that the policy sees the nodes unchanged.
-    const left = new Map(this.#cluster.snapshot().nodes.map((node) => [node, limit(node)]));
-    return this.#allocatePods(job, id, (_, previous) => {
-      if (previous !== undefined) left.set(previous, must(left.get(previous)) - 1);
-      return { filter: (node) => (must(left.get(node)) >= 1 ? undefined : limitReached) };
-    });
+    const sizesMax = new Map(
+      this.#cluster.snapshot().nodes.map((node) => [node, node.pods.size + limit(node)]),
+    );
+    return this.#allocatePods(job, id, order, () => ({
+      filter: (node) => (node.pods.size + 1 <= must(sizesMax.get(node)) ? undefined : limitReached),
+    }));
   }
 
   /** Removes allocations that the job will not use. */
@@ -224,8 +248,9 @@ export class JobPlacer {
     job: JobSpec,
     id: number,
     names: readonly string[] | undefined,
+    order?: PodOrder,
   ): readonly Allocation[] | undefined {
-    return names && this.#allocatePods(job, id, (index) => ({ nodeNames: new Set([names[index]!]) }));
+    return names && this.#allocatePods(job, id, order, (index) => ({ nodeNames: new Set([names[index]!]) }));
   }
 
   #emptyRoomOf(shape: PodShape): EmptyRoom {
@@ -314,35 +339,40 @@ export class JobPlacer {
     return this.#cluster.allocate({ ...pod, uid, shape }, node, podCount, devices);
   }
 
-  /** Runs a scheduling cycle for each pod, which sees the pods before it. */
+  /** Runs a scheduling cycle for each pod, which sees the pods before it. The result is in the job's own order. */
   #allocatePods(
     job: JobSpec,
     id: number,
-    filterFor?: (index: number, previous: NodeView | undefined) => NodeFilter,
+    order: PodOrder = [Array.from({ length: job.podCount }, (_, i) => i)],
+    filterFor?: (index: number) => NodeFilter,
   ): readonly Allocation[] | undefined {
     const allocations: Allocation[] = [];
-    for (let i = 0; i < job.podCount; i++) {
-      const pod = podOf(job, i, `${id}/${i}`);
-      const snapshot = this.#cluster.snapshot();
-      const filter = filterFor?.(i, allocations.at(-1)?.node);
-      const extraPlugins = filter && [
-        { plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 },
-      ];
-      const decision = this.#cycle.decide(pod, snapshot, extraPlugins && { extraPlugins });
-      if (decision.type === 'scheduled') {
-        const node = must(snapshot.node(decision.node));
-        allocations.push(this.#cluster.allocate(pod, node, 1, decision.devices));
-        if (this.#reservers.every((plugin) => plugin.reserve?.(pod, node) === undefined)) continue;
-      }
-      this.undo(allocations);
+    const stacks = order.map((indexes) => indexes.toReversed());
+    const placeNext = (stack: number[]): boolean => {
+      const i = stack.at(-1);
+      if (i === undefined) return false;
+      const allocation = this.#allocatePod(podOf(job, i, `${id}/${i}`), filterFor?.(i));
+      if (allocation !== undefined) allocations[stack.pop()!] = allocation;
+      return allocation !== undefined;
+    };
+    for (let placed = 0; placed < job.podCount; placed++) {
+      if (stacks.some(placeNext)) continue;
+      this.undo(Object.values(allocations));
       return undefined;
     }
-    if (podsDiffer(job.pods))
-      this.#lastNodes.set(
-        job,
-        allocations.map(({ node }) => node.name),
-      );
     return allocations;
+  }
+
+  #allocatePod(pod: PodView, filter: NodeFilter | undefined): Allocation | undefined {
+    const snapshot = this.#cluster.snapshot();
+    const extraPlugins = filter && [{ plugin: { name: 'QueuePolicy', preFilter: () => filter }, weight: 0 }];
+    const decision = this.#cycle.decide(pod, snapshot, extraPlugins && { extraPlugins });
+    if (decision.type !== 'scheduled') return undefined;
+    const node = must(snapshot.node(decision.node));
+    const allocation = this.#cluster.allocate(pod, node, 1, decision.devices);
+    if (this.#reservers.every((plugin) => plugin.reserve?.(pod, node) === undefined)) return allocation;
+    this.undo([allocation]);
+    return undefined;
   }
 }
 

@@ -1,5 +1,6 @@
 /** Gangs whose pods differ, such as a launcher and its workers. */
 
+import { equalJson } from '../../api/formats/json.ts';
 import { tightestDevices } from '../state/gpus.ts';
 import { NodeInfo, type NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
@@ -10,6 +11,12 @@ export interface PodSet {
   /** The pods' positions in the job. */
   readonly indexes: number[];
 }
+
+/** Lists of the positions of a job's pods. The next pod to be placed is the first head of a list that fits. */
+export type PodOrder = readonly (readonly number[])[];
+
+/** Limits the cost of a gang that has many pod sets and does not fit. */
+const otherOrdersMax = 4;
 
 const knownSets = new WeakMap<readonly PodView[], readonly PodSet[]>();
 
@@ -33,6 +40,38 @@ export function podSetsOf(pods: readonly PodView[]): readonly PodSet[] {
 
 export function podsDiffer(pods: readonly PodView[] | undefined): pods is readonly PodView[] {
   return pods !== undefined && pods.length > 1 && podSetsOf(pods).length > 1;
+}
+
+/** Reports whether other pods can exclude a node for this one, apart from the resources that they use. */
+export function dependsOnPods({
+  shape: { affinity, hostPorts, topologySpreadConstraints },
+}: PodView): boolean {
+  return (
+    (affinity.podAffinity ?? affinity.podAntiAffinity ?? hostPorts[0] ?? topologySpreadConstraints[0]) !==
+    undefined
+  );
+}
+
+/**
+ * Yields the orders in which to try a gang, beginning with its own. If the pods constrain each other, each further
+ * order prefers one pod set, and then the sets that fit on the fewest nodes.
+ */
+export function* podOrders(
+  pods: readonly PodView[],
+  countNodes: (pod: PodView) => number,
+): Iterable<PodOrder> {
+  yield [[...pods.keys()]];
+  if (!pods.some(dependsOnPods)) return;
+  // The core checks pod affinity again when it binds the gang, and does not reorder the pods.
+  const terms = pods.map(
+    ({ shape }) => shape.affinity.podAffinity?.requiredDuringSchedulingIgnoredDuringExecution,
+  );
+  if (terms.some((own) => !equalJson(own, terms[0]))) return;
+  const sets = podSetsOf(pods)
+    .map(({ indexes }) => ({ indexes, nodeCount: countNodes(pods[indexes[0]!]!) }))
+    .toSorted((a, b) => a.nodeCount - b.nodeCount)
+    .map(({ indexes }) => indexes);
+  for (const first of sets.slice(0, otherOrdersMax)) yield [first, ...sets.filter((set) => set !== first)];
 }
 
 /**

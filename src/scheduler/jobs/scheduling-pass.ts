@@ -2,6 +2,7 @@ import { describe, type CheckedPolicy } from './checked-policy.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { JobPlacer, NodeLimit } from './job-placer.ts';
 import { Job, placementOf, podCountOf, type Allocation, type JobContext } from './job.ts';
+import { dependsOnPods } from './pod-sets.ts';
 import type { PoolControl } from './pool-control.ts';
 import type {
   Candidate,
@@ -283,11 +284,7 @@ export class SchedulingPass implements Pass {
   #placeAgain(job: Job, limit: NodeLimit | undefined): readonly Allocation[] | undefined {
     const { policy, cluster, placer } = this.#input;
     const spec = Job.sizedSpecOf(job);
-    const isConstrained = (spec.pods ?? [spec.pod]).some(
-      ({ shape: { affinity, hostPorts, topologySpreadConstraints } }) =>
-        (affinity.podAffinity ?? affinity.podAntiAffinity ?? hostPorts[0] ?? topologySpreadConstraints[0]) !==
-        undefined,
-    );
+    const isConstrained = (spec.pods ?? [spec.pod]).some(dependsOnPods);
     const found = isConstrained ? placer.allocate(spec, job.sequence, limit) : undefined;
     if (found === undefined) return undefined;
     placer.undo(found);

@@ -115,6 +115,36 @@ describe('a queue policy on a cluster', () => {
     expect(cluster.run().bound).toEqual(['gang-0@a', 'gang-1@b', 'gang-2@a', 'gang-3@b']);
   });
 
+  describe.each([
+    ['fcfs', fcfs],
+    ['topology', () => topology.create(topology.parameters)],
+  ])('a gang whose last pod fits only in zone a, under %s', (_, policy) => {
+    const term = {
+      topologyKey: 'zone',
+      labelSelector: { matchExpressions: [{ key: 'x', operator: 'DoesNotExist' }] },
+    };
+    const spread = {
+      topologySpreadConstraints: [{ ...term, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }],
+    };
+    const apart = {
+      affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } },
+    };
+
+    it.each([
+      ['spread', { podCount: 2, ...spread }, ['gang-0@b', 'gang-1@a']],
+      ['spread on full nodes', { podCount: 3, ...cpu(2), ...spread }, ['gang-0@b', 'gang-1@b', 'gang-2@a']],
+      ['anti-affinity', { podCount: 2, ...apart }, ['gang-0@b', 'gang-1@a']],
+    ])('starts with %s', (_name, job, bound) => {
+      const cluster = new FakeCluster(policy, []);
+      const taints = [{ key: 'reserved', effect: 'NoSchedule' }];
+      cluster.send({ type: 'node', node: node('a', { labels: { zone: 'a' }, allocatable: { cpu: '2' } }) });
+      cluster.send({ type: 'node', node: node('b', { labels: { zone: 'b' }, taints }) });
+      cluster.create('gang', { ...job, tolerations: taints }, job.podCount - 1);
+      cluster.create('gang', job, 1);
+      expect(cluster.run().bound).toEqual(bound);
+    });
+  });
+
   it('repeats a deletion that failed', () => {
     const cluster = new FakeCluster(shortestFirst());
     cluster.create('long', { ...cpu(4), ...estimate(100) });
