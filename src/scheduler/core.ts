@@ -314,9 +314,20 @@ export class SchedulerCore {
     if (placed === undefined) return;
     this.#placer.reservations.unreserve(placed);
     const pod = this.#pending.get(uid);
+    if (pod !== undefined && this.#options.wakesAllWaiters !== false) this.#backOffGang(pod, now);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
     // The assumed resources are free again, which may help other pods.
     this.#state.notifyPodLeft(placed.entry.pod, placed.node, now);
+  }
+
+  /** An attempt for any member includes the whole gang, so it would end the backoff of a member that has failed. */
+  #backOffGang({ shape }: PodView, now: number): void {
+    const gang = gangOf(shape);
+    for (const { uid } of gang === undefined ? [] : this.#gangs.state(gang).waiting) {
+      const entry = this.#queue.take(uid);
+      if (entry !== undefined)
+        this.#queue.returnFailed({ ...entry, attempts: Math.max(1, entry.attempts - 1) }, now);
+    }
   }
 
   #decide(now: number): readonly Action[] {

@@ -1,3 +1,4 @@
+import { equalJson } from '../api/formats/json.ts';
 import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import { Heap } from '../base/heap.ts';
 import { defineLimit } from '../base/limits.ts';
@@ -134,7 +135,8 @@ export class SchedulingQueue implements PodQueue {
   /** Reports whether the pod is queued with the same shape as `pod`. */
   hasSameShape(pod: PodView): boolean {
     const existing = this.#current.get(pod.uid);
-    return existing !== undefined && existing.pod.shape === pod.shape;
+    // Equal shapes are distinct objects if the table of interned shapes was cleared in between.
+    return existing !== undefined && equalJson(existing.pod.shape, pod.shape);
   }
 
   /** Removes a pod that was deleted or bound. */
