@@ -9,7 +9,7 @@ import type { Store } from '../../mvcc/store.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { EtcdError, throwIfDenied, tooManyRequestsError } from '../errors.ts';
 import { writeDatabase, type DatabaseSlice } from '../migration/database-writer.ts';
-import { SnapshotResponse } from '../proto/rpc.ts';
+import { SnapshotRequest, SnapshotResponse } from '../proto/rpc.ts';
 import { streamStatusOf, type ServiceContext } from './service.ts';
 
 const blobBytes = defineLimit('etcd.download-blob-bytes', 32 * 1024, [512, 8192]);
@@ -50,8 +50,8 @@ class SnapshotStream implements CallEvents {
     this.#active = active;
   }
 
-  message(): void {
-    if (this.#slices === undefined) this.#step();
+  message(request: Uint8Array): void {
+    if (this.#slices === undefined) this.#step(request);
   }
 
   halfClosed(): void {
@@ -74,9 +74,10 @@ class SnapshotStream implements CallEvents {
     });
   }
 
-  #step(): void {
+  #step(request?: Uint8Array): void {
     if (this.#ended) return;
     try {
+      if (request !== undefined) SnapshotRequest.decode(request);
       const { member } = this.#context;
       this.#store ??= member.store;
       if (member.installing || member.store !== this.#store)
