@@ -7,6 +7,7 @@ export type StoreCall = (
   | { readonly type: 'lease-ttl' | 'lease-keys'; readonly lease: LeaseId }
   /** The oldest key with the prefix, which holds a lock or leads an election. */
   | { readonly type: 'holder'; readonly prefix: string }
+  | { readonly type: 'malformed'; readonly path: string }
   | { readonly type: 'leases' | 'alarms' | 'members' | 'status' }
 ) & {
   /** Whether the member may respond from its own state, however old that is. */

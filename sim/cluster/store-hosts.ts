@@ -22,6 +22,7 @@ import type { FaultAtlas } from '../engine/fault-atlas.ts';
 import type { Host } from '../engine/host.ts';
 import { LeanMember, type ControlPlane } from './lean-member.ts';
 import { releases } from './releases.ts';
+import { startAfterConflict } from './start-conflicts.ts';
 import { startService } from './store-service.ts';
 import type { World } from '../engine/world.ts';
 import { differences } from './differences.ts';
@@ -60,7 +61,11 @@ export type StoreSettings = Partial<
     | 'inflightAppendsMax'
     | 'learnersMax'
     | 'strictReconfigCheck'
-  > & { readonly backendCommitMillis: number; readonly yieldMillis: number }
+  > & {
+    readonly backendCommitMillis: number;
+    readonly yieldMillis: number;
+    readonly hasStartConflicts: boolean;
+  }
 >;
 
 export interface StoreHostsOptions {
@@ -292,11 +297,19 @@ export class StoreHosts implements MembershipControl {
       ...(observer === undefined ? {} : { observer: whileAlive(host, this.#withDisk(host, observer)) }),
     };
     const paced = withSlowYields(platform, settings.yieldMillis);
+    const start = (): Promise<Member> =>
+      grpc
+        ? startService(paced, options, grpcAddress(host)).then(({ member }) => member)
+        : Member.start(paced, options);
+    const needed = [
+      serverMemberOf(host).peerAddress,
+      ...(host.disk.fileSystem.lookUp(storeDirectory) === undefined ? [] : [storeDirectory]),
+    ];
     let member: Member;
     try {
-      member = grpc
-        ? (await startService(paced, options, grpcAddress(host))).member
-        : await Member.start(paced, options);
+      member = await (settings.hasStartConflicts === true
+        ? startAfterConflict(platform, needed[platform.random.integer(needed.length)]!, start)
+        : start());
     } catch (error) {
       // Failing on damaged or missing data is correct if a fault damaged the disk, and a bug otherwise.
       const refused = error instanceof WalError || error instanceof DataDirectoryError;

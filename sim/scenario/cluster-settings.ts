@@ -87,6 +87,7 @@ const table = {
   audit: { ...flag, lean: true },
   'reclaim-space': { ...flag, option: 'reclaimsSpace' },
   'yield-delay': { ...duration, option: 'yieldMillis' },
+  'start-conflicts': { ...flag, option: 'hasStartConflicts' },
   'auto-compaction': duration,
   'corrupt-check': { ...duration, option: 'corruptCheckMillis', real: true },
 } satisfies Record<string, Setting>;

@@ -3,10 +3,13 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { SimulatedDisk } from '../../sim/engine/disk/simulated-disk.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate, simulateTwice } from '../../sim/scenario/simulation.ts';
+import { RpcClient } from '../../sim/scenario/workloads/requests/rpc-client.ts';
 import { scenarioText } from '../../sim/search/swarm/generate-scenario.ts';
 import { generateServerOperations } from '../../sim/search/swarm/server-operations.ts';
 import { LeaseTracker } from '../../src/etcd/member/lease-tracker.ts';
 import { Member } from '../../src/etcd/member/member.ts';
+import { HealthChecks } from '../../src/etcd/server/health-checks.ts';
+import { DurableLog } from '../../src/etcd/storage/durable-log.ts';
 import { engine } from './engine.ts';
 import { JournalBackend } from '../../sim/engine/backend/journal-backend.ts';
 import { leasePrefix } from '../../src/mvcc/lease-codec.ts';
@@ -71,17 +74,52 @@ duration: 2s`),
     ).toBeUndefined();
   });
 
+  it('has its truncated requests rejected by every method', async () => {
+    vi.spyOn(RpcClient.prototype, 'check').mockResolvedValue(undefined);
+    expect(
+      await messageOf(`
+cluster: {store: 1, tick: 20ms}
+workload: {requests: {clients: 20, pause: 1ms, with: [malformed]}}
+expect: {}
+duration: 3s`),
+    ).toBeUndefined();
+  });
+
+  it('fails if a member that lags reports itself healthy', async () => {
+    vi.spyOn(HealthChecks.prototype, 'health').mockResolvedValue(undefined);
+    expect(
+      await messageOf(`
+cluster: {store: 3, tick: 20ms}
+workload: {requests: {clients: 8, pause: 20ms, with: [health]}}
+timeline: [{at: 1s, network: {from: leader, to: 'follower[0]', latency: 80ms}}]
+expect: {}
+duration: 8s`),
+    ).toContain('which matches none of revisions');
+  });
+
   it('fails if reads are served without a quorum', async () => {
     const scenario = `
 cluster: {store: 3, tick: 20ms}
 workload: {requests: {clients: 4, pause: 20ms}}
-timeline: [{at: 1s, network: {host: 'follower[0]', latency: 1ms..80ms}}]
+timeline: [{at: 1s, network: {from: leader, to: 'follower[0]', latency: 80ms}}]
 expect: {}
 duration: 4s`;
     expect(await messageOf(scenario)).toBeUndefined();
     vi.spyOn(Member.prototype, 'whenReadable').mockImplementation((done) => done.ok());
     expect(await messageOf(scenario)).toContain('which matches none of revisions');
   });
+});
+
+it('fails if a member that could not start keeps its data directory locked', async () => {
+  const scenario = `
+cluster: {store: 3, tick: 20ms, start-conflicts: true}
+workload: {requests: {clients: 1}}
+timeline: [{at: 1s, restart: servers}]
+expect: {}
+duration: 2s`;
+  expect(await messageOf(scenario)).toBeUndefined();
+  vi.spyOn(DurableLog.prototype, 'close').mockResolvedValue();
+  expect(await messageOf(scenario)).toContain('is locked by');
 });
 
 it('reports a watch that never catches up', async () => {

@@ -8,20 +8,26 @@ import type { Run } from '../run.ts';
 import { ApiServers, type ApiStep, apiStepSchema } from '../stand-ins/api-servers.ts';
 import { foreignPorts, leaveForeignPorts } from '../stand-ins/foreign-ports.ts';
 import { generateDisruption, guardPods } from '../stand-ins/guarded-pods.ts';
-import { flagSchema, instanceSchema, keysSchema, patternSchema, positiveSchema } from '../value-schemas.ts';
+import {
+  invalidDefinitions,
+  invalidWidgets,
+  widgetDefinition,
+  widgetOf,
+} from '../stand-ins/validated-widgets.ts';
+import {
+  durationSchema,
+  instanceSchema,
+  keysSchema,
+  patternSchema,
+  positiveSchema,
+} from '../value-schemas.ts';
 
 const namespacePath = '/api/v1/namespaces/app';
 const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
 const definitionKey = 'apiextensions.k8s.io/customresourcedefinitions/widgets.sim.test';
-const definition = {
-  metadata: { name: 'widgets.sim.test' },
-  spec: {
-    group: 'sim.test',
-    scope: 'Namespaced',
-    names: { plural: 'widgets', kind: 'Widget' },
-    versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }],
-  },
-};
+const storedResources = ['configmaps', 'secrets', 'widgets', 'events'];
+const event = { involvedObject: { namespace: 'app' } };
+const eventProbe = { line: `POST ${namespacePath}/events`, body: { ...event, metadata: { name: 'probe' } } };
 const quotaSchema = patternSchema(/^\d+$/, 'an integer in quotes');
 const defaults = {
   calls: ['store', 'store:txn', 'store:txn', 'store:range'],
@@ -40,8 +46,8 @@ function burst(plan: Plan, stepOf: () => Omit<ApiStep, 'instance'>): (at: number
   };
 }
 
-/** Adds creations, patches and deletions of a few objects. */
-function addWrites(plan: Plan, path: string, bodyOf: () => JsonMap): void {
+/** Adds creations, patches and deletions of a few objects. `invalid` are bodies that the resource must reject. */
+function addWrites(plan: Plan, path: string, bodyOf: () => JsonMap, invalid: readonly JsonMap[] = []): void {
   const { random } = plan;
   const name = (): string => `item-${plan.magnitude(1, 6)}`;
   const metadata = () => ({
@@ -64,6 +70,18 @@ function addWrites(plan: Plan, path: string, bodyOf: () => JsonMap): void {
   for (const at of [60, 100]) create(at);
   const removeAll = burst(plan, () => ({ line: `DELETE ${path}?labelSelector=tier%3Da` }));
   plan.mix(16, [create, create, patch, patch, remove, remove, removeAll]);
+  const sendInvalid = burst(plan, () => {
+    const body = { ...bodyOf(), metadata: { name: name() } };
+    const [post, change] = [`POST ${path}`, `PATCH ${path}/${body.metadata.name}`];
+    const fields = random.pick([...invalid, { metadata: { ...body.metadata, labels: { tier: '?' } } }]);
+    const step = random.pick([
+      { line: post, body, isCut: true, type: random.pick(['json', 'yaml', 'vnd.kubernetes.protobuf']) },
+      { line: change, body: { ...body, $patch: 'unknown' }, type: 'strategic-merge-patch+json' },
+      { line: random.pick([post, change]), body: { ...body, ...fields } },
+    ]);
+    return { ...step, isInvalid: true };
+  });
+  if (random.chance(0.4)) plan.mix(3, [sendInvalid]);
 }
 
 /** Checks that a new object has a live namespace and definition, and that no object outlives its definition. */
@@ -78,7 +96,9 @@ async function createServers(run: Run): Promise<ApiServers> {
     status: { phase: 'Active' },
   });
   store.onRevision.add((events) => {
-    for (const { kv } of events.filter((one) => one.kv.version === 1 && one.kv.key.includes('/app/')))
+    for (const { kv } of events.filter(
+      (one) => one.kv.version === 1 && /\/app\/(?!item-damaged)/.test(one.kv.key),
+    ))
       for (const parent of ['namespaces/app', ...(kv.key.includes('widgets') ? [definitionKey] : [])])
         run.check(
           'live-parent',
@@ -92,21 +112,20 @@ async function createServers(run: Run): Promise<ApiServers> {
   return servers;
 }
 
-export const apiStorage: Component<{ readonly encrypts: boolean; readonly memoryBytes: number }> = {
+export const apiStorage: Component<{ readonly resource: string; readonly memoryBytes: number }> = {
   ...defaults,
   name: 'api-storage',
   weight: 3,
-  settings: { encrypts: flagSchema, memoryBytes: positiveSchema },
+  settings: { resource: { enum: storedResources }, memoryBytes: positiveSchema },
+  actions: { ...defaults.actions, damage: durationSchema },
   watches: ['configmaps', 'configmaps', 'secrets', 'sim.test', 'namespaces', 'apiextensions.k8s.io'],
   generate(plan) {
     const { random } = plan;
-    const resource = random.pick(['configmaps', 'configmaps', 'secrets', 'widgets']);
+    const resource = random.pick(['configmaps', 'configmaps', 'secrets', 'widgets', ...storedResources]);
     const path = `${resource === 'widgets' ? '/apis/sim.test/v1/namespaces/app' : namespacePath}/${resource}`;
-    addWrites(plan, path, () =>
-      resource === 'widgets'
-        ? { apiVersion: 'sim.test/v1', kind: 'Widget' }
-        : { data: { text: 'abcd'.repeat(plan.magnitude(1, 2500)) } },
-    );
+    if (resource === 'widgets') addWrites(plan, path, widgetOf, invalidWidgets);
+    else if (resource === 'events') addWrites(plan, path, () => event);
+    else addWrites(plan, path, () => ({ data: { text: 'abcd'.repeat(plan.magnitude(1, 2500)) } }));
     const selectors = ['', '', '&labelSelector=tier%3Da', '&fieldSelector=metadata.name%3Ditem-1'];
     const watch = '?watch=1&allowWatchBookmarks=1&timeoutSeconds=15';
     const watchList = `${watch}&sendInitialEvents=true&resourceVersionMatch=NotOlderThan`;
@@ -117,24 +136,33 @@ export const apiStorage: Component<{ readonly encrypts: boolean; readonly memory
       readMillis: random.pick([0, plan.magnitude(10, 8000)]),
     }));
     plan.mix(8, [read, (at) => read(at / 4)]);
-    const define = burst(plan, () => ({ line: `POST ${definitionsPath}`, body: definition }));
+    const define = burst(plan, () => ({ line: `POST ${definitionsPath}`, body: widgetDefinition() }));
     const send = (line: string) => burst(plan, () => ({ line }));
     if (resource === 'widgets') {
       define(20);
+      const line = `PATCH ${definitionsPath}/widgets.sim.test`;
+      burst(plan, () => ({ line, body: random.pick(invalidDefinitions), isInvalid: true }))(plan.time());
       for (const operation of [send(`DELETE ${definitionsPath}/widgets.sim.test`), define])
         plan.mix(2, [operation]);
     }
+    if (resource === 'configmaps' && random.chance(0.25))
+      plan.add(plan.time(), 'damage', `${plan.magnitude(10, 5000)}ms`);
     if (resource === 'secrets') plan.mix(3, [send(`POST ${rotatePath}`)]);
     for (const name of [resource, 'namespaces', 'apiextensions.k8s.io'].filter(() => random.chance(0.4)))
       plan.add(plan.time() / 2, 'stale', { resource: name.replace('widgets', 'sim.test'), for: '5s' });
     if (random.chance(0.25)) send(`DELETE ${namespacePath}`)(plan.time() / 2);
-    return { encrypts: resource === 'secrets', memoryBytes: plan.magnitude(20_000, 1e7) };
+    return { resource, memoryBytes: plan.magnitude(20_000, 1e7) };
   },
-  async setUp(run, settings) {
+  async setUp(run, { resource, memoryBytes }) {
     const servers = await createServers(run);
-    const contract = servers.contract(settings);
+    const contract = servers.contract({
+      memoryBytes,
+      encrypts: resource === 'secrets',
+      ...(resource === 'events' && { extraResources: [resource], probe: eventProbe }),
+    });
     return {
       ...contract,
+      actions: { ...contract.actions, damage: (duration: string) => servers.damage(duration) },
       *unsettled() {
         yield* contract.unsettled();
         const stored = servers.objects.get(definitionKey);

@@ -93,6 +93,9 @@ export const apiWebhooks: Component<{ readonly mode: AuditMode; readonly batchMa
     const respond: Responder = (_, { path, body }) => {
       const { spec, items } = parseObject(body);
       for (const item of listOf(items)) delivered.add(mapOf(item)['id']);
+      // A truncated response confirms no credential.
+      if (run.phase === 'faults' && run.world.random.stream('responses').chance(0.05))
+        return { status: 200, headers: {}, body: encodeUtf8('{"status":{"allowed":true'), generation: -1 };
       if (path.startsWith('/groups/'))
         return {
           status: 200,

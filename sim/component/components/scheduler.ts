@@ -1,3 +1,4 @@
+import { equalJson } from '../../../src/api/formats/json.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import { claimsOf } from '../../../src/api/storage/binding.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
@@ -15,13 +16,16 @@ import { electionOf } from '../controller-contract.ts';
 import type { Run } from '../run.ts';
 import { CheckedCore } from '../scheduler/checked-core.ts';
 import { extenderConfiguration, extenderOf } from '../scheduler/extender.ts';
+import { FaultyPolicy, pluginFaults, queueFaults } from '../scheduler/faulty-policy.ts';
 import { generateSteps } from '../scheduler/generate.ts';
 import { capacityProblem } from '../scheduler/placement.ts';
 import { traitsOf } from '../scheduler/policy-traits.ts';
 import { startSurroundings, surroundingActions } from '../scheduler/surroundings.ts';
 import { gangOfPod, priorityOf, Term, unitOf } from '../scheduler/term.ts';
+import { withContainment } from '../stand-ins/containment.ts';
 import type { PodRunner } from '../stand-ins/pod-runner.ts';
 import { withResponder } from '../stand-ins/remote-calls.ts';
+import { durationSchema, keysSchema } from '../value-schemas.ts';
 
 const extenderModes = ['none', 'required', 'ignorable'] as const;
 
@@ -52,13 +56,16 @@ export const schedulerComponent: Component<Settings> = {
   watches: ['pods', 'pods', 'nodes', 'persistentvolumeclaims', 'persistentvolumes'],
   limits: ['scheduler.', 'client.'],
   settings: { extender: { enum: extenderModes } },
-  actions: surroundingActions,
+  actions: {
+    ...surroundingActions,
+    'break-hook': keysSchema({ hook: { enum: [...pluginFaults, ...queueFaults] }, for: durationSchema }),
+  },
   weight: 2,
   twoInstancesShare: 0.15,
   durationsMillis: [10_000, 60_000, 60_000, 400_000],
   generatePolicy: (random) => (random.chance(0.25) ? random.pick(policies).name : undefined),
   generate(plan) {
-    generateSteps(plan, 0.35);
+    generateSteps(plan, 0.35, pluginFaults);
     return { extender: plan.random.chance(0.4) ? plan.random.pick(extenderModes) : 'none' };
   },
   setUp,
@@ -70,7 +77,7 @@ export const schedulerQueueComponent: Component<Settings> = {
   calls: ['pods', 'pods:create', 'pods:create', 'pods:patch', 'pods:delete', 'jobs', 'leases'],
   generatePolicy: (random) => generateQueuePolicy(random, queuePolicies),
   generate(plan) {
-    generateSteps(plan, 0.8);
+    generateSteps(plan, 0.8, queueFaults);
     return { extender: 'none' };
   },
 };
@@ -79,6 +86,8 @@ function setUp(run: Run, { extender }: Settings): Contract {
   const traits = traitsOf(run.policy);
   const election = electionOf(run);
   const { runner, actions } = startSurroundings(run);
+  const faulty = new FaultyPolicy(run);
+  const breaksHooks = run.scenario.timeline.some((step) => 'break-hook' in step);
   const cores: CheckedCore[] = [];
   let needsFlush = false;
   /** Set if pods may start at any later time: at the policy's timer, or in the new order of a fresh queue. */
@@ -90,17 +99,23 @@ function setUp(run: Run, { extender }: Settings): Contract {
     needsFlush ||= verb === 'delete' || key === '/preempt' || /DisruptionTarget/.test(JSON.stringify(body));
   });
   return {
-    actions,
+    actions: { ...actions, 'break-hook': faulty.breakHook },
     start: (instance, signal) =>
-      new Scheduler(withResponder(run, instance, extenderOf(run)), {
+      new Scheduler(withContainment(withResponder(run, instance, extenderOf(run))), {
         ...election.options,
         client: instance.client,
         identity: instance.host.name,
         policy: run.policy,
+        ...(breaksHooks && { policy: faulty, onDecision: () => faulty.enter('log') }),
         // A queue policy cannot be combined with extenders.
         ...(extender !== 'none' &&
           !traits.hasQueue && {
-            extenders: [{ ...extenderConfiguration, ignorable: extender === 'ignorable' }],
+            extenders: [
+              {
+                ...extenderConfiguration,
+                ...(extender === 'ignorable' && { ignorable: true, bindVerb: 'bind' }),
+              },
+            ],
           }),
         createCore(options) {
           cores.push(
@@ -125,12 +140,15 @@ function setUp(run: Run, { extender }: Settings): Contract {
         if (core.term.preempted.has(pod.metadata.uid)) yield `${keyOf(pod)} is preempted, but not deleted`;
       }
       if (mayStartLater) return;
-      for (const unit of core.term.fittingUnits())
+      for (const unit of core.term.fittingUnits(traits.hasQueue))
         yield `there is room for ${unit.map(keyOf)}, which did not start`;
-      if (!traits.hasQueue) yield* missedPreemptions(core.term);
+      if (traits.hasQueue) return;
+      yield* missedPreemptions(core.term);
+      mayStartLater = mayFitInOtherOrder(core.term);
     },
     settleMillis() {
       const term = cores.at(-1)?.term;
+      needsFlush ||= faulty.hasHeldPods;
       needsFlush ||= term?.pending().some(({ metadata }) => term.nominated.has(metadata.uid)) === true;
       return election.settleMillis + (needsFlush ? flushMillis : 0) + (traits.hasQueue ? drainMillis : 0);
     },
@@ -195,6 +213,18 @@ function* missedPreemptions(term: Term): Iterable<string> {
       if (term.fits(pod, node, kept)) yield `${keyOf(pod)} could preempt on ${keyOf(node)}`;
     }
   }
+}
+
+/** A gang whose pods differ and each fit alone may start at any attempt that begins with another pod. */
+function mayFitInOtherOrder(term: Term): boolean {
+  const pending = term.pending();
+  return pending.some((pod) => {
+    const gang = pending.filter((other) => unitOf(other) === unitOf(pod));
+    return (
+      gang.some(({ spec }) => !equalJson(spec, pod.spec)) &&
+      gang.every((one) => term.allFit([one], term.placed()))
+    );
+  });
 }
 
 /** A job that has the resources, but violates another constraint, may block the queue. */

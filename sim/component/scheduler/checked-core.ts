@@ -23,8 +23,10 @@ export class CheckedCore implements ClusterCore {
   readonly #traits: PolicyTraits;
   /** The spec with which each pod was last tried. */
   readonly #tried = new Map<string, Pod['spec']>();
-  /** The pods whose last attempt ended with a failed binding. A change of the spec does not end their backoff. */
+  /** The pods for which, or for whose gang, a binding has failed. A change of the spec does not end their backoff. */
   readonly #backingOff = new Set<string>();
+  /** The pods whose last attempt reached a wait at Permit. After its timeout, they wait although they fit. */
+  readonly #held = new Set<string>();
   #awaitsExtenders = false;
 
   constructor(run: Run, term: Term, core: InspectedCore, traits: PolicyTraits) {
@@ -42,7 +44,9 @@ export class CheckedCore implements ClusterCore {
     const actions = this.#core.step(input);
     if (input.type === 'binding-failed') {
       assumed.delete(input.uid);
-      this.#backingOff.add(input.uid);
+      const failed = this.term.find(input.uid);
+      for (const pod of this.term.pending())
+        if (failed && unitOf(pod) === unitOf(failed)) this.#backingOff.add(pod.metadata.uid);
     }
     if (input.type === 'extended') this.#awaitsExtenders = false;
     if (input.type === 'node-gone')
@@ -70,13 +74,15 @@ export class CheckedCore implements ClusterCore {
     const { uid } = action.pod;
     const pod = term.find(uid);
     if (pod === undefined || action.type === 'resize') return;
-    if (input.type === 'decide') {
+    if (input.type === 'decide' && !term.assumed.has(uid)) {
       this.#checkOrder(pod);
       this.#backingOff.delete(uid);
     }
     for (const each of term.pending())
       if (unitOf(each) === unitOf(pod)) this.#tried.set(each.metadata.uid, each.spec);
     if (action.type === 'ask') return;
+    if (action.type === 'hold') this.#held.add(uid);
+    else if (!term.assumed.has(uid)) this.#held.delete(uid);
     term.nominated.delete(uid);
     if (action.type === 'reject') return this.#rejected(pod, action.nominatedNode);
     if (action.type === 'bind') this.decided.add(`${uid} ${action.node}`);
@@ -188,7 +194,9 @@ export class CheckedCore implements ClusterCore {
     if (this.#traits.hasOwnRules || active + backoff > 0) return;
     // An assumed pod wakes the pods with affinity to it only when its binding is observed.
     if (term.placed().some(({ pod }) => pod.spec.nodeName === undefined)) return;
-    const [unit] = term.fittingUnits();
+    const unit = term
+      .fittingUnits()
+      .find((all) => all.every(({ metadata }) => !this.#held.has(metadata.uid)));
     this.#report(
       'no-missed-event',
       unit && `there is room for ${unit.map(keyOf)}, but the scheduler is idle`,

@@ -15,8 +15,8 @@ const nodeNames = ['node-1', 'node-2', 'node-3'];
 const letters = ['a', 'b'];
 const taint = { key: 'reserved', effect: 'NoSchedule' };
 
-/** `jobShare` is the share of submissions that are Jobs instead of single pods. */
-export function generateSteps(plan: Plan, jobShare: number): void {
+/** `jobShare` is the share of submissions that are Jobs instead of single pods. `hooks` are those that may fail. */
+export function generateSteps(plan: Plan, jobShare: number, hooks: readonly string[]): void {
   const { random } = plan;
   const index = (): number => random.integer(12);
   const hasVolumes = random.chance(0.35);
@@ -35,6 +35,12 @@ export function generateSteps(plan: Plan, jobShare: number): void {
     (at) => plan.add(at, 'relabel', { pod: index(), app: random.pick(letters) }),
     (at) => plan.add(at, 'bind', { pod: index(), node: random.pick(nodeNames) }),
   ]);
+  const breakHook = (): void =>
+    plan.add(plan.timeOfAnyStep(), 'break-hook', {
+      hook: random.pick(hooks),
+      for: `${plan.magnitude(50, 30_000)}ms`,
+    });
+  if (random.chance(0.25)) plan.mix(4, [breakHook]);
 }
 
 type Operation = (atMillis: number) => void;
@@ -123,6 +129,7 @@ function addSubmission(plan: Plan, at: number, constraints: readonly Constraint[
     app: random.pick(letters),
     group: isJob ? name : 'pods',
     ...(isGang && gangLabels(name, parallelism)),
+    ...(random.chance(0.05) && { tres: 'invalid' }),
   };
   const annotations = {
     [jobAnnotations.tenant]: random.pick(letters),
@@ -130,7 +137,13 @@ function addSubmission(plan: Plan, at: number, constraints: readonly Constraint[
     ...(random.chance(0.4) && { [gpuKeys.milli]: random.pick(['400', '1000', '1000']) }),
     ...(isElastic && { [elasticAnnotations.min]: '1', [elasticAnnotations.max]: '4' }),
     ...(isElastic && random.chance(0.4) && { [elasticAnnotations.requested]: `${parallelism}` }),
+    ...(isElastic &&
+      random.chance(0.4) && {
+        [elasticAnnotations.throughput]: random.pick(['1=1 4=3', '1=2 1+1=3', 'invalid']),
+      }),
   };
+  if (isElastic && random.chance(0.3))
+    plan.add(at, 'fault', { effect: 'fail', target: 'jobs', for: '60s', chance: 0.5, times: 2 });
   const requests = { cpu: random.pick(['1', '1', '2', '2', '4']) };
   const spec = {
     containers: [{ name: 'main', image: 'app', resources: { requests } }],

@@ -76,7 +76,7 @@ export class Term {
   }
 
   /** Returns each single pending pod that fits, and the pending pods of each complete gang that fits. */
-  fittingUnits(): Pod[][] {
+  fittingUnits(hasQueue = false): Pod[][] {
     const [pending, placed] = [this.pending(), this.placed()];
     const all = [...pending, ...placed.map(({ pod }) => pod)];
     // Extenders receive the nodes that are feasible before any member of a gang is placed.
@@ -86,7 +86,9 @@ export class Term {
       const members = pending.filter((pod) => unitOf(pod) === unit);
       const count = all.filter((pod) => unitOf(pod) === unit).length;
       const isComplete = members.every((pod) => count >= (gangOfPod(pod)?.podCountMin ?? 1));
-      return isComplete && this.allFit(members, placed, fits) ? [members] : [];
+      // Without a queue policy, an attempt begins with the member that leaves the queue first.
+      const orders = hasQueue ? [members] : members.map((first, i) => [first, ...members.toSpliced(i, 1)]);
+      return isComplete && orders.every((order) => this.allFit(order, placed, fits)) ? [members] : [];
     });
   }
 }

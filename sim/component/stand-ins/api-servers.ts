@@ -1,10 +1,11 @@
 import { type JsonMap, mapOf } from '../../../src/api/formats/json.ts';
+import { unknownAround } from '../../../src/api/schema/protobuf-envelope.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { decodeUtf8 } from '../../../src/base/bytes.ts';
+import { concatBytes, decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import { jsonResponse } from '../../../src/cluster/join/join-service.ts';
 import type { EtcdClient } from '../../../src/etcd/client/client.ts';
-import type { Event } from '../../../src/mvcc/types.ts';
+import { type Event, noLease } from '../../../src/mvcc/types.ts';
 import type { HttpServerRequest } from '../../../src/platform/http.ts';
 import { ApiResponses } from '../../checks/checkers/api/api-responses.ts';
 import { withoutSimulatedCipher } from '../../cluster/credentials/simulated-ciphers.ts';
@@ -13,8 +14,17 @@ import type { FactSink } from '../../cluster/observations.ts';
 import type { Contract } from '../component.ts';
 import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
-import { countSchema, instanceSchema, keysSchema, mapSchema, patternSchema } from '../value-schemas.ts';
+import {
+  countSchema,
+  flagSchema,
+  instanceSchema,
+  keysSchema,
+  mapSchema,
+  patternSchema,
+  textSchema,
+} from '../value-schemas.ts';
 import { type ApiParts, startApiParts } from './api-wiring.ts';
+import { injectedMark, requireInjected, withContainment } from './containment.ts';
 import { httpRequestOf, type Responder, Serving, withResponder } from './remote-calls.ts';
 import { applyCheckers, openEncryption, StoreModel } from './store-model.ts';
 
@@ -28,6 +38,12 @@ export interface ApiStep {
   readonly precondition?: 'uid' | 'resourceVersion';
   /** The client's delay before it reads each chunk. */
   readonly readMillis?: number;
+  /** The media type of the body, without `application/`. */
+  readonly type?: string;
+  /** Whether only the first half of the body arrives. */
+  readonly isCut?: boolean;
+  /** Whether the server must reject the request. */
+  readonly isInvalid?: boolean;
 }
 
 export const apiStepSchema = keysSchema(
@@ -40,14 +56,19 @@ export const apiStepSchema = keysSchema(
     age: { type: 'integer' },
     precondition: { enum: ['uid', 'resourceVersion'] },
     readMillis: countSchema,
+    type: textSchema,
+    isCut: flagSchema,
+    isInvalid: flagSchema,
   },
 );
 
 /** After the faults, every server must accept this request. It is large enough to need a seat. */
-const probe = {
+const defaultProbe: Omit<ApiStep, 'instance'> = {
   line: 'POST /api/v1/namespaces/app/configmaps?dryRun=All',
   body: { metadata: { name: 'probe' }, data: { text: 'x'.repeat(4000) } },
 };
+/** How the model sees a value that cannot be decoded, so that no list or watch can skip it without an error. */
+const damaged = { kind: 'ConfigMap', apiVersion: 'v1', metadata: { name: 'item-damaged', namespace: 'app' } };
 const respond: Responder = () => jsonResponse(200, { resources: [{ name: 'things' }] });
 
 /** API servers on one store, with their clients. The model of `api-responses` checks every response. */
@@ -71,7 +92,12 @@ export class ApiServers {
     this.store.onRevision.add((events) => events.forEach((event) => this.#changed(event)));
   }
 
-  contract({ encrypts = false, memoryBytes = 1e8, extraResources = [] as readonly string[] }): Contract {
+  contract({
+    encrypts = false,
+    memoryBytes = 1e8,
+    extraResources = [] as readonly string[],
+    probe = defaultProbe,
+  }): Contract {
     const run = this.#run;
     const sendProbe = async (instance: number): Promise<void> => {
       await run.sleep(durationMillis(run.scenario.duration));
@@ -89,7 +115,7 @@ export class ApiServers {
           etcd: (encryption ?? store).client,
           ...(encryption && { extraHandler: encryption.handle }),
         };
-        const platform = withResponder(run, instance, respond);
+        const platform = withContainment(withResponder(run, instance, respond));
         const parts = startApiParts(platform, options, { memoryBytes, extraResources }, signal);
         await Promise.all([this.#serving.serve(instance, parts, signal), encryption?.run(signal)]);
         parts.registries.stop();
@@ -107,20 +133,37 @@ export class ApiServers {
     return (await this.#serving.call(step.instance, (...at) => this.#exchange(...at, step))) ?? 503;
   }
 
+  /** Stores a ConfigMap that no server can decode, and deletes it after `duration`. */
+  async damage(duration: string): Promise<void> {
+    const run = this.#run;
+    const key = `/registry/configmaps/app/${damaged.metadata.name}`;
+    await this.store.etcd.put({ key, value: encodeUtf8(injectedMark) });
+    await run.sleep(run.faults.endOf(duration) - run.world.now);
+    await this.store.etcd.deleteRange({ key });
+  }
+
   /** Runs `task` in a server, with a store client that faults can hit. Does nothing if the server is down. */
   withStore(index: number, task: (etcd: EtcdClient) => Promise<void>): Promise<void> {
     return this.#serving.call(index, (_, instance) => task(this.store.connect(instance).client));
   }
 
-  #requestOf({ line, body, age = 0, precondition }: ApiStep, id: string): HttpServerRequest {
+  #requestOf({ line, body, age = 0, precondition, type, isCut }: ApiStep, id: string): HttpServerRequest {
     const [namespace, resource, name] = line.split('/').slice(-3);
     const current = this.objects.get(`${resource}/${namespace}/${name}`)?.metadata;
     const preconditions = precondition && { [precondition]: current?.[precondition] };
     const metadata = { ...mapOf(body?.['metadata']), ...preconditions, annotations: { [id]: '' } };
-    return httpRequestOf(
+    const request = httpRequestOf(
       line.replace('$revision', String(Math.max(1, this.store.member.store.revision - age))),
       body ? { ...body, metadata } : preconditions && { preconditions },
     );
+    const bytes = type?.endsWith('protobuf')
+      ? concatBytes(unknownAround('v1', '', [request.body]))
+      : request.body;
+    return {
+      ...request,
+      ...(type !== undefined && { headers: { 'content-type': `application/${type}` } }),
+      body: isCut ? bytes.subarray(0, bytes.length / 2) : bytes,
+    };
   }
 
   async #exchange({ chain }: ApiParts, { platform }: Instance, step: ApiStep): Promise<number> {
@@ -138,16 +181,23 @@ export class ApiServers {
     };
     this.#facts.emit({ type: 'api-received', request });
     const { status, headers, body } = await chain.handle(request);
-    const hasNoEffect = step.line.includes('dryRun') || (status >= 400 && status < 500);
+    if (step.isInvalid)
+      run.check('rejects-invalid', status >= 400, () => `${id} is invalid, but returned ${status}`);
+    const hasNoEffect = step.isInvalid || step.line.includes('dryRun') || (status >= 400 && status < 500);
     run.check(
       'no-effect',
       !hasNoEffect || !this.#applied.has(id),
       () => `${id} was stored, with status ${status}`,
     );
     let text = '';
-    for await (const chunk of body instanceof Uint8Array ? [body] : body) {
-      text += decodeUtf8(chunk);
-      if (run.phase === 'faults' && step.readMillis) await platform.clock.sleep(step.readMillis);
+    try {
+      for await (const chunk of body instanceof Uint8Array ? [body] : body) {
+        text += decodeUtf8(chunk);
+        if (run.phase === 'faults' && step.readMillis) await platform.clock.sleep(step.readMillis);
+      }
+    } catch (error) {
+      requireInjected(error);
+      isAborted = true;
     }
     ended.resolve();
     run.log('client', () => `${id} ${request.method} ${request.path} ${status} ${text}`);
@@ -164,13 +214,19 @@ export class ApiServers {
     if (!kv.key.startsWith('/registry/')) return;
     const [key, revision] = [kv.key.slice('/registry/'.length), kv.modRevision];
     const [previous, current] = [prevKv, type === 'put' ? kv : undefined].map(
-      (one) => one && (JSON.parse(withoutSimulatedCipher(decodeUtf8(one.value))) as ApiObject & JsonMap),
+      (one) =>
+        one &&
+        (JSON.parse(
+          withoutSimulatedCipher(decodeUtf8(one.value)).replace(injectedMark, JSON.stringify(damaged)),
+        ) as ApiObject & JsonMap),
     );
     const object = (current ?? previous)!;
     if (current === undefined) this.objects.delete(key);
     else
       this.objects.set(key, { ...object, metadata: { ...object.metadata, resourceVersion: `${revision}` } });
     if (object.kind === undefined) return;
+    if (current?.kind === 'Event')
+      this.#run.check('events-expire', kv.lease !== noLease, () => `${key} has no lease`);
     const { annotations = {} } = object.metadata;
     for (const id in annotations) this.#applied.add(id);
     for (const id in previous?.metadata.annotations)

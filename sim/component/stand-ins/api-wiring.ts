@@ -27,6 +27,7 @@ export interface ApiParts {
 const settings = {
   serviceCidrs: ['10.0.0.0/29'],
   nodePorts: { from: 30_000, to: 30_004 },
+  eventTtlSeconds: 3600,
   advertise: { host: 'api', port: 6443 },
   serviceAccounts: { keys: differences.tokenKeys.value, issuers: ['api'] },
 };

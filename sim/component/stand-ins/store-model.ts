@@ -101,7 +101,7 @@ export class StoreModel {
       client: calls.wrap(instance, 'store', client, {
         ...options,
         reads: ['range'],
-        writes: ['put', 'txn', 'deleteRange', 'compact'],
+        writes: ['put', 'txn', 'deleteRange', 'compact', 'leaseGrant'],
         keyOf: (_, [request]) => textOf(mapOf(listOf(mapOf(request)['compare'])[0] ?? request)['key']),
       }),
       administration: calls.wrap(instance, 'store', membership, {

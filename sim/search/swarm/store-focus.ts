@@ -196,6 +196,7 @@ export const storeFocuses: Readonly<Record<string, StoreFocus>> = {
       ...(random.chance(0.4) && frequentSnapshots(random)),
       ...(random.chance(0.4) && { 'corrupt-check': random.pick(['100ms', '1s']) }),
       ...(random.chance(0.2) && { 'auto-compaction': '1s' }),
+      ...(random.chance(0.25) && { 'start-conflicts': true }),
     }),
   },
   quota: {

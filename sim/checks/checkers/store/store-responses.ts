@@ -88,6 +88,8 @@ export class StoreResponses extends FactChecker {
         if (call.revision <= state.compacted) return [{ error: fromMvccError('compacted').message }];
         if (call.revision > revision) return [{ error: fromMvccError('future-revision').message }];
         return [this.#state.compacted >= call.revision ? {} : { error: 'the compaction was not applied' }];
+      case 'malformed':
+        return [{ response: 'rejected' }];
       case 'lease-ttl':
         return [{ response: leases.get(call.lease) }];
       case 'lease-keys':

@@ -25,7 +25,15 @@ export interface RequestsWorkload {
   readonly with?: readonly (typeof requestGroups)[number][];
 }
 
-export const requestGroups = ['leases', 'locks', 'compaction', 'alarms', 'maintenance'] as const;
+export const requestGroups = [
+  'leases',
+  'locks',
+  'compaction',
+  'alarms',
+  'maintenance',
+  'health',
+  'malformed',
+] as const;
 
 export const requestsWorkload: Workload = {
   name: 'requests',
@@ -95,7 +103,7 @@ class Requester {
       await clock.sleep(
         periodMillis - (clock.monotonicMillis() % periodMillis) + random.float() * jitterMillis,
       );
-      if (random.integer(12) < groups.length) await this[this.#random.pick(groups)]();
+      if (random.integer(14) < groups.length) await this[this.#random.pick(groups)]();
       else {
         const result = await (this.#random.oneIn(6)
           ? this.#streamRange()
@@ -221,6 +229,22 @@ class Requester {
       }
     }
     await revoked;
+  }
+
+  /** A member that reports itself healthy has caught up, so even a serializable read must then be current. */
+  async health(): Promise<void> {
+    const request = this.#random.range();
+    await this.#rpc.check(
+      { type: 'range', request },
+      'Range',
+      requests.encodeRangeRequest({ ...request, serializable: true }),
+      (bytes) => resultOf(responses.decodeRangeResponse(bytes)),
+      this.#random.pick(['/health', '/readyz']),
+    );
+  }
+
+  malformed(): Promise<void> {
+    return this.#rpc.checkMalformed();
   }
 
   async compaction(): Promise<void> {
