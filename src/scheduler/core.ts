@@ -164,6 +164,7 @@ export class SchedulerCore {
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
+        if (this.#options.wakesAllWaiters !== false) this.#wakeNominees(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
         return [];
@@ -307,6 +308,12 @@ export class SchedulerCore {
     this.#cache.remove(pod.uid);
     this.#gangs.remove(pod);
     this.#state.notifyPodLeft(pod, nodeName, now);
+  }
+
+  /** Retries the queued pods that are nominated for a node, so that they can preempt elsewhere. */
+  #wakeNominees(node: string, now: number): void {
+    for (const pod of this.#cache.node(node)?.nominated ?? [])
+      if (this.#queue.hasSameShape(pod)) this.#queue.add({ ...pod, nominatedNode: undefined }, now);
   }
 
   #onBindingFailed(uid: string, now: number): void {
