@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { ProtoError } from '../../base/protobuf.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { makeDurableDirectory } from '../../platform/durable-directory.ts';
-import { readFileIfExists, writeFileAtomically } from '../runtime/files.ts';
+import { readDurableFile, writeFileAtomically } from '../runtime/files.ts';
 
 const version = 1;
 
@@ -15,7 +15,7 @@ export async function readRecord<T>(
   path: string,
   parse: (item: unknown) => T | undefined,
 ): Promise<readonly T[] | undefined> {
-  const bytes = await readFileIfExists(disk, path);
+  const bytes = await readDurableFile(disk, path);
   if (bytes === undefined) return [];
   try {
     const { version: found, items } = mapOf(JSON.parse(decodeUtf8(bytes)));

@@ -6,6 +6,16 @@ export function readFileIfExists(disk: Disk, path: string): Promise<Uint8Array |
   return readTail(disk, path, Infinity);
 }
 
+/**
+ * Reads a file that `writeFileAtomically` wrote, for a caller that relies on it to survive a power loss. It syncs the
+ * directory, because the writer may have been killed before it did.
+ */
+export async function readDurableFile(disk: Disk, path: string): Promise<Uint8Array | undefined> {
+  const bytes = await readFileIfExists(disk, path);
+  if (bytes !== undefined) await disk.syncDirectory(path.slice(0, path.lastIndexOf('/')));
+  return bytes;
+}
+
 /** Reads the last `bytesMax` bytes of a file. Returns undefined if it does not exist. */
 export async function readTail(disk: Disk, path: string, bytesMax: number): Promise<Uint8Array | undefined> {
   const file = await openIfExists(disk, path);

@@ -5,7 +5,7 @@ import { sha256Hex } from '../../../api/storage/attachment-name.ts';
 import { csiVolumeName } from '../../../api/storage/binding.ts';
 import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../base/bytes.ts';
 import { makeDurableDirectory } from '../../../platform/durable-directory.ts';
-import { readFileIfExists, removeIfExists, writeFileAtomically } from '../../runtime/files.ts';
+import { readDurableFile, removeIfExists, writeFileAtomically } from '../../runtime/files.ts';
 import type { CsiContext } from './context.ts';
 
 const version = 1;
@@ -29,7 +29,7 @@ export async function readRecords({
   for (const name of await disk.list(recordDirectory)) {
     if (!name.endsWith('.json')) continue;
     const path = `${recordDirectory}/${name}`;
-    const record = parseRecord(decodeUtf8((await readFileIfExists(disk, path)) ?? emptyBytes));
+    const record = parseRecord(decodeUtf8((await readDurableFile(disk, path)) ?? emptyBytes));
     if (record !== undefined && fileNameOf(record) === name) records.push(record);
     else logger.error('invalid CSI volume record, its volume may stay mounted until a reboot', { path });
   }
