@@ -110,6 +110,9 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     ? 'Failed'
     : phaseOf(pod, containerStatuses, input.terminated, previous?.phase, initStatuses);
   const cause = failure ?? { reason: previous?.reason, message: previous?.message };
+  // A rejected pod has no container statuses, because kubectl would show their reason instead of the pod's.
+  const isRejected =
+    phase === 'Failed' && cause.reason !== undefined && latest.size === 0 && !previous?.containerStatuses;
   const known = previous?.podIPs?.map(({ ip }) => ip) ?? [];
   const podIPs = input.podIPs.length > 0 ? input.podIPs : known;
   return {
@@ -121,8 +124,8 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     ...((isIpV4(hostIP) || isIpV6(hostIP)) && { hostIP, hostIPs: [{ ip: hostIP }] }),
     ...(podIPs.length > 0 && { podIP: podIPs[0]!, podIPs: podIPs.map((ip) => ({ ip })) }),
     startTime: previous?.startTime ?? formatTime(input.nowMillis),
-    ...(initStatuses.length > 0 && { initContainerStatuses: initStatuses }),
-    containerStatuses,
+    ...(!isRejected && initStatuses.length > 0 && { initContainerStatuses: initStatuses }),
+    ...(!isRejected && { containerStatuses }),
     ...(ephemeralContainers.length > 0 && { ephemeralContainerStatuses }),
     qosClass: qosClassOf(pod),
     ...(pod.metadata.generation === undefined ? {} : { observedGeneration: pod.metadata.generation }),
