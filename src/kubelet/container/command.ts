@@ -5,7 +5,10 @@ import { RuntimeError, type Runtime } from '../runtime/runtime.ts';
 /** Output beyond this limit is discarded. */
 const outputBytesMax = 10 * 1024;
 
-/** Runs a command in a container. `exitCode` is undefined if the command timed out and was killed. */
+/**
+ * Runs a command in a container. `exitCode` is undefined if the command timed out and was killed. Rejects if the
+ * runtime is unavailable, so that its outage does not count as a failed probe.
+ */
 export async function runInContainer(
   clock: Clock,
   runtime: Runtime,
@@ -31,7 +34,7 @@ export async function runInContainer(
     if (status === undefined) child.signal('SIGKILL');
     return { exitCode: status?.exitCode, output: decodeUtf8(concatBytes(chunks)) };
   } catch (error) {
-    if (!(error instanceof RuntimeError)) throw error;
+    if (!(error instanceof RuntimeError) || error.code === 'Unavailable') throw error;
     return { exitCode: 126, output: error.message };
   }
 }

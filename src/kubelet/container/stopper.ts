@@ -101,7 +101,7 @@ export class ContainerStopper {
           hook === undefined ? Math.min(graceMillisMin, stopping.graceMillis) : graceMillisMin;
         return Math.max(minimumMillis, stopping.killAtMillis - clock.monotonicMillis());
       };
-      stopping.reschedule = () => void this.#signal(id, remainingMillis());
+      stopping.reschedule = () => void this.#signal(id, stopping, remainingMillis());
       await this.#runtime.stopContainer(id, remainingMillis());
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
@@ -111,12 +111,15 @@ export class ContainerStopper {
     }
   }
 
-  async #signal(id: string, graceMillis: number): Promise<void> {
+  async #signal(id: string, stopping: Stopping, graceMillis: number): Promise<void> {
     try {
       await this.#runtime.stopContainer(id, graceMillis);
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { containerId: id });
-      this.#platform.logger.warn('failed to shorten container grace period', { problem });
+      this.#platform.logger.warn('failed to shorten container grace period, retrying', { problem });
+      // The next sync then shortens it again.
+      stopping.graceMillis = Infinity;
+      this.#retryLater();
     }
   }
 

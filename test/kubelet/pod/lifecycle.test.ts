@@ -65,6 +65,19 @@ describe('a phase that another client sets', () => {
     }));
 });
 
+it('shortens a grace period although the runtime fails once', () =>
+  withSimulatedKubelet(async ({ api, apply, container, until }) => {
+    const stop = vi.spyOn(runtime, 'stopContainer');
+    apply('web', { does: 'ignore-sigterm' });
+    await until('running', () => container('web')?.state?.running);
+    api.delete('pods', 'web', 'default', 3600);
+    await until('stopping', () => stop.mock.calls.length > 0);
+    stop.mockRejectedValueOnce(new RuntimeError('Unavailable', 'the runtime is restarting'));
+    api.delete('pods', 'web', 'default', 1);
+    await until('deleted', () => api.get('pods', 'web', 'default') === undefined);
+    expect(stop.mock.calls[2][1]).toBeLessThanOrEqual(1000);
+  }));
+
 describe('a change of image', () => {
   const change = (pullMillis, check) =>
     withSimulatedKubelet(async ({ world, api, apply, container, until }) => {
@@ -156,6 +169,7 @@ describe('sysctls', () => {
       await until('rejected', () => status('web')?.phase === 'Failed');
       const message = `Pod was rejected: forbidden sysctl: ${cause}`;
       expect(status('web')).toMatchObject({ reason: 'SysctlForbidden', message });
+      expect(status('web').containerStatuses).toBeUndefined();
       expect(run).not.toHaveBeenCalled();
     }),
   );
