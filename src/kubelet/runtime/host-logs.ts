@@ -121,7 +121,8 @@ export class HostLogs {
     try {
       return await this.#platform.files.resolve(path);
     } catch (error) {
-      if (error instanceof DiskError) return undefined;
+      // After an I/O error the path may exist, so the caller must retry.
+      if (error instanceof DiskError && error.code !== 'EIO') return undefined;
       throw error;
     }
   }

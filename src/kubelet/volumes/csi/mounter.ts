@@ -230,7 +230,9 @@ export class VolumeMounter {
     } catch (error) {
       // The driver may also reject NodeUnpublishVolume, which would block the pod's deletion.
       if (isFirst && isRejection(error))
-        await removeMountPoint(platform, path).then(() => this.#forget({ targets }), problemOf);
+        await removeMountPoint(platform, path)
+          .then(() => removeParents(platform, path))
+          .then(() => this.#forget({ targets }), problemOf);
       throw error;
     }
   }
