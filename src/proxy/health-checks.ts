@@ -49,6 +49,10 @@ export class HealthCheckServers {
     this.#host = host;
   }
 
+  get hasUnboundPorts(): boolean {
+    return this.#listeners.size < this.#checks.size;
+  }
+
   /** Starts and stops servers to match `checks`. A port that cannot be bound is retried on the next call. */
   async apply(checks: ReadonlyMap<number, HealthCheck>): Promise<void> {
     this.#checks = checks;

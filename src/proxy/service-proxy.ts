@@ -27,6 +27,7 @@ import type { EndpointSlice, Service } from '../api/types/service.ts';
 import { SkippedValueLog } from '../linux/skipped-values.ts';
 import type { SkippedValue } from '../linux/skipped-values.ts';
 import type { Counter } from '../base/metrics.ts';
+import type { Timer } from '../platform/clock.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { IsReserved } from './address-conflicts.ts';
 import type { NodeTopology } from './endpoint-selection.ts';
@@ -41,7 +42,7 @@ const zoneLabel = 'topology.kubernetes.io/zone';
 const scaleDownTaint = 'ToBeDeletedByClusterAutoscaler';
 /** The proxy is unhealthy if a change is unapplied for this long. kube-proxy allows twice its sync period. */
 const syncLagMillisMax = 60_000;
-/** The delay before a sync that threw is retried. */
+/** The delay before a sync is retried that threw or could not bind a health check port. */
 const retryMillis = defineLimit('proxy.retry-millis', 5_000, [100, 5000]);
 
 export interface ServiceProxyOptions {
@@ -160,6 +161,7 @@ export class ServiceProxy {
     nodeInformer?.addHandler({ added: nodeChanged, updated: nodeChanged, deleted: nodeChanged });
     const healthChecks =
       healthCheckHost === undefined ? undefined : new HealthCheckServers(this.#platform, healthCheckHost);
+    let bindRetry: Timer | undefined;
     const built: BuiltRules = new Map();
     const skippedLog = new SkippedValueLog(this.#platform.logger);
     const sync = async (): Promise<void> => {
@@ -170,6 +172,9 @@ export class ServiceProxy {
         const slices = withoutLabel(sliceInformer.lister.list(), headlessLabel);
         const zone = zoneOf();
         await healthChecks?.apply(healthChecksOf(known, slices, nodeName));
+        bindRetry?.cancel();
+        if (healthChecks?.hasUnboundPorts)
+          bindRetry = this.#platform.clock.setTimer(retryMillis.value, changed);
         const skipped: SkippedValue[] = [];
         const table = buildProxyTable(
           known,
@@ -191,6 +196,7 @@ export class ServiceProxy {
       onAbort();
       await Promise.allSettled(tasks);
       signal.removeEventListener('abort', onAbort);
+      bindRetry?.cancel();
       await healthChecks?.close();
       await backend.close();
     }

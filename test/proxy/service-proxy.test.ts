@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 import type { NewObject } from '../../src/api/types/meta.ts';
 import type { EndpointSlice, Service } from '../../src/api/types/service.ts';
@@ -118,5 +118,22 @@ it('reports its health and a draining node, although its other ports are in use'
     stop.abort();
     await running;
     expect(handle).toBeUndefined();
+  });
+});
+
+it('binds a health check port once it is free, although no Service changes', async () => {
+  const world = await simWorld();
+  await world.run(async () => {
+    const serve = vi.fn(async () => ({ close() {} }));
+    serve.mockRejectedValueOnce(new NetworkError('EADDRINUSE', 'address in use'));
+    const platform = { ...world.platform, network: { http: { serve } } };
+    const [api, backend, stop] = [new FakeApiClient(), new RecordingBackend(), new AbortController()];
+    api.put('services', { ...serviceOf(), spec: { ...serviceOf().spec, healthCheckNodePort: 30_001 } });
+    const options = { client: api, nodeName: 'n', backend, healthCheckHost: '127.0.0.1' };
+    const running = new ServiceProxy(platform, options).run(stop.signal);
+    await platform.clock.sleep(60_000);
+    stop.abort();
+    await running;
+    expect(serve).toHaveBeenCalledTimes(2);
   });
 });
