@@ -23,6 +23,7 @@ import { namespaceComponent } from './components/namespace.ts';
 import { nodeIpamComponent } from './components/node-ipam.ts';
 import { nodeLifecycleComponent } from './components/node-lifecycle.ts';
 import { podEvictionComponent } from './components/pod-eviction.ts';
+import { proxyComponent } from './components/proxy.ts';
 import { replicaSetComponent } from './components/replicaset.ts';
 import { resourceClaimComponent } from './components/resource-claim.ts';
 import { resourceQuotaComponent } from './components/resource-quota.ts';
@@ -62,11 +63,12 @@ export const components: readonly Component[] = [
   // The scheduler.
   schedulerComponent,
   schedulerQueueComponent,
-  // The kubelet.
+  // The kubelet and the proxy.
   kubeletComponent,
   kubeletVolumesComponent,
   kubeletDevicesComponent,
   kubeletImagesComponent,
+  proxyComponent,
   // The API server and credentials.
   apiStorage,
   apiAllocation,

@@ -14,12 +14,13 @@ interface SimulatedRuntimeOptions {
   readonly containers: IsolatedContainers;
   readonly images: Pick<SimulatedImages, 'open'>;
   readonly cloud: Cloud | undefined;
+  readonly logRoot?: string | undefined;
 }
 
 /** Opens the real embedded runtime, with simulated images and isolation. */
 export async function openSimulatedRuntime(
   platform: Platform,
-  { directory, podCidr, containers, images, cloud }: SimulatedRuntimeOptions,
+  { directory, podCidr, containers, images, cloud, logRoot }: SimulatedRuntimeOptions,
 ): Promise<Runtime> {
   const addresses = await LoopbackNetwork.open(platform.disk, `${directory}/addresses`, podCidr);
   const network: PodNetwork = {
@@ -34,6 +35,7 @@ export async function openSimulatedRuntime(
     isolation: new SimulatedIsolation(platform, containers),
     images: images.open(platform.clock),
     programPath: defaultPath,
+    logRoot,
   });
 }
 

@@ -7,9 +7,10 @@ import { clockErrorMillis } from '../reconcilers/decisions.ts';
 import { holdFinalizer, type Operation } from '../reconcilers/population.ts';
 import { defineReconciler, isTerminating } from '../reconcilers/reconciler.ts';
 import { discoveryOutage, planDiscoveryOutage } from '../stand-ins/discovery-outage.ts';
+import { widgets } from '../stand-ins/widgets.ts';
 import { countSchema, durationSchema, flagSchema, keysSchema } from '../value-schemas.ts';
 
-const refs: readonly ResourceRef<ApiObject>[] = [configMaps, controllerRevisions, clusterRoles];
+const refs: readonly ResourceRef<ApiObject>[] = [configMaps, controllerRevisions, clusterRoles, widgets];
 const syncMillisMax = 30_000;
 
 export const garbageCollectorComponent = defineReconciler({
@@ -26,7 +27,11 @@ export const garbageCollectorComponent = defineReconciler({
       propagationPolicy,
     }));
     const draft = () => ({
-      metadata: { finalizers: random.chance(0.15) ? [holdFinalizer] : null },
+      metadata: {
+        finalizers: random.chance(0.15)
+          ? [random.pick([holdFinalizer, holdFinalizer, 'orphan', 'foregroundDeletion'])]
+          : null,
+      },
       data: {},
     });
     const own: Operation = (at) =>

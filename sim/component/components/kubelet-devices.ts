@@ -5,6 +5,7 @@ import { nodes, pods } from '../../../src/client/resources.ts';
 import { resolveCdi } from '../../../src/kubelet/devices/cdi.ts';
 import { devicePluginService } from '../../../src/kubelet/devices/messages.ts';
 import type { Handlers } from '../../../src/kubelet/plugins/unary-methods.ts';
+import { choose } from '../actions.ts';
 import type { Component } from '../component.ts';
 import {
   containerOf,
@@ -16,12 +17,17 @@ import {
 import { serveDevicePlugin } from '../kubelet/device-plugin.ts';
 import { Machine, type PluginCall, nodeName, rootDirectory } from '../kubelet/machine.ts';
 import type { Attempt } from '../kubelet/processes.ts';
-import { durationSchema, keysSchema } from '../value-schemas.ts';
+import { choiceSchema, durationSchema, keysSchema } from '../value-schemas.ts';
 
 const resourceName = 'example.com/gpu';
 const ids = ['a', 'b', 'c'];
+const cdiSpec = {
+  cdiVersion: '0.6.0',
+  kind: resourceName,
+  devices: [{ name: 'driver', containerEdits: { env: ['DRIVER=1'] } }],
+};
 
-/** The kubelet with a device plugin, which gives each container its devices in `$DEVICES`. */
+/** The kubelet with a device plugin, which gives each container its devices in `$DEVICES`, and `$DRIVER` through CDI. */
 export const kubeletDevicesComponent: Component<void> = {
   ...kubeletDefaults,
   name: 'kubelet-devices',
@@ -30,6 +36,7 @@ export const kubeletDevicesComponent: Component<void> = {
   durationsMillis: [...kubeletDefaults.durationsMillis, 60_000, 420_000],
   actions: {
     ...kubeletDefaults.actions,
+    'damage-record': choiceSchema,
     'plugin-down': durationSchema,
     unhealthy: keysSchema({ id: { enum: ids }, for: durationSchema }),
   },
@@ -54,12 +61,14 @@ export const kubeletDevicesComponent: Component<void> = {
       (at) => plan.add(at, 'plugin-down', random.pick([generateLength(plan), '400s'])),
       (at) => plan.add(at, 'unhealthy', { id: random.pick(ids), for: generateLength(plan) }),
     ]);
+    if (random.chance(0.1)) plan.add(plan.time(), 'damage-record', random.integer(6));
   },
   setUp(run) {
     const { api } = run;
     const machine = new Machine(run);
     const devices = Object.fromEntries(ids.map((id) => [id, 'Healthy']));
     let plugin: Awaited<ReturnType<typeof serveDevicePlugin>> | undefined;
+    machine.writeFile('/etc/cdi/gpu.json', JSON.stringify(cdiSpec));
     machine.runPlugin(async (platform, call) => {
       const handlers = handlersOf(call);
       const directory = `${rootDirectory}/device-plugins`;
@@ -80,7 +89,9 @@ export const kubeletDevicesComponent: Component<void> = {
     checkAssignments(machine);
     return kubeletContract(machine, {
       options: () => ({ devicePlugins: { resolveCdi } }),
+      mayWait: () => machine.hasDamagedRecord,
       actions: {
+        'damage-record': (pod: number) => machine.damageRecord(recordOf(choose(api, pods, pod).metadata.uid)),
         async unhealthy(step: { id: string; for: string }) {
           devices[step.id] = 'Unhealthy';
           plugin?.list(devices);
@@ -109,13 +120,23 @@ function handlersOf(call: PluginCall): Handlers<typeof devicePluginService> {
     PreStartContainer: (request) => call('PreStartContainer', request.ids.join(''), () => ({})),
     Allocate({ containers }) {
       const value = containers[0]!.ids.join('');
-      return call('Allocate', value, () => ({ containers: [{ envs: [{ key: 'DEVICES', value }] }] }));
+      const edits = { envs: [{ key: 'DEVICES', value }], cdiDevices: [{ name: `${resourceName}=driver` }] };
+      return call('Allocate', value, () => ({ containers: [edits] }));
     },
   };
 }
 
+function recordOf(uid: string): string {
+  return `/data/devices/pods/${uid}.json`;
+}
+
 function checkAssignments({ run, host, processes }: Machine): void {
   const devicesOf = ({ plan }: Attempt): string => plan.environment['DEVICES'] ?? '';
+  run.onChange(nodes, ({ object }, call) => {
+    if (call?.fault !== undefined || !Number(object.status?.allocatable?.[resourceName])) return;
+    const isRecorded = host.disk.fileSystem.copy().exists('/data/devices/resources.json');
+    run.check('records-devices', isRecorded, () => 'the Node offers a resource that is not recorded');
+  });
   processes.onStart.add((attempt) => {
     const { uid, name, plan } = attempt;
     const own = devicesOf(attempt);
@@ -123,10 +144,11 @@ function checkAssignments({ run, host, processes }: Machine): void {
     const used = processes.running().map(devicesOf).join('');
     const last = processes.of(uid, name).at(-1) ?? attempt;
     run.check('has-devices', own.length === Number(plan.environment['COUNT']), message);
+    run.check('has-devices', 'DRIVER' in plan.environment, () => `${message()} but no CDI edits`);
     run.check('exclusive-devices', !ids.some((id) => own.includes(id) && used.includes(id)), message);
     run.check('keeps-devices', devicesOf(last) === own, message);
-    // The kubelet can be killed at any time, and its next process knows only the assignments on disk.
-    const isRecorded = host.disk.fileSystem.exists(`/data/devices/pods/${uid}.json`);
+    // The host can lose power at any time, and the next kubelet process knows only the durable records.
+    const isRecorded = host.disk.fileSystem.copy().exists(recordOf(uid));
     run.check('records-devices', isRecorded, () => `${message()} before they were recorded`);
   });
 }

@@ -26,18 +26,21 @@ const provider: CredentialProvider = {
   },
 };
 
-/** The kubelet with private images, pull secrets, a credential provider and image garbage collection. */
+/** The kubelet with private images, pull secrets, a credential provider, image garbage collection and host logs. */
 export const kubeletImagesComponent: Component<void> = {
   ...kubeletDefaults,
   name: 'kubelet-images',
   weight: 0.8,
   calls: ['disk', 'disk:rename', 'runtime:pullImage', 'runtime:listImages', 'secrets', 'serviceaccounts'],
+  actions: { ...kubeletDefaults.actions, 'damage-record': { const: true } },
   generate(plan) {
     const { random } = plan;
+    const imagePullSecrets = [{ name: 'invalid' }, { name: 'puller' }];
     generatePods(plan, () => ({
       containers: [{ name: 'main', image: `${privateRegistry}/app:${random.pick([1, 1, 1, 'latest'])}` }],
-      ...random.pick([{}, {}, { imagePullSecrets: [{ name: 'puller' }] }, { serviceAccountName: 'puller' }]),
+      ...random.pick([{}, {}, { imagePullSecrets }, { serviceAccountName: 'puller' }]),
     }));
+    if (random.chance(0.1)) plan.add(plan.time(), 'damage-record', true);
   },
   setUp(run) {
     const { api } = run;
@@ -45,6 +48,7 @@ export const kubeletImagesComponent: Component<void> = {
     const random = run.world.random.stream('provider');
     const data = { '.dockerconfigjson': encodeBase64(encodeUtf8(JSON.stringify({ auths }))) };
     api.put(secrets, { metadata: { name: 'puller' }, data });
+    api.put(secrets, { metadata: { name: 'invalid' }, data: { '.dockerconfigjson': 'ew==' } });
     api.put(serviceAccounts, { metadata: { name: 'puller', annotations: { role: 'puller' } } });
     machine.processes.programs.set('provider', async (self) => {
       const fault = run.phase === 'faults' ? random.pick(['', '', 'exit', 'output']) : '';
@@ -58,18 +62,20 @@ export const kubeletImagesComponent: Component<void> = {
       await self.platform.clock.sleep(300);
       return fault === 'exit' ? 1 : 0;
     });
-    const mayWait = ({ spec }: Pod): boolean =>
+    const lacksCredentials = ({ spec }: Pod): boolean =>
       !spec.imagePullSecrets && spec.serviceAccountName !== 'puller';
     machine.processes.onStart.add(({ uid }) => {
-      const isDenied = api.list(pods).some((pod) => pod.metadata.uid === uid && mayWait(pod));
+      const isDenied = api.list(pods).some((pod) => pod.metadata.uid === uid && lacksCredentials(pod));
       run.check('private-images', !isDenied, () => `${uid} runs a private image without credentials`);
     });
     return kubeletContract(machine, {
       options: ({ platform }) => ({
         credentialProviders: new CredentialProviders(platform, [provider]),
+        logRoot: '/data/log',
         imageCollection: { highPercent: 0, lowPercent: 0, ageMillisMin: 100_000 },
       }),
-      mayWait,
+      actions: { 'damage-record': () => machine.damageRecord('/data/image-pulls.json') },
+      mayWait: (pod) => lacksCredentials(pod) || machine.hasDamagedRecord,
     });
   },
 };

@@ -28,6 +28,7 @@ import { durationSchema, keysSchema, textSchema } from '../value-schemas.ts';
 const volumes = [
   ...disks.map((name) => ({ name, persistentVolumeClaim: { claimName: name } })),
   { name: 'inline', csi: { driver } },
+  { name: 'scratch', emptyDir: {} },
   { name: 'config', configMap: { name: 'config' } },
   {
     name: 'token',
@@ -35,7 +36,7 @@ const volumes = [
   },
 ];
 
-/** The kubelet with CSI, ConfigMap and projected volumes. */
+/** The kubelet with CSI, emptyDir, ConfigMap and projected volumes. */
 export const kubeletVolumesComponent: Component<void> = {
   ...kubeletDefaults,
   name: 'kubelet-volumes',
@@ -60,9 +61,14 @@ export const kubeletVolumesComponent: Component<void> = {
     const shared = random.pick([volumes[0]!, random.pick(volumes)]);
     const generateSpec = () => {
       const own = volumes.filter((volume) => volume === shared || random.chance(0.15));
-      const volumeMounts = own.map(({ name }) => ({ name, mountPath: `/${name}` }));
+      const volumeMounts = own.map(({ name }) => ({
+        name,
+        mountPath: `/${name}`,
+        ...(name === 'scratch' && { subPath: 'a/b' }),
+      }));
       const main = { ...containerOf('main', { STOP_MILLIS: random.pick([0, 8000]) }), volumeMounts };
-      return { serviceAccountName: 'default', volumes: own, containers: [main] };
+      const securityContext = random.pick([{}, {}, { fsGroup: 1 }, { runAsUser: 1 }]);
+      return { serviceAccountName: 'default', securityContext, volumes: own, containers: [main] };
     };
     generatePods(plan, generateSpec, {
       handoverCalls: ['plugin:unpublish', 'plugin:unstage', 'plugin:unstage', 'plugin:stage'],

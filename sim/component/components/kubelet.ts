@@ -2,7 +2,6 @@ import { mustParseQuantity } from '../../../src/api/formats/quantity.ts';
 import { isMirror } from '../../../src/api/pods/annotations.ts';
 import { isPodActive } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
 import { keyOf } from '../../../src/client/informer.ts';
 import { nodes, pods } from '../../../src/client/resources.ts';
 import { checkStaticPod } from '../../../src/kubelet/pod/static-pod-validation.ts';
@@ -38,12 +37,19 @@ export const kubeletComponent: Component<void> = {
   ...kubeletDefaults,
   name: 'kubelet',
   weight: 4,
-  calls: [...kubeletDefaults.calls, 'pods:delete', 'leases', 'runtime', 'runtime:stopContainer'],
+  calls: [
+    ...kubeletDefaults.calls,
+    'pods:delete',
+    'leases',
+    'runtime',
+    ...['stopContainer', 'containerStats', 'exec'].map((verb) => `runtime:${verb}`),
+  ],
   actions: {
     ...kubeletDefaults.actions,
     unhealthy: keysSchema({ kind: { enum: failures }, for: durationSchema }),
     edit: keysSchema({ pod: choiceSchema }, { image: textSchema, resources: mapSchema }),
     debug: choiceSchema,
+    'fill-volume': choiceSchema,
     'mark-unready': choiceSchema,
     manifest: textSchema,
     pressure: keysSchema({ bytes: countSchema, for: durationSchema }),
@@ -54,6 +60,10 @@ export const kubeletComponent: Component<void> = {
     const { random } = plan;
     const any = (): number => random.integer(6);
     const unready = { status: { conditions: [{ type: 'Ready', status: 'Unknown' }] } };
+    const mayFail = (at: number, target: string, verb: string): void => {
+      if (random.chance(0.3))
+        plan.add(at, 'fault', { target, verb, effect: 'fail', for: generateLength(plan) });
+    };
     generatePods(plan, () => generateSpec(plan));
     plan.mix(6, [
       (at) =>
@@ -62,11 +72,22 @@ export const kubeletComponent: Component<void> = {
           for: `${random.integer(60)}s`,
         }),
       (at) => plan.add(at, 'edit', { pod: any(), image: `app:${random.integer(3)}` }),
-      (at) =>
+      (at) => {
+        mayFail(at, 'runtime', 'updateContainerResources');
         plan.add(at, 'edit', {
           pod: any(),
           resources: { requests: { cpu: random.pick(['250m', '1', '1500m']) } },
-        }),
+        });
+      },
+      (at) => {
+        mayFail(at, 'files', 'usage');
+        plan.add(at, 'fill-volume', any());
+      },
+      (at) => {
+        plan.delete(at, pods, 'default/a', { gracePeriodSeconds: 60 });
+        mayFail(at + 1000, 'runtime', 'stopContainer');
+        plan.delete(at + 1000, pods, 'default/a', { gracePeriodSeconds: 2 });
+      },
       (at) => plan.add(at, 'debug', any()),
       (at) => plan.add(at, 'mark-unready', any()),
       (at) => plan.add(at, 'manifest', random.pick(['', 'app:1', 'app:1', 'app:2'])),
@@ -124,11 +145,20 @@ export const kubeletComponent: Component<void> = {
           const spec = { ephemeralContainers: [containerOf('debug')] };
           if (!isMirror(chosen)) api.patch(pods, keyOf(chosen), { spec }, 'ephemeralcontainers');
         },
+        'fill-volume'(pod: Choice) {
+          const chosen = choose(api, pods, pod);
+          if (!machine.host.disk.fileSystem.exists(scratchOf(chosen))) return;
+          machine.writeFile(`${scratchOf(chosen)}/large`, 'x'.repeat(20_000));
+          machine.evictable.add(chosen.metadata.uid);
+        },
         'mark-unready'(pod: Choice) {
           const status = { conditions: [{ type: 'Ready', status: 'False' }] };
           api.patch(pods, keyOf(choose(api, pods, pod)), { status }, 'status', 'strategic');
         },
-        manifest: (image: string) => writeManifest(machine, (staticImage = image)),
+        manifest(image: string) {
+          staticImage = image;
+          machine.writeFile(manifestPath, image && manifestOf(image));
+        },
         pressure(step: { bytes: number; for: string }) {
           pressure = { bytes: step.bytes, untilMillis: faults.endOf(step.for) };
           measuredUntilMillis = pressure.untilMillis + 120_000;
@@ -144,6 +174,9 @@ export const kubeletComponent: Component<void> = {
         const image = api.list(pods).find((pod) => isMirror(pod) && isPodActive(pod))?.spec
           .containers[0]!.image;
         if ((image ?? '') !== staticImage) yield `the mirror pod does not have the image "${staticImage}"`;
+        for (const pod of api.list(pods))
+          if (machine.host.disk.fileSystem.exists(`${scratchOf(pod)}/large`))
+            yield `${keyOf(pod)} exceeds the limit of its volume`;
         yield* resizeProblems(machine);
       },
       // As upstream, a resize that the runtime has rejected is retried by the periodic sync.
@@ -162,6 +195,7 @@ function generateSpec({ random }: Plan): object {
       ...random.pick<object>([
         { exec: { command: [probeProgram, kind] } },
         { httpGet: { port: 8080, path: `/${kind}` } },
+        { grpc: { port: 8082, service: kind } },
       ]),
       periodSeconds: 8,
       timeoutSeconds: 3600,
@@ -174,10 +208,19 @@ function generateSpec({ random }: Plan): object {
     exitCodes: { operator: 'In', values: [restartAllCode] },
   };
   const restartPolicy = random.pick(['Always', 'OnFailure', 'Never']);
+  const volumes = maybe(0.4, [{ name: 'scratch', emptyDir: { sizeLimit: '10Ki' } }]);
   const main = {
-    ...containerOf('main', { HTTP_PORT: 8080, STOP_MILLIS: random.pick([0, 3000, 3_600_000]) }),
+    ...containerOf('main', {
+      HTTP_PORT: 8080,
+      GRPC_PORT: 8082,
+      STOP_MILLIS: random.pick([0, 3000, 3_600_000]),
+    }),
     ...maybe(0.25, { restartPolicy, restartPolicyRules: [restartAll] }),
-    resources: { requests: { cpu: random.pick(['250m', '250m', '1']) } },
+    resources: {
+      requests: { cpu: random.pick(['250m', '250m', '1']) },
+      limits: maybe(0.15, { 'ephemeral-storage': '1Gi' }),
+    },
+    volumeMounts: volumes && [{ name: 'scratch', mountPath: '/scratch' }],
     startupProbe: probe('startup'),
     readinessProbe: probe('readiness', 2),
     livenessProbe: probe('liveness'),
@@ -192,33 +235,20 @@ function generateSpec({ random }: Plan): object {
   const sidecar = maybe(0.25, { ...containerOf('sidecar'), restartPolicy: 'Always' });
   return {
     restartPolicy,
+    volumes,
     activeDeadlineSeconds: maybe(0.1, 20),
     initContainers: [init, sidecar].filter(Boolean),
     containers: [main, maybe(0.25, second)].filter(Boolean),
   };
 }
 
-/** Durably replaces the static pod's manifest, or removes it if `image` is empty. */
-function writeManifest(
-  {
-    host: {
-      disk: { fileSystem },
-    },
-  }: Machine,
-  image: string,
-): void {
+function scratchOf({ metadata }: Pod): string {
+  return `/data/volumes/${metadata.uid}/scratch`;
+}
+
+function manifestOf(image: string): string {
   const spec = { containers: [{ ...containerOf('main', { STOP_MILLIS: 25_000 }), image }] };
-  fileSystem.makeDirectory('/manifests');
-  fileSystem.removeTree(manifestPath);
-  if (image !== '') {
-    const file = fileSystem.create(manifestPath);
-    file.write(
-      0,
-      encodeUtf8(JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'static' }, spec })),
-    );
-    file.sync();
-  }
-  for (const directory of ['/', '/manifests']) fileSystem.syncDirectory(directory);
+  return JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'static' }, spec });
 }
 
 /** If all requests fit the node, every container has what it requests. */

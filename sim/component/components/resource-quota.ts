@@ -12,6 +12,7 @@ import type { Plan } from '../plan.ts';
 import { containers, type Population } from '../reconcilers/population.ts';
 import { defineReconciler } from '../reconcilers/reconciler.ts';
 import { discoveryOutage, planDiscoveryOutage } from '../stand-ins/discovery-outage.ts';
+import { widgets } from '../stand-ins/widgets.ts';
 import { durationSchema } from '../value-schemas.ts';
 
 const recountMillis = 300_000;
@@ -19,6 +20,7 @@ const counted: Readonly<Record<string, ResourceRef<ApiObject>>> = {
   pods,
   configmaps: configMaps,
   'count/controllerrevisions.apps': controllerRevisions,
+  'count/widgets.example.com': widgets,
 };
 
 export const resourceQuotaComponent = defineReconciler({
@@ -44,6 +46,7 @@ export const resourceQuotaComponent = defineReconciler({
       { ref: pods, names: ['p', 'q', 'r', 's', 't', 'other/p'], draft: () => ({ spec: { containers } }) },
       { ref: pods, draft: endedPod, edits: ['spec', 'status'] },
       random.pick<Population>([
+        { ref: widgets, names: ['a', 'b'] },
         { ref: configMaps, names: ['a', 'b'] },
         { ref: controllerRevisions, names: ['a', 'b'], draft: () => ({ data: {}, revision: 1 }) },
       ]),

@@ -12,9 +12,10 @@ import type { Contract } from '../component.ts';
 import type { Instance } from '../instance.ts';
 import type { Plan } from '../plan.ts';
 import { countSchema, durationSchema, keysSchema, positiveSchema } from '../value-schemas.ts';
-import { type Machine, nodeName, timing } from './machine.ts';
+import { type Machine, nodeName, rareCalls, timing } from './machine.ts';
 import { PodRules, restartAllCode, restarts } from './pod-rules.ts';
 import type { NodeProcesses } from './processes.ts';
+import { createServerClient, serverPaths, users } from './server-client.ts';
 
 const diskFaults = {
   read: { readErrorProbability: 0.5 },
@@ -30,6 +31,7 @@ export const kubeletDefaults = {
   durationsMillis: [10_000, 30_000, 60_000, 120_000],
   actions: {
     exit: keysSchema({ container: countSchema, code: countSchema }),
+    request: keysSchema({ path: { enum: serverPaths }, user: { enum: users } }),
     'crash-after-events': positiveSchema,
     disk: keysSchema({ fault: { enum: Object.keys(diskFaults) }, for: durationSchema }),
   },
@@ -37,8 +39,8 @@ export const kubeletDefaults = {
 
 export const tokenMillis = 180_000;
 
-/** The directories whose entries have the UID of a pod in their names. Only the first outlives a pod's end. */
-const podDirectories = ['pods', 'addresses', 'volumes', 'memory', 'devices/pods', 'kubelet/pods'];
+/** The directories whose entries have the UID of a pod in their names. Only the first two outlive a pod's end. */
+const podDirectories = ['pods', 'log/pods', 'addresses', 'volumes', 'memory', 'devices/pods', 'kubelet/pods'];
 
 const podNames = ['a', 'b', 'c'];
 
@@ -81,6 +83,20 @@ export function generatePods(
   ]);
   if (handoverCalls !== undefined && random.chance(0.3))
     generateHandover(plan, random.pick(handoverCalls), create);
+  const fail = (at: number, call: object): void =>
+    plan.add(at, 'fault', {
+      ...call,
+      effect: 'fail',
+      for: generateLength(plan),
+      chance: random.pick([0.2, 0.5, 1]),
+    });
+  for (let left = random.pick([0, 0, 2, 4]); left > 0; left--)
+    fail(plan.timeOfAnyStep(), random.pick(rareCalls));
+  for (let left = random.pick([0, 0, 4]); left > 0; left--) {
+    const at = plan.time();
+    if (random.chance(0.3)) fail(at, { target: random.pick(['subjectaccessreviews', 'runtime']), times: 2 });
+    plan.add(at, 'request', { path: random.pick(serverPaths), user: random.pick(['admin', ...users]) });
+  }
 }
 
 /** Replaces all pods while a call fails, so that the new pod finds a resource partly released or acquired. */
@@ -131,6 +147,7 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
         const running = processes.running();
         running[container % running.length]?.exit?.(code);
       },
+      request: createServerClient(machine),
       'crash-after-events': (events: number) => host.crashAfterEvents(events),
       disk(step: { fault: keyof typeof diskFaults; for: string }) {
         machine.diskFailsUntilMillis = run.faults.endOf(step.for);
@@ -219,7 +236,7 @@ function* nodeProblems({ run, host, processes }: Machine): Iterable<string> {
     .map(({ key }) => key.split('_').at(-1)!)
     .filter((uid) => processes.of(uid).length === 0);
   for (const directory of podDirectories.filter((name) => fileSystem.exists(`/data/${name}`))) {
-    const owners = [...(directory === 'pods' ? api.list(pods).map(localUidOf) : active)];
+    const owners = [...(podDirectories.indexOf(directory) < 2 ? api.list(pods).map(localUidOf) : active)];
     if (directory === 'pods' || directory === 'addresses') owners.push(...abandoned);
     for (const name of fileSystem.list(`/data/${directory}`))
       if (!name.endsWith('.draft') && !name.split(/[_.]/).some((part) => owners.includes(part)))

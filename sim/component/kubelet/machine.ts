@@ -1,3 +1,5 @@
+import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { Metrics } from '../../../src/base/metrics.ts';
 import { grpcCode } from '../../../src/grpc/status.ts';
 import { isExpectedFailure } from '../../../src/kubelet/failures.ts';
 import {
@@ -8,7 +10,7 @@ import {
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
 import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
 import { RuntimeError } from '../../../src/kubelet/runtime/runtime.ts';
-import { DiskError } from '../../../src/platform/errors.ts';
+import { DiskError, ProcessError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { openSimulatedRuntime } from '../../cluster/containers/open-runtime.ts';
 import type { Incarnation } from '../../engine/core/incarnation.ts';
@@ -23,7 +25,7 @@ import { NodeProcesses } from './processes.ts';
 export const nodeName = 'node';
 export const rootDirectory = '/data/kubelet';
 const podCidr = '127.20.0.0/24';
-const address = { host: '127.0.0.1', port: 10_250 };
+export const address = { host: '127.0.0.1', port: 10_250 };
 
 /** The periodic work is slow, because it would be most of a run's cost and would hide missed events. */
 export const timing: KubeletTiming = {
@@ -52,6 +54,14 @@ const runtimeCalls = [
   'containerStats',
 ] as const;
 
+/** The calls that only a fault with their verb can hit, because intercepting them all would slow every run. */
+export const rareCalls = Object.entries({
+  disk: ['open', 'list', 'exists', 'makeDirectory'],
+  files: ['describe', 'makeLink', 'resolve', 'setAccess', 'withPinned', 'usage', 'space'],
+  processes: ['launch', 'signal'],
+  runtime: ['listContainers', 'exec', 'removeImage', 'imageFsInfo', 'version'],
+}).flatMap(([target, verbs]) => verbs.map((verb) => ({ target, verb })));
+
 /** Passes a call that a plugin has received through the run's faults. `key` identifies its object. */
 export type PluginCall = <T>(verb: string, key: string, perform: () => T) => Promise<T>;
 
@@ -66,6 +76,7 @@ export class Machine {
   pluginDownUntilMillis = 0;
   /** The pods that existed during node pressure or a shutdown, which the kubelet may therefore fail. */
   readonly evictable = new Set<string>();
+  readonly #damaged: string[] = [];
 
   constructor(run: Run) {
     this.run = run;
@@ -91,7 +102,35 @@ export class Machine {
   }
 
   get hadDiskFault(): boolean {
-    return this.diskFailsUntilMillis >= 0 || this.wasHit(({ target }) => target === 'disk');
+    return (
+      this.diskFailsUntilMillis >= 0 || this.wasHit(({ target }) => target === 'disk' || target === 'files')
+    );
+  }
+
+  get hasDamagedRecord(): boolean {
+    return this.#damaged.some((path) => this.host.disk.fileSystem.exists(path));
+  }
+
+  /** Replaces a record with invalid JSON, and kills the kubelet so that its next process reads that. */
+  damageRecord(path: string): void {
+    if (!this.host.isUp || !this.host.disk.fileSystem.exists(path)) return;
+    this.host.kill();
+    this.writeFile(path, '{"version":');
+    this.#damaged.push(path);
+  }
+
+  /** Durably replaces a file, or removes it if `text` is empty. */
+  writeFile(path: string, text: string): void {
+    const { fileSystem } = this.host.disk;
+    const parents = [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index || 1));
+    fileSystem.makeDirectory(parents.at(-1)!);
+    fileSystem.removeTree(path);
+    if (text !== '') {
+      const file = fileSystem.create(path);
+      file.write(0, encodeUtf8(text));
+      file.sync();
+    }
+    for (const directory of parents) fileSystem.syncDirectory(directory);
   }
 
   /** As upstream, a status patch has no resourceVersion, so one that was delayed can replace a later one. */
@@ -105,23 +144,32 @@ export class Machine {
   async runKubelet(instance: Instance, signal: AbortSignal, options: Partial<KubeletOptions>): Promise<void> {
     const diskError = new DiskError('EIO', '/data', 'injected fault');
     const runtimeError = new RuntimeError('Unavailable', 'injected fault');
+    const processError = new ProcessError('EOTHER', 'injected fault');
     const disk = this.#withFaults(instance, 'disk', instance.platform.disk, diskCalls, diskError);
-    const platform = { ...instance.platform, disk };
+    const files = this.#withFaults(instance, 'files', instance.platform.files, [], diskError);
+    const processes = this.#withFaults(instance, 'processes', instance.platform.processes, [], processError);
+    const platform = { ...instance.platform, disk, files, processes, metrics: new Metrics() };
     try {
       const node = { directory: '/data', podCidr, containers: this.processes, images: this.images };
-      const runtime = await openSimulatedRuntime(platform, { ...node, cloud: undefined });
+      const embedded = await openSimulatedRuntime(platform, {
+        ...node,
+        cloud: undefined,
+        logRoot: options.logRoot,
+      });
+      const runtime = this.#withFaults(instance, 'runtime', embedded, runtimeCalls, runtimeError);
       this.kubelet = new Kubelet(platform, {
         nodeName,
         client: instance.client,
         listen: address,
         advertise: address,
-        tls: 'none',
+        tls: 'mutual',
         podCidr,
         dataDirectory: '/data',
         capacity: { cpu: '2', memory: '8Gi', pods: '20' },
         nodeInfo: { architecture: 'amd64', operatingSystem: 'linux' },
         serviceAddress: (ip) => ip,
-        runtime: this.#withFaults(instance, 'runtime', runtime, runtimeCalls, runtimeError),
+        runtime,
+        checkRuntime: () => runtime.version().then(() => ({ networkProblem: undefined })),
         timing,
         ...options,
       });
@@ -185,24 +233,36 @@ export class Machine {
     };
   }
 
-  /** Intercepts calls if a fault names their target. A local call has no effect after it has failed, nor has a failed unlink. */
+  /**
+   * Intercepts calls if a fault names their target. A local call has no effect after it has failed, nor has a failed
+   * unlink or rare call.
+   */
   #withFaults<T extends object>(
     instance: Instance,
     target: string,
     dependency: T,
-    writes: readonly (keyof T)[],
+    common: readonly (keyof T)[],
     error: Error,
   ): T {
     const { calls, scenario } = this.run;
     const faults = scenario.timeline.map((step) => step['fault'] as CallFault | undefined);
     if (!faults.some((fault) => fault?.target === target)) return dependency;
+    const rare = rareCalls
+      .filter(
+        (one) =>
+          one.target === target &&
+          faults.some((fault) => fault?.target === target && fault.verb === one.verb),
+      )
+      .map(({ verb }) => verb as keyof T);
+    const writes = [...common, ...rare];
     const isAbandoned = (): boolean => !instance.incarnation.alive || calls.current?.fault === 'late';
     const local = new Proxy(dependency, {
       get(_, name) {
         const member: unknown = dependency[name as keyof T];
         if (typeof member !== 'function') return member;
         return (...args: unknown[]) => {
-          if (name === 'remove' && calls.current?.fault === 'lose-response') return undefined;
+          const isAtomic = name === 'remove' || rare.includes(name as keyof T);
+          if (isAtomic && calls.current?.fault === 'lose-response') return undefined;
           return isAbandoned() ? new Promise(() => {}) : member.apply(dependency, args);
         };
       },

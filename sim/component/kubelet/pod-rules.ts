@@ -66,16 +66,24 @@ export class PodRules {
     return this.#processes.of(uid).some(({ exitCode }) => exitCode === restartAllCode);
   }
 
+  /** Generated hooks run `sleep`, and fail only if the runtime does. */
+  #hookHasFailed(containerId: string): boolean {
+    return this.#machine.wasHit(
+      ({ key, body }) => key === containerId && JSON.stringify(body).includes('"sleep"'),
+    );
+  }
+
   /** Generated probes have a failure threshold of 2, and only `main` changes its spec. */
-  #mayReplace({ uid, name, probes }: Attempt): boolean {
+  #mayReplace({ uid, name, probes, plan }: Attempt): boolean {
+    if (this.#hookHasFailed(plan.id)) return true;
     const isUnhealthy = probes.liveness.includes('--') || probes.startup.includes('--');
     return isUnhealthy || (name === 'main' && this.#edited.has(uid)) || this.#restartsAll(uid);
   }
 
-  /** While a fault delays the report of an exit, HTTP probes fail, and the kubelet restarts an unhealthy container. */
+  /** While a fault delays the report of an exit, network probes fail, and the kubelet restarts an unhealthy container. */
   #wasProbedAfterExit({ spec }: Pod, { name, powerCuts, endedAtMillis = Infinity }: Attempt): boolean {
     const { livenessProbe, startupProbe } = spec.containers.find((one) => one.name === name) ?? {};
-    const probe = [livenessProbe, startupProbe].find((one) => one?.httpGet !== undefined);
+    const probe = [livenessProbe, startupProbe].find((one) => one !== undefined && one.exec === undefined);
     if (probe === undefined || spec.restartPolicy !== 'OnFailure') return false;
     const failsAtMillis = endedAtMillis + probe.periodSeconds! * 1000;
     const delayedUntilMillis = Math.min(this.#run.world.now, this.#run.calls.faultyUntilMillis);
@@ -224,7 +232,8 @@ export class PodRules {
         : main?.exitCode === 0 && !restarts(pod, 'main', 0);
     check('justified-ends', isDue && reason === undefined, `became ${phase} without a cause`);
     const mayForget = main?.powerCuts !== call.instance.host.powerCuts || this.#machine.hadDiskFault;
-    if (pod.spec.restartPolicy === 'OnFailure' && !mayForget)
+    // As upstream, the exit code decides whether a container restarts after a failed postStart hook.
+    if (pod.spec.restartPolicy === 'OnFailure' && !mayForget && !this.#hookHasFailed(main.plan.id))
       check('justified-ends', main.isSignalled !== true, 'ended although the kubelet was restarting it');
   }
 }

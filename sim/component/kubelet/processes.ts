@@ -1,4 +1,8 @@
 import { emptyBytes } from '../../../src/base/bytes.ts';
+import { GrpcServer } from '../../../src/grpc/server.ts';
+import { HealthCheckRequest, HealthCheckResponse } from '../../../src/kubelet/container/grpc-health.ts';
+import { PluginError } from '../../../src/kubelet/plugins/plugin-client.ts';
+import { unaryMethodsOf } from '../../../src/kubelet/plugins/unary-methods.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
@@ -12,6 +16,10 @@ import type { Run } from '../run.ts';
 
 const tcpDelayMillis = 5000;
 const ignoreStream = { data() {}, drained() {}, ended() {}, closed() {} };
+const healthService = {
+  name: 'grpc.health.v1.Health',
+  methods: { Check: [HealthCheckRequest, HealthCheckResponse] },
+} as const;
 
 /** One run of a container. */
 export interface Attempt {
@@ -34,7 +42,8 @@ export interface Attempt {
 
 /**
  * The processes of a node. A container runs until a step ends it, or for `$RUN_MILLIS`. It takes `$STOP_MILLIS` to
- * handle SIGTERM. It responds on `$HTTP_PORT` to probes whose path is their kind, and opens `$TCP_PORT` after a delay.
+ * handle SIGTERM. It responds on `$HTTP_PORT` and `$GRPC_PORT` to probes whose path or service is their kind, and
+ * opens `$TCP_PORT` after a delay.
  */
 export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
   readonly attempts: Attempt[] = [];
@@ -132,10 +141,11 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
   }
 
   async #listen(
-    { clock, network }: Platform,
+    platform: Platform,
     attempt: Attempt,
-    { HTTP_PORT, TCP_PORT }: ProgramSpec['environment'],
+    { HTTP_PORT, GRPC_PORT, TCP_PORT }: ProgramSpec['environment'],
   ): Promise<void> {
+    const { clock, network } = platform;
     const host = attempt.plan.ip;
     const respond = async ({ path }: { readonly path: string }) => ({
       status: this.#probe(attempt, path.slice(1) as ProbeKind) ? 200 : 503,
@@ -144,6 +154,18 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     });
     if (HTTP_PORT !== undefined)
       await network.http.serve({ host, port: Number(HTTP_PORT) }, respond, { tls: 'none' });
+    const methods = unaryMethodsOf(healthService, {
+      Check: ({ service }) => {
+        if (this.#probe(attempt, service as ProbeKind)) return { status: 1 };
+        if (service === 'startup') throw new PluginError('still starting');
+        return { status: 2 };
+      },
+    });
+    if (GRPC_PORT !== undefined)
+      await network.streams.listen(
+        { host, port: Number(GRPC_PORT) },
+        new GrpcServer(platform, { methods }).accept,
+      );
     if (TCP_PORT === undefined) return;
     await clock.sleep(tcpDelayMillis);
     attempt.isListening = true;

@@ -8,6 +8,7 @@ import type { Component, Contract } from '../component.ts';
 import { controllerContract, controllerDefaults } from '../controller-contract.ts';
 import type { Plan } from '../plan.ts';
 import type { Run } from '../run.ts';
+import { widgets } from '../stand-ins/widgets.ts';
 import { countSchema, keysSchema, positiveSchema } from '../value-schemas.ts';
 import { Decisions, firstSeenMillis } from './decisions.ts';
 import { populate, type Operation, type Population } from './population.ts';
@@ -72,6 +73,7 @@ export function defineReconciler(reconciler: Reconciler): Component<{ readonly v
       return { variant: random.integer(12) };
     },
     setUp(run, { variant }) {
+      if (watches.includes(widgets.resource)) run.api.resources = [...run.api.resources, widgets];
       const decisions = new Decisions(run);
       for (const ref of writes)
         decisions.rule('writes-what-it-read', ref, ({ before }, { call }) => {

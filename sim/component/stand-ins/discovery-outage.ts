@@ -5,10 +5,15 @@ import type { Plan } from '../plan.ts';
 import type { Operation } from '../reconcilers/population.ts';
 import type { Run } from '../run.ts';
 
-/** Limits discovery to `refs`. Its action makes the group `apps` unavailable, as an aggregated API can be. */
+/**
+ * Limits discovery to `refs`. Its action makes the group `apps` unavailable, as an aggregated API can be, and serves
+ * custom resources in another version for that time.
+ */
 export function discoveryOutage({ api, faults, world }: Run, refs: readonly ResourceRef<ApiObject>[]) {
   const resources = refs.map((ref) => api.historyOf(ref).resource);
-  const others = resources.filter(({ group }) => group !== 'apps');
+  const others = resources
+    .filter(({ group }) => group !== 'apps')
+    .map((one) => (one.isCustom ? { ...one, version: 'v2' } : one));
   let untilMillis = 0;
   api.discovered = refs;
   api.handlers.set('/apis', () =>

@@ -9,8 +9,8 @@ const servingStatus = {
   name: 'ServingStatus',
   values: { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2, SERVICE_UNKNOWN: 3 },
 } as const;
-const HealthCheckRequest = message('HealthCheckRequest', { service: string(1) });
-const HealthCheckResponse = message('HealthCheckResponse', { status: enumeration(1, servingStatus) });
+export const HealthCheckRequest = message('HealthCheckRequest', { service: string(1) });
+export const HealthCheckResponse = message('HealthCheckResponse', { status: enumeration(1, servingStatus) });
 
 /** Calls the gRPC health check. Returns the failure message, or undefined if the service is serving. */
 export async function checkGrpcHealth(
