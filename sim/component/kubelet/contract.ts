@@ -209,7 +209,7 @@ function* podProblems(processes: NodeProcesses, pod: Pod): Iterable<string> {
       if ((attempt === undefined ? exit : status?.state?.running) === undefined)
         yield `${name} of ${uid} has not run, or has an outdated status`;
     } else if (attempt === undefined && exit !== undefined && !restarts(pod, name, exit.exitCode)) finished++;
-    else if (attempt?.plan.config.image !== image || attempt.isSignalled)
+    else if (attempt?.plan.config.image !== image || attempt.hasReceivedSigterm)
       yield `${name} of ${uid} does not run ${image}`;
     else if (
       !status?.ready ||

@@ -33,7 +33,9 @@ export interface Attempt {
   readonly probes: Record<ProbeKind, string>;
   resources: ContainerResources | undefined;
   isListening?: boolean;
+  /** The runtime has tried to send a signal. */
   isSignalled?: boolean;
+  hasReceivedSigterm?: boolean;
   endedAtMillis?: number;
   /** Unset if it was killed. */
   exitCode?: number;
@@ -101,7 +103,10 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
         attempt.exit = exit;
         self.write('stdout', 'started\n');
         this.#listen(self.platform, attempt, environment).catch(reject);
-        self.onSignal('SIGTERM', () => exit(0, Number(STOP_MILLIS)));
+        self.onSignal('SIGTERM', () => {
+          attempt.hasReceivedSigterm = true;
+          exit(0, Number(STOP_MILLIS));
+        });
         if (this.#run.world.now < this.failsUntilMillis.start) exit(1, 100);
         else if (RUN_MILLIS !== undefined) exit(0, Number(RUN_MILLIS));
       });

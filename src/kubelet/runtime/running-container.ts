@@ -12,6 +12,8 @@ export class RunningContainer {
   readonly #exited = deferred<void>();
   #killTimer: Timer | undefined;
   #killAtMillis = Number.POSITIVE_INFINITY;
+  /** Settles when SIGKILL has been sent or has failed. It never settles if its timer is cancelled. */
+  #killed: Promise<void> | undefined;
 
   constructor(
     clock: Clock,
@@ -41,14 +43,20 @@ export class RunningContainer {
       this.#killTimer?.cancel();
       this.#killAtMillis = killAtMillis;
       if (timeoutMillis > 0) {
-        const killed = new Promise<void>((resolve) => {
+        this.#killed = new Promise<void>((resolve) => {
           this.#killTimer = this.#clock.setTimer(timeoutMillis, () => resolve(this.#kill()));
         });
-        // `killed` never settles if the timer is cancelled.
-        await Promise.all([Promise.race([killed, this.#exited.promise]), isFirst && this.#signal('stop')]);
+        await Promise.all([
+          Promise.race([this.#killed, this.#exited.promise]),
+          isFirst && this.#signal('stop'),
+        ]);
       } else {
-        await this.#kill();
+        this.#killed = this.#kill();
+        await this.#killed;
       }
+    } else {
+      // The call that set the deadline may have failed already, so this one must report a failed SIGKILL.
+      await Promise.race([this.#killed, this.#exited.promise]);
     }
     await this.#exited.promise;
   }
