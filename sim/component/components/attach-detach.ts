@@ -39,8 +39,9 @@ export const attachDetachComponent = defineReconciler({
   reads: [pods, persistentVolumes, persistentVolumeClaims],
   unversioned: ['volumeattachments:delete'],
   users(random, plan) {
-    const lateDetachment = { effect: 'late', target: 'volumeattachments', verb: 'delete', delay: '30s' };
-    if (random.chance(0.2)) plan.add(0, 'fault', { ...lateDetachment, for: '900s', times: 15 });
+    const lateWrite = { effect: 'late', target: 'volumeattachments', delay: '30s', for: '900s' };
+    if (random.chance(0.2)) plan.add(0, 'fault', { ...lateWrite, verb: 'delete', times: 15 });
+    if (random.chance(0.2)) plan.add(0, 'fault', { ...lateWrite, verb: 'create', times: 1 });
     const names = volumeNames.slice(0, 1 + random.integer(4));
     const node = () => ({
       metadata: { labels: { stuck: random.pick([null, null, 'kubelet', 'kubelet', 'attacher']) } },

@@ -133,7 +133,7 @@ export const attachDetach: Controller = reconcilingController(
 
     return async (nodeName) => {
       const resource = client.resource(volumeAttachments);
-      await waits.expireRequests(async (name) => (await getIfExists(resource, name)) !== undefined);
+      await waits.expireRequests((name) => getIfExists(resource, name));
       const needed = neededOn(nodeName);
       const existing = attachments.byIndex(byNode, nodeName).filter(isManaged);
       // Another PersistentVolume may need the disk of one that has been deleted.
@@ -190,7 +190,9 @@ export const attachDetach: Controller = reconcilingController(
           const type = { apiVersion: 'storage.k8s.io/v1', kind: 'VolumeAttachment' };
           await resource.create({ ...type, metadata: { name }, spec });
         } catch (error) {
-          if (!isApiError(error, 'AlreadyExists')) throw error;
+          if (isApiError(error, 'AlreadyExists')) continue;
+          waits.keepReservation(name);
+          throw error;
         }
       }
     };

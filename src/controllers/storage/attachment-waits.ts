@@ -11,6 +11,13 @@ const creationMillisMax = 120_000;
 export const unmountMillisMax = 360_000;
 const unknownDisk = '';
 
+interface Request {
+  readonly name: string;
+  readonly atMillis: number;
+  /** Set if a failed creation may still take effect, even after the attachment of a retry has been deleted. */
+  mayArriveLate: boolean;
+}
+
 /** Tracks what the attach-detach controller has to wait for. Each entry ends with its attachment or expires. */
 export class AttachmentWaits {
   /** The UIDs of attachments whose deletion was requested. It may take effect late, so it is never withdrawn. */
@@ -22,7 +29,7 @@ export class AttachmentWaits {
   readonly #disks = new Map<string, string>();
   readonly #byDisk = new KeyIndex<string>((disk) => [disk]);
   /** The attachments that were requested but are not in the cache yet, by unique volume name. */
-  readonly #requested = new Map<string, { readonly name: string; readonly atMillis: number }>();
+  readonly #requested = new Map<string, Request>();
   /** Since when no pod has needed an attachment, by its name. */
   readonly #unneededSince = new Map<string, number>();
   /** Since when a pod has waited for an attachment, by its name. */
@@ -35,8 +42,8 @@ export class AttachmentWaits {
     const observe = ({ metadata, status }: VolumeAttachment): void => {
       if (status?.attached === true && metadata.deletionTimestamp === undefined)
         this.#pendingSince.delete(metadata.name);
-      for (const [volume, { name }] of this.#requested)
-        if (name === metadata.name) this.#requested.delete(volume);
+      for (const [volume, { name, mayArriveLate }] of this.#requested)
+        if (name === metadata.name && !mayArriveLate) this.#requested.delete(volume);
     };
     informer.addHandler({
       added: (attachment) => {
@@ -53,12 +60,13 @@ export class AttachmentWaits {
     });
   }
 
-  /** Ends the old reservations whose attachments do not exist. The cache may be too stale to tell. */
-  async expireRequests(exists: (attachment: string) => Promise<boolean>): Promise<void> {
+  /** Ends the old reservations whose attachments do not exist or are cached. The cache may be too stale to tell. */
+  async expireRequests(read: (name: string) => Promise<VolumeAttachment | undefined>): Promise<void> {
     for (const [volume, request] of this.#requested) {
       if (this.#clock.monotonicMillis() - request.atMillis <= creationMillisMax) continue;
-      const isMissing = !(await exists(request.name));
-      if (isMissing && this.#requested.get(volume) === request) this.#requested.delete(volume);
+      const uid = (await read(request.name))?.metadata.uid;
+      const isSettled = uid === undefined || uid === this.#attachments.get(request.name)?.metadata.uid;
+      if (isSettled && this.#requested.get(volume) === request) this.#requested.delete(volume);
     }
   }
 
@@ -73,9 +81,19 @@ export class AttachmentWaits {
           metadata.name === attachmentName(id, spec.nodeName)),
     );
     const [volume, name] = [csiVolumeName(id), attachmentName(id, node)];
-    if (isAttached || (this.#requested.get(volume)?.name ?? name) !== name) return false;
-    this.#requested.set(volume, { name, atMillis: nowMillis });
+    const earlier = this.#requested.get(volume);
+    if (isAttached || (earlier?.name ?? name) !== name) return false;
+    this.#requested.set(volume, {
+      name,
+      atMillis: nowMillis,
+      mayArriveLate: earlier?.mayArriveLate === true,
+    });
     return true;
+  }
+
+  /** Keeps an attachment's reservation until it expires, because the result of its creation is unknown. */
+  keepReservation(attachment: string): void {
+    for (const request of this.#requested.values()) request.mayArriveLate ||= request.name === attachment;
   }
 
   /** Returns the attachments that may be of this disk or PersistentVolume. */
