@@ -164,7 +164,7 @@ export class SchedulerCore {
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
-        if (this.#options.wakesAllWaiters !== false) this.#wakeNominees(input.name, now);
+        if (this.#options.wakesAllWaiters !== false) this.#wakeWaitersOf(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
         return [];
@@ -310,10 +310,12 @@ export class SchedulerCore {
     this.#state.notifyPodLeft(pod, nodeName, now);
   }
 
-  /** Retries the queued pods that are nominated for a node, so that they can preempt elsewhere. */
-  #wakeNominees(node: string, now: number): void {
+  /** Retries the pods that wait for a deleted node: its nominees, and those that need a claim of one of its pods. */
+  #wakeWaitersOf(node: string, now: number): void {
     for (const pod of this.#cache.node(node)?.nominated ?? [])
       if (this.#queue.hasSameShape(pod)) this.#queue.add({ ...pod, nominatedNode: undefined }, now);
+    for (const pod of this.#cache.node(node)?.pods.values() ?? [])
+      if (pod.claims.length > 0) this.#state.notifyPodLeft(pod, node, now);
   }
 
   #onBindingFailed(uid: string, now: number): void {

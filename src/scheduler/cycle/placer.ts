@@ -23,7 +23,7 @@ export interface PlacerOptions {
   /**
    * Whether every observed binding wakes the pods that wait for it, the first node and claims wake gangs, and a gang may
    * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding,
-   * and retries the pods whose nominated node is deleted. Defaults to true. Recordings before version 4 need false.
+   * and retries the pods that wait for a deleted node. Defaults to true. Recordings before version 4 need false.
    */
   readonly wakesAllWaiters?: boolean;
   /**
