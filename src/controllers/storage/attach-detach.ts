@@ -188,11 +188,11 @@ export const attachDetach: Controller = reconcilingController(
         recheckCreation(queue, nodeName);
         try {
           const type = { apiVersion: 'storage.k8s.io/v1', kind: 'VolumeAttachment' };
-          await resource.create({ ...type, metadata: { name }, spec });
+          waits.finishRequest(name, await resource.create({ ...type, metadata: { name }, spec }));
         } catch (error) {
-          if (isApiError(error, 'AlreadyExists')) continue;
-          waits.keepReservation(name);
-          throw error;
+          const exists = isApiError(error, 'AlreadyExists');
+          waits.finishRequest(name, exists ? 'exists' : 'unknown');
+          if (!exists) throw error;
         }
       }
     };

@@ -14,8 +14,11 @@ const unknownDisk = '';
 interface Request {
   readonly name: string;
   readonly atMillis: number;
+  isInFlight: boolean;
+  /** The UID of the attachment that was created last. A stale cache may still show an earlier one of that name. */
+  uid?: string;
   /** Set if a failed creation may still take effect, even after the attachment of a retry has been deleted. */
-  mayArriveLate: boolean;
+  mayArriveLate?: true;
 }
 
 /** Tracks what the attach-detach controller has to wait for. Each entry ends with its attachment or expires. */
@@ -42,8 +45,7 @@ export class AttachmentWaits {
     const observe = ({ metadata, status }: VolumeAttachment): void => {
       if (status?.attached === true && metadata.deletionTimestamp === undefined)
         this.#pendingSince.delete(metadata.name);
-      for (const [volume, { name, mayArriveLate }] of this.#requested)
-        if (name === metadata.name && !mayArriveLate) this.#requested.delete(volume);
+      this.#releaseIfCached(metadata.name);
     };
     informer.addHandler({
       added: (attachment) => {
@@ -83,17 +85,26 @@ export class AttachmentWaits {
     const [volume, name] = [csiVolumeName(id), attachmentName(id, node)];
     const earlier = this.#requested.get(volume);
     if (isAttached || (earlier?.name ?? name) !== name) return false;
-    this.#requested.set(volume, {
-      name,
-      atMillis: nowMillis,
-      mayArriveLate: earlier?.mayArriveLate === true,
-    });
+    this.#requested.set(volume, { ...earlier, name, atMillis: nowMillis, isInFlight: true });
     return true;
   }
 
-  /** Keeps an attachment's reservation until it expires, because the result of its creation is unknown. */
-  keepReservation(attachment: string): void {
-    for (const request of this.#requested.values()) request.mayArriveLate ||= request.name === attachment;
+  /** Records the result of creating an attachment. If it is unknown, the reservation stays until it expires. */
+  finishRequest(name: string, result: VolumeAttachment | 'exists' | 'unknown'): void {
+    for (const request of this.#requested.values()) {
+      if (request.name !== name) continue;
+      request.isInFlight = false;
+      if (result === 'unknown') request.mayArriveLate = true;
+      else if (result !== 'exists') request.uid = result.metadata.uid;
+    }
+    this.#releaseIfCached(name);
+  }
+
+  #releaseIfCached(name: string): void {
+    const cached = this.#attachments.get(name);
+    if (cached === undefined) return;
+    for (const [volume, { uid, isInFlight, mayArriveLate }] of this.#requested)
+      if (uid === cached.metadata.uid && !isInFlight && !mayArriveLate) this.#requested.delete(volume);
   }
 
   /** Returns the attachments that may be of this disk or PersistentVolume. */
