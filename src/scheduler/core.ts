@@ -382,13 +382,16 @@ export class SchedulerCore {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
     const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.extenderResults.has(uid)));
     attempt.extenderResults.set(pod.uid, results);
-    if (results.error === undefined) return this.#callExtenders(attempt, now);
+    const gang = this.#options.wakesAllWaiters === false ? undefined : gangOf(pod.shape);
+    const hasLostMember = gang !== undefined && this.#gangs.state(gang).needed > attempt.needed;
+    const message = hasLostMember ? `group ${gang.key} lost a pod during the attempt` : results.error;
+    if (message === undefined) return this.#callExtenders(attempt, now);
     this.#attempt = undefined;
     for (const entry of attempt.entries) {
       const waiting = this.#pending.get(entry.pod.uid);
       if (waiting !== undefined) this.#queue.returnFailed({ ...entry, pod: waiting }, now);
     }
-    return [{ type: 'reject', pod, message: results.error, nominatedNode: undefined }];
+    return [{ type: 'reject', pod, message, nominatedNode: undefined }];
   }
 
   #isBeingDecided(uid: string): boolean {

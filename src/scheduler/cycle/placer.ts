@@ -22,8 +22,9 @@ export interface PlacerOptions {
   readonly retriesPreemption?: boolean;
   /**
    * Whether every observed binding wakes the pods that wait for it, the first node and claims wake gangs, and a gang may
-   * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding,
-   * and retries the pods that wait for a deleted node. Defaults to true. Recordings before version 4 need false.
+   * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding
+   * or the loss of a member, and retries the pods that wait for a deleted node.
+   * Defaults to true. Recordings before version 4 need false.
    */
   readonly wakesAllWaiters?: boolean;
   /**
