@@ -1,3 +1,4 @@
+import { equalJson } from '../api/formats/json.ts';
 import { must } from '../base/assert.ts';
 import { isPodTerminal } from '../api/pods/state.ts';
 import type { Node } from '../api/types/node.ts';
@@ -382,9 +383,9 @@ export class SchedulerCore {
     const attempt = must(this.#attempt, 'received an extender response without a pending request');
     const { pod } = must(attempt.entries.find(({ pod: { uid } }) => !attempt.extenderResults.has(uid)));
     attempt.extenderResults.set(pod.uid, results);
-    const gang = this.#options.wakesAllWaiters === false ? undefined : gangOf(pod.shape);
-    const hasLostMember = gang !== undefined && this.#gangs.state(gang).needed > attempt.needed;
-    const message = hasLostMember ? `group ${gang.key} lost a pod during the attempt` : results.error;
+    const message = this.#isOutdated(attempt)
+      ? 'the pod or its group changed during the attempt'
+      : results.error;
     if (message === undefined) return this.#callExtenders(attempt, now);
     this.#attempt = undefined;
     for (const entry of attempt.entries) {
@@ -392,6 +393,14 @@ export class SchedulerCore {
       if (waiting !== undefined) this.#queue.returnFailed({ ...entry, pod: waiting }, now);
     }
     return [{ type: 'reject', pod, message, nominatedNode: undefined }];
+  }
+
+  /** Reports whether a pod has changed, or its gang has lost a placed member, while the extenders were called. */
+  #isOutdated({ entries, needed }: Attempt): boolean {
+    if (this.#options.wakesAllWaiters === false) return false;
+    const gang = gangOf(must(entries[0]).pod.shape);
+    if (gang !== undefined && this.#gangs.state(gang).needed > needed) return true;
+    return entries.some(({ pod }) => !equalJson(pod.shape, (this.#pending.get(pod.uid) ?? pod).shape));
   }
 
   #isBeingDecided(uid: string): boolean {

@@ -22,8 +22,8 @@ export interface PlacerOptions {
   readonly retriesPreemption?: boolean;
   /**
    * Whether every observed binding wakes the pods that wait for it, the first node and claims wake gangs, and a gang may
-   * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding
-   * or the loss of a member, and retries the pods that wait for a deleted node.
+   * preempt on nodes that the extenders have not received. It also makes a whole gang back off after a failed binding,
+   * repeats an attempt whose pods change during a call of the extenders, and retries the pods that wait for a deleted node.
    * Defaults to true. Recordings before version 4 need false.
    */
   readonly wakesAllWaiters?: boolean;
