@@ -9,7 +9,7 @@ import {
   uniqueVolumeName,
 } from '../../api/storage/binding.ts';
 import { equalJson } from '../../api/formats/json.ts';
-import { isApiError } from '../../api/meta/status.ts';
+import { ApiError, isApiError } from '../../api/meta/status.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { VolumeAttachment } from '../../api/types/storage.ts';
 import { getIfExists } from '../../client/get-if-exists.ts';
@@ -190,9 +190,8 @@ export const attachDetach: Controller = reconcilingController(
           const type = { apiVersion: 'storage.k8s.io/v1', kind: 'VolumeAttachment' };
           waits.finishRequest(name, await resource.create({ ...type, metadata: { name }, spec }));
         } catch (error) {
-          const exists = isApiError(error, 'AlreadyExists');
-          waits.finishRequest(name, exists ? 'exists' : 'unknown');
-          if (!exists) throw error;
+          waits.finishRequest(name, error instanceof ApiError && error.code < 500 ? 'rejected' : 'unknown');
+          if (!isApiError(error, 'AlreadyExists')) throw error;
         }
       }
     };

@@ -90,12 +90,12 @@ export class AttachmentWaits {
   }
 
   /** Records the result of creating an attachment. If it is unknown, the reservation stays until it expires. */
-  finishRequest(name: string, result: VolumeAttachment | 'exists' | 'unknown'): void {
+  finishRequest(name: string, result: VolumeAttachment | 'rejected' | 'unknown'): void {
     for (const request of this.#requested.values()) {
       if (request.name !== name) continue;
       request.isInFlight = false;
       if (result === 'unknown') request.mayArriveLate = true;
-      else if (result !== 'exists') request.uid = result.metadata.uid;
+      else if (result !== 'rejected') request.uid = result.metadata.uid;
     }
     this.#releaseIfCached(name);
   }
@@ -103,8 +103,10 @@ export class AttachmentWaits {
   #releaseIfCached(name: string): void {
     const cached = this.#attachments.get(name);
     if (cached === undefined) return;
-    for (const [volume, { uid, isInFlight, mayArriveLate }] of this.#requested)
-      if (uid === cached.metadata.uid && !isInFlight && !mayArriveLate) this.#requested.delete(volume);
+    for (const [volume, request] of this.#requested) {
+      if (request.name !== name || request.isInFlight || request.mayArriveLate) continue;
+      if (request.uid === undefined || request.uid === cached.metadata.uid) this.#requested.delete(volume);
+    }
   }
 
   /** Returns the attachments that may be of this disk or PersistentVolume. */

@@ -5,6 +5,7 @@ import {
   isSidecar,
 } from '../../../../../src/api/pods/all-containers.ts';
 import { isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
+import { claimsOf } from '../../../../../src/api/storage/binding.ts';
 import type { Container, ContainerStatus, Pod } from '../../../../../src/api/types/pod.ts';
 import { configMaps, persistentVolumeClaims, secrets } from '../../../../../src/client/resources.ts';
 import { millisBounds } from '../../../../cluster/input/ranges.ts';
@@ -152,7 +153,11 @@ function* notRunning(
     if (isDiskUsedElsewhere(pod, snapshot.state)) return;
     const extraMillis = longestMillis(snapshot, 'pull') * allContainers(pod.spec).length;
     const problem = `has not started its container ${name}${message === undefined ? '' : ` (${message})`}`;
-    yield discrepancy(pod, problem, { extraMillis, isProgress: extraMillis > waitMillisMax });
+    yield discrepancy(pod, problem, {
+      extraMillis,
+      isProgress: extraMillis > waitMillisMax,
+      mayAwaitAttachment: claimsOf(pod).length > 0,
+    });
   }
 }
 

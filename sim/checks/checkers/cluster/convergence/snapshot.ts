@@ -21,6 +21,8 @@ export interface Discrepancy {
   readonly extraMillis?: number;
   /** The usual timeout starts no earlier than this time, because a fault explains the wait until then. */
   readonly excusedUntilMillis?: number;
+  /** Set for a pod with a claim, whose volume may be reserved for another node. */
+  readonly mayAwaitAttachment?: boolean;
   /** Set for normal progress, which is awaited but is never a violation. */
   readonly isProgress?: boolean;
 }
@@ -31,7 +33,7 @@ export const waitMillisMax = 60_000;
 export function discrepancy(
   object: ApiObject,
   problem: string,
-  rest: Pick<Discrepancy, 'extraMillis' | 'excusedUntilMillis' | 'isProgress'> = {},
+  rest: Pick<Discrepancy, 'extraMillis' | 'excusedUntilMillis' | 'isProgress' | 'mayAwaitAttachment'> = {},
 ): Discrepancy {
   const { uid, namespace } = object.metadata;
   return { label: objectLabel(object), uid, namespace, problem, ...rest };
