@@ -62,7 +62,7 @@ export class AttachmentWaits {
     });
   }
 
-  /** Ends the old reservations whose attachments do not exist or are cached. The cache may be too stale to tell. */
+  /** Ends the old reservations whose attachments do not exist or are cached. The cache may be stale. */
   async expireRequests(read: (name: string) => Promise<VolumeAttachment | undefined>): Promise<void> {
     for (const [volume, request] of this.#requested) {
       if (this.#clock.monotonicMillis() - request.atMillis <= creationMillisMax) continue;
