@@ -78,7 +78,10 @@ describe.each(releases.slice(1))('the examples of release $commit', requires('re
 
   it("find the outage of the application's database, and none of its web server", async () => {
     const faulty = drydock('sim test manifests --behaviours behaviours.yaml --seed 3');
-    expect(await run('application', faulty, 1)).toContain('a drain evicted the only replica of db');
+    expect(await run('application', faulty)).toContain('warning  single-replica/StatefulSet/default/db');
+    // The outage of a singleton fails the test only with a bound, as docs/guides/upgrading.md states.
+    const bounded = [...faulty, '--max-outage', '1s'];
+    expect(await run('application', bounded, 1)).toContain('a drain evicted the only replica of db');
     // The release's guide has this bound. It needs that release's timings, as docs/guides/upgrading.md states.
     await run(
       'application',
