@@ -1,9 +1,9 @@
 # A rolling update deletes four pods. The controller counts every event of a terminating pod as a deletion, so the
 # first two alone satisfy all four expectations. With a cache that lacks the other deletions, it then picks further
-# pods, although maxUnavailable is 4.
+# pods, although maxUnavailable is 4. The exit of the helper gives each terminating pod its second event.
 name: daemonset-counts-twice
 cluster: {servers: 1, agents: 10, control-plane: lean}
-behaviours: [{image: web, stop: 3s}]
+behaviours: [{image: web, stop: 3s}, {image: helper, stop: 200ms}]
 objects:
   - apiVersion: apps/v1
     kind: DaemonSet
@@ -13,7 +13,7 @@ objects:
       selector: {matchLabels: {app: web}}
       template:
         metadata: {labels: {app: web}}
-        spec: {containers: [{name: main, image: web}]}
+        spec: {containers: [{name: main, image: web}, {name: helper, image: helper}]}
 timeline:
   - {at: 4s, delay-write: {component: daemonset, resource: pods, verb: delete, nth: 3, count: 2, by: 2s}}
   - {at: 5s, patch: {daemonset: web, merge: {spec: {template: {metadata: {labels: {version: '2'}}}}}}}
