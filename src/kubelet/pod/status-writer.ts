@@ -1,5 +1,7 @@
 import { defineLimit } from '../../base/limits.ts';
+import { equalJson } from '../../api/formats/json.ts';
 import { isApiError } from '../../api/meta/status.ts';
+import { allContainerStatuses } from '../../api/pods/all-containers.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Pod, PodStatus } from '../../api/types/pod.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
@@ -40,6 +42,8 @@ export class PodStatusWriter {
   #desired: PodStatus | undefined;
   #written: PodStatus | undefined;
   #writtenText = '';
+  /** The response to the last write. It has the status in the form that the API server stores. */
+  #response: Pod | undefined;
   /** The last version of the pod, or of its mirror, from the cache. */
   #observed: Pod | undefined;
   #final = false;
@@ -94,8 +98,11 @@ export class PodStatusWriter {
     // The scheduler's report of a failed attempt can take effect after the binding.
     const isUnscheduled =
       status.conditions?.some((one) => one.type === 'PodScheduled' && one.status === 'False') === true;
-    // A patch that was delayed can bring back the statuses of earlier containers.
-    const isIntact = !isUnscheduled && containersOf(status) === containersOf(this.#written);
+    // A patch that was delayed can bring back an earlier status.
+    const response = this.#response;
+    const isReverted =
+      response !== undefined && isNewer(pod, response) && !equalJson(detailsOf(pod), detailsOf(response));
+    const isIntact = !isUnscheduled && !isReverted;
     if (isIntact && status.phase === this.#written.phase && readyOf(status) === readyOf(this.#written))
       return;
     this.#writtenText = '';
@@ -209,12 +216,12 @@ export class PodStatusWriter {
       { type: 'strategic', namespace: this.#namespace, subresource: 'status' },
     );
     this.#stored = pod.status;
+    this.#response = pod;
     this.#written = status;
     this.#writtenText = text;
     // A later change can arrive before the response.
     const seen = this.#observed;
-    if (seen && Number(seen.metadata.resourceVersion) > Number(pod.metadata.resourceVersion))
-      this.observe(seen);
+    if (seen && isNewer(seen, pod)) this.observe(seen);
     return true;
   }
 }
@@ -252,11 +259,15 @@ function conditionsPatch(
   return [...updated, ...finishedResizes];
 }
 
-function containersOf(status: PodStatus): string {
-  const { initContainerStatuses = [], containerStatuses = [], ephemeralContainerStatuses = [] } = status;
-  return [...initContainerStatuses, ...containerStatuses, ...ephemeralContainerStatuses]
-    .map(({ containerID, ready, state }) => [containerID, ready, state?.terminated?.exitCode])
-    .join();
+function isNewer(pod: Pod, other: Pod): boolean {
+  return Number(pod.metadata.resourceVersion) > Number(other.metadata.resourceVersion);
+}
+
+/** Returns the parts of a pod's status that change over time, and that only the kubelet writes. */
+function detailsOf({ status }: Pod): unknown {
+  const { podIPs, hostIPs, observedGeneration, conditions = [] } = status ?? {};
+  const resizes = conditions.filter(({ type }) => type.startsWith(resizeConditions));
+  return [allContainerStatuses(status), podIPs, hostIPs, observedGeneration, resizes];
 }
 
 function readyOf(status: PodStatus): string | undefined {
