@@ -89,9 +89,15 @@ export const kubeletDevicesComponent: Component<void> = {
     checkAssignments(machine);
     return kubeletContract(machine, {
       options: () => ({ devicePlugins: { resolveCdi } }),
-      mayWait: () => machine.hasDamagedRecord,
       actions: {
-        'damage-record': (pod: number) => machine.damageRecord(recordOf(choose(api, pods, pod).metadata.uid)),
+        'damage-record'(choice: number) {
+          const pod = choose(api, pods, choice);
+          const { uid } = pod.metadata;
+          // The kubelet's error message gives this remedy.
+          machine.damageRecord(recordOf(uid), () => {
+            if (api.find(pods, keyOf(pod))?.metadata.uid === uid) api.delete(pods, keyOf(pod));
+          });
+        },
         async unhealthy(step: { id: string; for: string }) {
           devices[step.id] = 'Unhealthy';
           plugin?.list(devices);

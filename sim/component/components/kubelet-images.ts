@@ -8,6 +8,7 @@ import { generatePods, kubeletContract, kubeletDefaults } from '../kubelet/contr
 import { password, privateRegistry } from '../kubelet/image-registry.ts';
 import { Machine } from '../kubelet/machine.ts';
 
+const recordPath = '/data/image-pulls.json';
 const apiVersion = 'credentialprovider.kubelet.k8s.io/v1';
 const auths = { [privateRegistry]: { username: 'user', password } };
 const provider: CredentialProvider = {
@@ -74,8 +75,11 @@ export const kubeletImagesComponent: Component<void> = {
         logRoot: '/data/log',
         imageCollection: { highPercent: 0, lowPercent: 0, ageMillisMin: 100_000 },
       }),
-      actions: { 'damage-record': () => machine.damageRecord('/data/image-pulls.json') },
-      mayWait: (pod) => lacksCredentials(pod) || machine.hasDamagedRecord,
+      actions: {
+        'damage-record': () =>
+          machine.damageRecord(recordPath, (original) => machine.writeFile(recordPath, original)),
+      },
+      mayWait: lacksCredentials,
     });
   },
 };

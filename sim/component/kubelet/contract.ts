@@ -173,13 +173,18 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
       if (change.resource !== 'pods' || change.before === undefined) return change.resource === 'nodes';
       const pod = change.before as Pod;
       // A fresh kubelet may correct details, such as an exit that the runtime failed to persist.
+      const mayLoseMessage = (name: string): boolean =>
+        processes
+          .of(localUidOf(pod), name)
+          .slice(-2)
+          .some((attempt) => machine.hadDiskFault(attempt));
       const summaryOf = ({ status }: Pod) =>
         allContainerStatuses(status)
-          .map(({ ready, restartCount, state, lastState }) => [
+          .map(({ name, ready, restartCount, state, lastState }) => [
             status?.phase,
             ready,
             restartCount,
-            machine.hadDiskFault ? '' : (state?.terminated ?? lastState?.terminated)?.message,
+            mayLoseMessage(name) ? '' : (state?.terminated ?? lastState?.terminated)?.message,
           ])
           .join();
       const isDetail =

@@ -1,4 +1,4 @@
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { Metrics } from '../../../src/base/metrics.ts';
 import { grpcCode } from '../../../src/grpc/status.ts';
 import { isExpectedFailure } from '../../../src/kubelet/failures.ts';
@@ -20,10 +20,11 @@ import type { CallFault, ErrorOf } from '../call-faults.ts';
 import type { Call, Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 import { ImageRegistry } from './image-registry.ts';
-import { NodeProcesses } from './processes.ts';
+import { type Attempt, NodeProcesses } from './processes.ts';
 
 export const nodeName = 'node';
 export const rootDirectory = '/data/kubelet';
+const damagedRecord = '{"version":';
 const podCidr = '127.20.0.0/24';
 export const address = { host: '127.0.0.1', port: 10_250 };
 
@@ -76,7 +77,6 @@ export class Machine {
   pluginDownUntilMillis = 0;
   /** The pods that existed during node pressure or a shutdown, which the kubelet may therefore fail. */
   readonly evictable = new Set<string>();
-  readonly #damaged: string[] = [];
 
   constructor(run: Run) {
     this.run = run;
@@ -101,22 +101,32 @@ export class Machine {
     return this.run.instances.some(({ calls }) => calls.some((call) => call.fault && matches(call)));
   }
 
-  get hadDiskFault(): boolean {
+  /** Reports whether a disk fault can have hit the files of an attempt's pod since the attempt started. */
+  hadDiskFault({ uid, startedAtMillis }: Attempt): boolean {
     return (
-      this.diskFailsUntilMillis >= 0 || this.wasHit(({ target }) => target === 'disk' || target === 'files')
+      this.diskFailsUntilMillis >= startedAtMillis ||
+      this.wasHit(
+        ({ target, key, outcome }) =>
+          (target === 'disk' || target === 'files') &&
+          key.split(/[/_.]/).includes(uid) &&
+          (outcome?.atMillis ?? Infinity) >= startedAtMillis,
+      )
     );
   }
 
-  get hasDamagedRecord(): boolean {
-    return this.#damaged.some((path) => this.host.disk.fileSystem.exists(path));
-  }
-
-  /** Replaces a record with invalid JSON, and kills the kubelet so that its next process reads that. */
-  damageRecord(path: string): void {
-    if (!this.host.isUp || !this.host.disk.fileSystem.exists(path)) return;
-    this.host.kill();
-    this.writeFile(path, '{"version":');
-    this.#damaged.push(path);
+  /**
+   * Replaces a record with invalid JSON, and kills the kubelet so that its next process reads that. Before the faults
+   * end, `repair` acts as the operator. It receives the original text.
+   */
+  damageRecord(path: string, repair: (original: string) => void): void {
+    const { run, host } = this;
+    if (!host.isUp || !host.disk.fileSystem.exists(path)) return;
+    host.kill();
+    const file = host.disk.fileSystem.file(path);
+    const original = decodeUtf8(file.read(0, file.sizeBytes));
+    if (original === damagedRecord) return;
+    this.writeFile(path, damagedRecord);
+    run.after(run.faults.endOf('2m') - run.world.now, () => repair(original));
   }
 
   /** Durably replaces a file, or removes it if `text` is empty. */

@@ -231,7 +231,7 @@ export class PodRules {
         ? pod.spec.restartPolicy === 'Never'
         : main?.exitCode === 0 && !restarts(pod, 'main', 0);
     check('justified-ends', isDue && reason === undefined, `became ${phase} without a cause`);
-    const mayForget = main?.powerCuts !== call.instance.host.powerCuts || this.#machine.hadDiskFault;
+    const mayForget = main?.powerCuts !== call.instance.host.powerCuts || this.#machine.hadDiskFault(main);
     // As upstream, the exit code decides whether a container restarts after a failed postStart hook.
     if (pod.spec.restartPolicy === 'OnFailure' && !mayForget && !this.#hookHasFailed(main.plan.id))
       check('justified-ends', main.isSignalled !== true, 'ended although the kubelet was restarting it');
