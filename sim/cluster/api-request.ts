@@ -17,8 +17,12 @@ export interface ApiRequest extends RequestTarget {
   /** The client's host. */
   readonly host: string;
   readonly sentAtMillis: number;
-  /** The client's wall clock at that time. Undefined once the run has had a clock fault. */
-  readonly sentAtWallMillis: number | undefined;
+  /** The client's wall clock at that time. */
+  readonly sentAtWallMillis: number;
+  /** The most by which faults have changed a duration on the client's monotonic clock. */
+  readonly clockDriftMillis: number;
+  /** The most by which faults have changed the difference between two timestamps. */
+  readonly clockErrorMillis: number;
   /**
    * The earliest time at which the client can have decided on this request. A request that is sent at the
    * instant at which another one of the same user ends may continue the same reconcile, so it inherits this

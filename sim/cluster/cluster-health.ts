@@ -10,6 +10,6 @@ export interface ClusterHealth {
   readonly informersLagUntilMillis: number;
   /** The agents whose main process is running. */
   readonly upAgents: ReadonlySet<string>;
-  /** Whether no clock has had a fault, so that timestamps in objects are meaningful. */
-  readonly hasTrueClocks: boolean;
+  /** The most by which faults have changed the difference between two timestamps. */
+  readonly clockErrorMillis: number;
 }

@@ -54,6 +54,8 @@ export class ClusterState {
   readonly exemptions = new Exemptions();
   /** By `namespace/resource`, when a request last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();
+  /** By attachment name, the last request to create it that failed and may still take effect. */
+  readonly unknownAttachments = new Map<string, { readonly node: string; readonly atMillis: number }>();
   readonly podNetwork = new PodNetworkFaults();
   /** Called with each change of an object, for a step that reacts to them. */
   onObjectChanged: ((object: ApiObject, isDeleted: boolean, revision: number) => void) | undefined;

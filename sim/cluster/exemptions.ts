@@ -5,6 +5,7 @@ type Exemption =
   | 'exempt-missed-untaint'
   | 'exempt-mutating-admission'
   | 'exempt-rejected-write'
+  | 'exempt-reserved-volume'
   | 'exempt-surplus-daemon-pod'
   | 'exempt-untainted-pressure';
 

@@ -1,4 +1,4 @@
-import { clockFaultKinds, requestFaultKinds } from '../engine/core/fault-hits.ts';
+import { requestFaultKinds } from '../engine/core/fault-hits.ts';
 import type { Host } from '../engine/host.ts';
 import type { World } from '../engine/world.ts';
 import { perturbationsOf } from './perturbations/perturbations.ts';
@@ -51,7 +51,7 @@ export class HealthSampler {
         servers.some(({ points }) => points.backends.has('watch-cache')) ? now : 0,
       ),
       upAgents: new Set(agents.filter(({ isUp }) => isUp).map(({ name }) => name)),
-      hasTrueClocks: clockFaultKinds.every((kind) => !hits.counts.has(kind)),
+      clockErrorMillis: this.#world.clockErrorMillis,
     };
   }
 

@@ -9,7 +9,6 @@ import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts'
 import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
 import type { Identity } from '../../src/platform/network.ts';
-import { clockFaultKinds } from '../engine/core/fault-hits.ts';
 import type { World } from '../engine/world.ts';
 import type { ExchangeEnded, HttpListener } from '../engine/network/http-tap.ts';
 import {
@@ -121,7 +120,9 @@ export class RequestTracker implements HttpListener {
       ...(guest !== undefined && { guest }),
       host,
       sentAtMillis,
-      sentAtWallMillis: this.#wallMillisOf(host),
+      sentAtWallMillis: this.#world.host(host).clock.wallMillis(),
+      clockDriftMillis: this.#world.host(host).clock.driftMillis,
+      clockErrorMillis: this.#world.clockErrorMillis,
       decidedAfterMillis,
     };
     if (request !== undefined) this.#sent.set(http, request);
@@ -130,6 +131,8 @@ export class RequestTracker implements HttpListener {
       if (request !== undefined) request.outcome = { atMillis: this.#world.now, status };
       this.#sink.emit({ type: 'request-ended', user, guest, method, path, status });
       bindingEnded?.(status);
+      if (target?.resource === 'volumeattachments' && target.verb === 'create' && (status ?? 500) >= 500)
+        this.#recordUnknownAttachment(http);
       const mayBeRetried = status === 429 || (status === undefined && method === 'GET');
       const endsReconcile = target?.subresource === 'status' && status === 200 && statusLastUsers.has(user);
       if (guest !== undefined)
@@ -234,6 +237,12 @@ export class RequestTracker implements HttpListener {
     };
   }
 
+  #recordUnknownAttachment({ body }: HttpRequest): void {
+    const { metadata, spec } = parseObject(body);
+    const request = { node: textOf(mapOf(spec)['nodeName']), atMillis: this.#world.now };
+    this.#sink.state.unknownAttachments.set(textOf(mapOf(metadata)['name']), request);
+  }
+
   #decidedAfterMillis(client: string, guest: string | undefined): number {
     const { now } = this.#world;
     if (guest !== undefined) return this.#guestReconciles.decidedAfterMillis(client, now);
@@ -257,13 +266,6 @@ export class RequestTracker implements HttpListener {
     const last = this.#lastEnded.get(client);
     if (last?.atMillis !== atMillis || decidedAfterMillis < last.decidedAfterMillis)
       this.#lastEnded.set(client, { atMillis, decidedAfterMillis });
-  }
-
-  #wallMillisOf(host: string): number | undefined {
-    const world = this.#world;
-    return clockFaultKinds.some((kind) => world.hits.count(kind) > 0)
-      ? undefined
-      : world.host(host).clock.wallMillis();
   }
 
   #userOf(http: HttpRequest, identity: Identity | undefined): string {

@@ -107,6 +107,11 @@ export class World {
     return this.loop.nowMillis;
   }
 
+  /** The most by which faults have changed the difference between two timestamps, of any hosts. */
+  get clockErrorMillis(): number {
+    return this.hosts.reduce((sum, { clock }) => sum + clock.errorMillis, 0);
+  }
+
   /** All hosts, in the order in which they were added. */
   get hosts(): readonly Host[] {
     return [...this.#hosts.values()];

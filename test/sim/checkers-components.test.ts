@@ -242,7 +242,7 @@ describe('the checkers of clients, controllers, the scheduler and DNS', () => {
       objectOf('coordination.k8s.io/v1', 'Lease', 'kube-scheduler', {
         spec: { holderIdentity, leaseTransitions, leaseDurationSeconds: 5 },
       });
-    const write = (next, sentAtMillis) =>
+    const write = (next, sentAtMillis, clockDriftMillis = 0) =>
       checking('leader-leases')(
         stored(lease('a_1', 0)),
         stored(next, 'MODIFIED', {
@@ -250,10 +250,14 @@ describe('the checkers of clients, controllers, the scheduler and DNS', () => {
           host: 'b',
           sentAtMillis,
           sentAtWallMillis: 0,
+          clockDriftMillis,
+          clockErrorMillis: 60_000,
         }),
       );
     expect(write(lease('b_1', 1), 5000)).toBeUndefined();
     expect(write(lease('b_1', 1), 4000)).toContain('took the Lease of a_1');
+    expect(write(lease('b_1', 1), 4000, 1000)).toBeUndefined();
+    expect(write(lease('b_1', 1), 4000, 500)).toContain('took the Lease of a_1');
     expect(write(lease('', 0), 5000)).toContain('released the Lease of a_1');
   });
 
@@ -268,6 +272,8 @@ describe('the checkers of clients, controllers, the scheduler and DNS', () => {
       subresource: 'scale',
       decidedAfterMillis: 1,
       sentAtWallMillis: 0,
+      clockDriftMillis: 0,
+      clockErrorMillis: 0,
       outcome: { status: 200, atMillis: 1 },
     };
     const scale = (...counts) =>

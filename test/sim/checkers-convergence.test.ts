@@ -6,7 +6,9 @@ import { restlessNamespaces } from '../../sim/checks/checkers/cluster/convergenc
 import { Snapshot } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
 import { ClusterState } from '../../sim/cluster/cluster-state.ts';
 import { ObservationBus } from '../../sim/cluster/observations.ts';
+import { RequestTracker } from '../../sim/cluster/request-tracker.ts';
 import type { ClusterHealth } from '../../sim/cluster/cluster-health.ts';
+import { attachmentName } from '../../src/api/storage/attachment-name.ts';
 import type { ApiObject, ObjectMeta } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
@@ -107,6 +109,53 @@ describe('exemptions from convergence', () => {
     ];
     expect(problemsAt(9000, objects)).not.toContain('has not deleted');
     expect(problemsAt(21_000, objects)).toContain('has not deleted');
+  });
+
+  it.each([
+    ['its volume on another node', 'disk', 'b', 151_000],
+    ['its volume on its own node', 'disk', 'a', 0],
+    ['another volume', 'other', 'b', 0],
+  ])(
+    'bounds the wait of a pod after an unknown attachment of %s',
+    (_, volumeHandle, node, excusedUntilMillis) => {
+      const csi = { driver: 'disks', volumeHandle: 'disk' };
+      const objects = [
+        objectOf('v1', 'PersistentVolume', 'v', { spec: { csi } }, { uid: 'volume', namespace: undefined }),
+        objectOf('v1', 'PersistentVolumeClaim', 'c', {
+          spec: { volumeName: 'v' },
+          status: { phase: 'Bound' },
+        }),
+        podOf('p', { nodeName: 'a', volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'c' } }] }),
+      ];
+      const bus = new ObservationBus(() => 0, []);
+      for (const object of [...base, ...objects]) bus.emit(stored(object));
+      const world = { now: 1000, host: () => ({ clock: { wallMillis: () => 0 } }) };
+      const metadata = { name: attachmentName({ ...csi, volumeHandle }, node) };
+      const end = new RequestTracker(world, bus).sent('server-1', undefined, {
+        method: 'POST',
+        path: '/apis/storage.k8s.io/v1/volumeattachments',
+        headers: {},
+        body: Buffer.from(JSON.stringify({ metadata, spec: { nodeName: node } })),
+      });
+      end(504);
+      const snapshot = new Snapshot({
+        ...sampled(),
+        state: bus.state,
+        nowMillis: 2000,
+        startedAt: new Map(),
+      });
+      const waiting = discrepanciesOf(snapshot).find(({ problem }) => problem.includes('has not started'));
+      expect(waiting).toMatchObject({ excusedUntilMillis });
+    },
+  );
+
+  it('extends a deadline only by the error of faulty clocks', () => {
+    const conditions = [{ type: 'Complete', status: 'True', lastTransitionTime: '2025-12-31T23:59:50Z' }];
+    const job = workload('Job', { ttlSecondsAfterFinished: 1 }, { conditions });
+    expect(outcomeOf([job], [], { clockErrorMillis: 2000 })).toContain(
+      'has outlived ttlSecondsAfterFinished',
+    );
+    expect(outcomeOf([job], [], { clockErrorMillis: 600_000 })).toBe('held');
   });
 
   it('blames admission only after a recent rejection in that namespace', () => {

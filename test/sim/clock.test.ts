@@ -28,6 +28,22 @@ describe('HostClock', () => {
     expect(clock.monotonicMillis()).toBeCloseTo(13_000, 6);
   });
 
+  it('keeps the error that faults have caused after they are undone', async () => {
+    const { world, host } = worldOf();
+    const other = world.addHost('b');
+    await world.run({ forMillis: 1000 });
+    expect(world.clockErrorMillis).toBe(0);
+    host.clock.rate = 0.5;
+    host.clock.offsetMillis = -3000;
+    other.clock.strobe(200, 10, 100);
+    await world.run({ forMillis: 1000 });
+    host.clock.offsetMillis = 0;
+    world.clearFaults(host);
+    await world.run({ forMillis: 1000 });
+    expect([host.clock.driftMillis, other.clock.driftMillis]).toEqual([500, 0]);
+    expect(world.clockErrorMillis).toBeCloseTo(3700, 6);
+  });
+
   it('fires each timer on time and never early, however the rate changes', () =>
     fc.assert(
       fc.asyncProperty(

@@ -118,7 +118,7 @@ export function sampled(health: Partial<ClusterHealth> = {}): Fact {
     disturbedAtMillis: undefined,
     informersLagUntilMillis: 0,
     upAgents: new Set(['a', 'b']),
-    hasTrueClocks: true,
+    clockErrorMillis: 0,
   };
   return { type: 'health-sampled', health: { ...healthy, ...health }, model };
 }

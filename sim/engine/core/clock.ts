@@ -37,12 +37,19 @@ export class HostClock {
   #strobe: Timer | undefined;
   /** The strobe's current contribution to the wall clock offset. */
   #strobeMillis = 0;
+  /** The extremes that `offsetMillis` has had. */
+  #offsetMillisMin: number;
+  #offsetMillisMax: number;
+  /** The value of `driftMillis` at the last rate change. */
+  #baseDriftMillis = 0;
 
   constructor(host: EventHost, loop: EventLoop, hits: FaultHits, { offsetMillis, rate }: ClockSettings) {
     this.#host = host;
     this.#loop = loop;
     this.#hits = hits;
     this.#offsetMillis = offsetMillis;
+    this.#offsetMillisMin = offsetMillis;
+    this.#offsetMillisMax = offsetMillis;
     this.#rate = rate;
     this.#initialRate = rate;
     this.#setAtMillis = loop.nowMillis;
@@ -57,6 +64,7 @@ export class HostClock {
   set offsetMillis(millis: number) {
     this.#hits.hit('clock-jump');
     this.#offsetMillis = millis - this.#strobeMillis;
+    this.#recordOffset();
   }
 
   get rate(): number {
@@ -67,10 +75,22 @@ export class HostClock {
     assert(rate > 0, () => `invalid clock rate: ${rate}`);
     if (rate === this.#rate) return;
     this.#hits.hit('clock-rate');
+    this.#baseDriftMillis = this.driftMillis;
     this.#baseMillis = this.oscillatorMillis();
     this.#setAtMillis = this.#loop.nowMillis;
     this.#loop.stretch(this.#host, timerKind, this.#rate / rate);
     this.#rate = rate;
+  }
+
+  /** The most by which faults have changed any duration that the oscillator has measured. */
+  get driftMillis(): number {
+    const elapsedMillis = this.#loop.nowMillis - this.#setAtMillis;
+    return this.#baseDriftMillis + elapsedMillis * Math.abs(this.#rate - this.#initialRate);
+  }
+
+  /** The most by which faults have changed the difference between two readings of the wall clock. */
+  get errorMillis(): number {
+    return this.#offsetMillisMax - this.#offsetMillisMin + this.driftMillis;
   }
 
   /** Returns the elapsed simulation time as measured by this host. It is monotonic. */
@@ -96,6 +116,7 @@ export class HostClock {
       }
       this.#hits.hit('clock-strobe');
       this.#strobeMillis = this.#strobeMillis === 0 ? byMillis : 0;
+      this.#recordOffset();
       this.#strobe = this.#loop.schedule(undefined, everyMillis, 'strobe', flip);
     };
     flip();
@@ -114,6 +135,12 @@ export class HostClock {
     this.#strobe?.cancel();
     this.#strobe = undefined;
     this.#strobeMillis = 0;
+    this.#recordOffset();
+  }
+
+  #recordOffset(): void {
+    this.#offsetMillisMin = Math.min(this.#offsetMillisMin, this.offsetMillis);
+    this.#offsetMillisMax = Math.max(this.#offsetMillisMax, this.offsetMillis);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { CrashPoint, RareBranch } from '../../../src/platform/fault-points.ts';
 
-export const clockFaultKinds = ['clock-jump', 'clock-rate', 'clock-strobe'] as const;
+const clockFaultKinds = ['clock-jump', 'clock-rate', 'clock-strobe'] as const;
 
 /** Perturbations of a component's requests and watches. `watch-expired` counts expiries that skipped no event. */
 export const requestFaultKinds = [

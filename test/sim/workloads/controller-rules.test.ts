@@ -131,7 +131,7 @@ describe('rollout-bounds', () => {
     expect(report(3)).toContain('reported 3 available pods');
   });
 
-  it('applies minReadySeconds, unless clocks are faulty', () => {
+  it('applies minReadySeconds, and allows for the error of faulty clocks', () => {
     const pod = object('Pod', 'a', { owner: set('new', 1), status: ready() });
     const report = (millis: number, fields = {}): string | undefined =>
       cluster(set('new', 1, 0, 5), pod)
@@ -139,7 +139,8 @@ describe('rollout-bounds', () => {
         .write('replicaset-controller', set('new', 1, 1, 5), fields);
     expect(report(4000)).toContain('only 0 have been ready for minReadySeconds (5)');
     expect(report(5000)).toBeUndefined();
-    expect(report(4000, { sentAtWallMillis: undefined })).toBeUndefined();
+    expect(report(4000, { clockErrorMillis: 1000 })).toBeUndefined();
+    expect(report(3000, { clockErrorMillis: 1000 })).toContain('only 0 have been ready');
   });
 });
 

@@ -123,6 +123,8 @@ export class FedCluster {
       name: one.metadata.name,
       sentAtMillis,
       sentAtWallMillis: sentAtMillis,
+      clockDriftMillis: 0,
+      clockErrorMillis: 0,
       decidedAfterMillis: sentAtMillis,
       outcome: { atMillis: this.nowMillis + 1, status: 200 },
       ...fields,

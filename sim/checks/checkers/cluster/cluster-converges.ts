@@ -137,7 +137,7 @@ export class ClusterConverges implements Checker {
     const discrepancies = discrepanciesOf(snapshot);
     this.#wasConverged = discrepancies.length === 0;
     for (const discrepancy of discrepancies) {
-      const { namespace, extraMillis = 0, isProgress } = discrepancy;
+      const { namespace, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
       if (isProgress === true && nowMillis > startMillis + waitMillisMax) continue;
       const key = identityOf(discrepancy);
       const sinceMillis = this.#open.get(key) ?? nowMillis;
@@ -150,10 +150,7 @@ export class ClusterConverges implements Checker {
       // A backoff is at most the time for which attempts can have failed, unless events have caused more attempts.
       const backoffMillis = Math.max(calmSinceMillis, this.#retries.dueMillis('all') - calmSinceMillis);
       const timeoutMillis = timeoutOf(model, backoffMillis) + extraMillis;
-      if (
-        nowMillis >
-        Math.max(calmSinceMillis, this.#retries.excusedUntilMillis(discrepancy)) + timeoutMillis
-      )
+      if (nowMillis > Math.max(calmSinceMillis, excusedUntilMillis) + timeoutMillis)
         overdue.push(discrepancy);
     }
     this.#open = open;

@@ -21,9 +21,9 @@ export class LeaderLeases extends WorkloadChecker {
       return holder.startsWith(`${request.host}_`) ? undefined : `released the Lease of ${holder}`;
     if ((object.spec.leaseTransitions ?? 0) <= leaseTransitions)
       return 'acquired the Lease without counting a transition';
-    if (holder === '' || request.sentAtWallMillis === undefined) return undefined;
+    if (holder === '') return undefined;
     const silentMillis = request.sentAtMillis - state.history.track(object.metadata.uid)!.at(-2)!.atMillis;
-    return silentMillis * clockRateMax < 1000 * leaseDurationSeconds
+    return silentMillis * clockRateMax + request.clockDriftMillis < 1000 * leaseDurationSeconds
       ? `took the Lease of ${holder} ${Math.round(silentMillis)} ms after its renewal for ${leaseDurationSeconds} s`
       : undefined;
   }

@@ -78,15 +78,14 @@ export class NoStalls implements Checker {
         rule.needsNoController ? 'kubelets and scheduler' : 'all',
       );
       for (const discrepancy of rule.find(snapshot)) {
-        const { label, problem, extraMillis = 0, isProgress } = discrepancy;
+        const { label, problem, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
         if (isProgress === true) continue;
         this.exercised = true;
         const key = identityOf(discrepancy);
         const sinceMillis = earlier.get(key)?.sinceMillis ?? nowMillis;
         this.#open.set(key, { sinceMillis, rule });
         const waitedMillis =
-          nowMillis -
-          Math.max(sinceMillis, calmAtMillis, retryAtMillis, this.#retries.excusedUntilMillis(discrepancy));
+          nowMillis - Math.max(sinceMillis, calmAtMillis, retryAtMillis, excusedUntilMillis);
         if (waitedMillis <= reactionMillis + extraMillis + (rule.waitMillis?.(snapshot.model.timing) ?? 0))
           continue;
         const message = `${label} ${problem}; no fault or failed request explains the last ${secondsText(waitedMillis, 0)} of this wait`;

@@ -47,10 +47,11 @@ export class ProxyRules implements Checker {
       proxy.receivedAtMillis = atMillis;
       proxy.quietTicks = 0;
     } else if (observation.type === 'health-sampled') {
-      const { fault, hasTrueClocks } = observation.health;
+      const { fault, clockErrorMillis } = observation.health;
       for (const [node, proxy] of this.#proxies) {
         const isRunning = proxy.isAlive() && proxy.pausedUntilMillis() <= Math.max(0, atMillis - tickMillis);
-        proxy.quietTicks = isRunning && (fault === undefined || hasTrueClocks) ? proxy.quietTicks + 1 : 0;
+        proxy.quietTicks =
+          isRunning && (fault === undefined || clockErrorMillis === 0) ? proxy.quietTicks + 1 : 0;
         const problem = proxy.quietTicks === syncTicks ? this.#compare(node, proxy, state) : undefined;
         if (problem !== undefined) return this.#violation(node, problem, atMillis);
       }

@@ -1,5 +1,4 @@
 import type { Observation } from '../../../cluster/observations.ts';
-import type { Discrepancy } from './convergence/snapshot.ts';
 
 /** The delays of a controller's work queue. */
 const baseMillis = 5;
@@ -10,8 +9,6 @@ const slowQueues = { users: /:(job|endpointslice|endpointslicemirroring)-control
 const unseenFailures = 3;
 /** The longest delay with which a kubelet or the scheduler repeats a request. */
 const fixedRetryMillis = 10_000;
-/** How long a volume stays reserved after its attachment had an unknown result, including the next retry. */
-const reservationMillis = 150_000;
 
 /**
  * Derives from the failed requests of components until when their retries may be pending. The number of failures
@@ -22,11 +19,6 @@ export class RetryBackoffs {
   readonly #failures = new Map<string, number>();
   #controllersDueMillis = 0;
   #othersDueMillis = 0;
-  #attachmentsDueMillis = 0;
-
-  excusedUntilMillis({ excusedUntilMillis = 0, mayAwaitAttachment }: Discrepancy): number {
-    return Math.max(excusedUntilMillis, mayAwaitAttachment === true ? this.#attachmentsDueMillis : 0);
-  }
 
   dueMillis(of: 'all' | 'kubelets and scheduler'): number {
     return Math.max(this.#othersDueMillis, of === 'all' ? this.#controllersDueMillis : 0);
@@ -41,8 +33,6 @@ export class RetryBackoffs {
     atMillis,
   }: Observation & { type: 'request-ended' }): void {
     if (!user.startsWith('system:')) return;
-    if (status >= 500 && method === 'POST' && path.includes('/volumeattachments'))
-      this.#attachmentsDueMillis = atMillis + reservationMillis;
     const key = `${user} ${method} ${path}`;
     if (status < 400 || (status === 404 && method !== 'POST')) {
       // Several keys create objects on one path, so a success there does not end the failures of the others.

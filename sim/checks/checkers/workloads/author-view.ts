@@ -129,13 +129,17 @@ export class AuthorView {
 
   /** Reports whether the author's wall clock can have reached `wallMillis`. */
   mayBeAfter(wallMillis: number): boolean {
-    return (this.#request.sentAtWallMillis ?? Infinity) + clockSlackMillis >= wallMillis;
+    const { sentAtWallMillis, clockErrorMillis } = this.#request;
+    return sentAtWallMillis + clockErrorMillis + clockSlackMillis >= wallMillis;
   }
 
   /** Reports whether the author can have decided before its wall clock reached `wallMillis`. */
   mayBeBefore(wallMillis: number): boolean {
-    const { sentAtWallMillis = -Infinity, sentAtMillis, decidedAfterMillis } = this.#request;
-    return sentAtWallMillis - (sentAtMillis - decidedAfterMillis) - clockSlackMillis < wallMillis;
+    const { sentAtWallMillis, clockErrorMillis, sentAtMillis, decidedAfterMillis } = this.#request;
+    return (
+      sentAtWallMillis - (sentAtMillis - decidedAfterMillis) - clockErrorMillis - clockSlackMillis <
+      wallMillis
+    );
   }
 
   /** Reports whether the pod can have appeared to be ready for at least `minReadySeconds`. */

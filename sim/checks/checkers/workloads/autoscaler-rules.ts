@@ -86,8 +86,8 @@ function checkWindow(
   const isSameSpec =
     changed[0]!.atMillis < decidedAfterMillis &&
     changed.every((one) => JSON.stringify(one.object.spec) === JSON.stringify(spec));
-  if (!isSameTerm || !isSameSpec || request.sentAtWallMillis === undefined) return undefined;
-  return request.sentAtMillis - decidedAfterMillis < 999 * windowSeconds
+  if (!isSameTerm || !isSameSpec) return undefined;
+  return request.sentAtMillis - decidedAfterMillis + request.clockErrorMillis < 999 * windowSeconds
     ? `it had scaled up within its stabilization window of ${windowSeconds} s`
     : undefined;
 }

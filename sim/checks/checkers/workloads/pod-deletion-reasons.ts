@@ -19,8 +19,8 @@ const healthTaints: ReadonlySet<string> = new Set([
 ]);
 /** The toleration of `healthTaints` that admission adds. The fast failover profile shortens it. */
 const defaultTolerationSeconds = 300;
-/** How much faster than simulated time a host's clock can run, without and with clock faults. */
-const clockRateMax = { exact: 1.001, faulty: 2 };
+/** How much faster than simulated time a host's clock can run without faults. */
+const clockRateMax = 1.001;
 /** A work queue can merge the events of a node that are closer together than this. */
 const mergeMillis = 1000;
 
@@ -67,8 +67,8 @@ export function checkTaintEviction(write: Write<Pod>): Problem {
     if (limitMillis === Infinity) return `it tolerates all NoExecute taints of ${node.metadata.name}`;
     const taintedMillis = taintedSince(pod, write);
     const elapsedMillis = request.sentAtMillis - Math.max(taintedMillis, createdMillis);
-    const rate = request.sentAtWallMillis === undefined ? clockRateMax.faulty : clockRateMax.exact;
-    if (elapsedMillis * rate >= limitMillis || !state.history.isRetained('Node', 0)) return undefined;
+    const measuredMillis = elapsedMillis * clockRateMax + request.clockDriftMillis;
+    if (measuredMillis >= limitMillis || !state.history.isRetained('Node', 0)) return undefined;
     return `it tolerates the taints of ${node.metadata.name} for ${limitMillis} ms, and only ${Math.round(elapsedMillis)} ms have passed`;
   };
   return unlessAny(

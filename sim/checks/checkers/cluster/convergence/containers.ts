@@ -5,13 +5,13 @@ import {
   isSidecar,
 } from '../../../../../src/api/pods/all-containers.ts';
 import { isPodReady, isPodTerminal } from '../../../../../src/api/pods/state.ts';
-import { claimsOf } from '../../../../../src/api/storage/binding.ts';
 import type { Container, ContainerStatus, Pod } from '../../../../../src/api/types/pod.ts';
 import { configMaps, persistentVolumeClaims, secrets } from '../../../../../src/client/resources.ts';
 import { millisBounds } from '../../../../cluster/input/ranges.ts';
 import type { ContainerProcess } from '../../../../cluster/cluster-state.ts';
 import { findBehaviour } from '../../../../cluster/containers/behaviour.ts';
 import { isTerminating } from '../../workloads/objects.ts';
+import { afterReservations } from './reservations.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 import { registryDownMessage } from '../../../../cluster/cloud/cloud.ts';
 import { isDiskUsedElsewhere } from '../../../../cluster/cloud/disks.ts';
@@ -156,7 +156,7 @@ function* notRunning(
     yield discrepancy(pod, problem, {
       extraMillis,
       isProgress: extraMillis > waitMillisMax,
-      mayAwaitAttachment: claimsOf(pod).length > 0,
+      ...afterReservations(pod, snapshot),
     });
   }
 }

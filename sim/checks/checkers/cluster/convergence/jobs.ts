@@ -7,7 +7,13 @@ import { afterExpectations } from './expectations.ts';
 import { conditionOf, trackingFinalizer } from '../../workloads/job-pods.ts';
 import { expandIndexes, indexFailureOf, meetsSuccessPolicy } from '../../workloads/job-policies.ts';
 import { isTerminating } from '../../workloads/objects.ts';
-import { discrepancy, statusDiscrepancies, type Discrepancy, type Snapshot } from './snapshot.ts';
+import {
+  discrepancy,
+  statusDiscrepancies,
+  waitMillisMax,
+  type Discrepancy,
+  type Snapshot,
+} from './snapshot.ts';
 
 /** After more failures, the backoff of 10 s, doubling each time, is too long to await the next pod. */
 const awaitedFailuresMax = 2;
@@ -38,7 +44,11 @@ export function* jobDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
     const problem = isFinished(job)
       ? finishedProblem(job, active, snapshot)
       : unfinishedProblem(job, pods, snapshot);
-    if (problem !== undefined) yield discrepancy(job, problem, afterExpectations(job, snapshot));
+    // The backoff counts from a timestamp of the failed pod's node.
+    const hasFailed = (job.status?.failed ?? 0) > 0 || pods.some(({ status }) => status?.phase === 'Failed');
+    const extraMillis = hasFailed ? Math.min(snapshot.health.clockErrorMillis, waitMillisMax) : 0;
+    if (problem !== undefined)
+      yield discrepancy(job, problem, { extraMillis, ...afterExpectations(job, snapshot) });
     if (mayRejectPod(job, job.spec.template, snapshot)) continue;
     // The controller writes no status while it still expects a pod that it has created.
     const actual = { active: active.length, ready: active.filter(isPodReady).length };
@@ -86,7 +96,7 @@ function unfinishedProblem(job: Job, pods: readonly Pod[], snapshot: Snapshot): 
     hasTerminating ||
     (completions === undefined && succeeded > 0) ||
     failures >
-      (snapshot.health.hasTrueClocks && job.spec.backoffLimitPerIndex === undefined
+      (snapshot.health.clockErrorMillis <= waitMillisMax && job.spec.backoffLimitPerIndex === undefined
         ? awaitedFailuresMax
         : 0) ||
     mayRejectPod(job, template, snapshot);

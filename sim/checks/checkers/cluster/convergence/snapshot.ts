@@ -21,8 +21,6 @@ export interface Discrepancy {
   readonly extraMillis?: number;
   /** The usual timeout starts no earlier than this time, because a fault explains the wait until then. */
   readonly excusedUntilMillis?: number;
-  /** Set for a pod with a claim, whose volume may be reserved for another node. */
-  readonly mayAwaitAttachment?: boolean;
   /** Set for normal progress, which is awaited but is never a violation. */
   readonly isProgress?: boolean;
 }
@@ -33,7 +31,7 @@ export const waitMillisMax = 60_000;
 export function discrepancy(
   object: ApiObject,
   problem: string,
-  rest: Pick<Discrepancy, 'extraMillis' | 'excusedUntilMillis' | 'isProgress' | 'mayAwaitAttachment'> = {},
+  rest: Pick<Discrepancy, 'extraMillis' | 'excusedUntilMillis' | 'isProgress'> = {},
 ): Discrepancy {
   const { uid, namespace } = object.metadata;
   return { label: objectLabel(object), uid, namespace, problem, ...rest };
@@ -113,11 +111,11 @@ export class Snapshot {
     return this.nowMillis - (this.#startedAt.get(`${node}/${pid}`) ?? 0);
   }
 
-  /** Returns the time since a timestamp, or undefined if clock faults have made it meaningless. */
+  /** Returns the time that has passed since a timestamp on every host's clock, or undefined if it is invalid. */
   millisSince(timestamp: string | undefined): number | undefined {
     const millis = parseTime(timestamp ?? '');
-    if (millis === undefined || !this.health.hasTrueClocks) return undefined;
-    return worldStartMillis + this.nowMillis - millis;
+    if (millis === undefined) return undefined;
+    return worldStartMillis + this.nowMillis - this.health.clockErrorMillis - millis;
   }
 
   /** Returns how many of the pods are available, or undefined while one may be waiting for `minReadySeconds`. */

@@ -33,7 +33,7 @@ export function* availabilityProgress(
   minReadySeconds: number | undefined,
   snapshot: Snapshot,
 ): Iterable<Discrepancy> {
-  const isDueSoon = snapshot.health.hasTrueClocks && 1000 * (minReadySeconds ?? 0) <= waitMillisMax;
+  const isDueSoon = snapshot.health.clockErrorMillis + 1000 * (minReadySeconds ?? 0) <= waitMillisMax;
   if (isDueSoon && snapshot.availableCount(pods, minReadySeconds) === undefined)
     yield discrepancy(owner, 'waits for minReadySeconds', { isProgress: true });
 }
