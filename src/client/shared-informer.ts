@@ -1,9 +1,10 @@
 import { assert, unreachable } from '../base/assert.ts';
 import { deferred } from '../base/deferred.ts';
 import type { Deferred } from '../base/deferred.ts';
-import type { Sliced } from '../base/sliced.ts';
+import { finish, type Sliced } from '../base/sliced.ts';
 import type { ApiObject, WatchEvent } from '../api/types/meta.ts';
 import type { Containment } from '../platform/containment.ts';
+import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { ApiClient, ResourceRef } from './api-client.ts';
 import { reflectorBackoff } from './backoff.ts';
@@ -42,26 +43,53 @@ export function createInformer<T extends ApiObject>(
 }
 
 /**
+ * Lets `subset` receive its events from `all` instead of from a watch of its own. That watch ends once `all` runs and
+ * has caught up with it, so the cache of `subset` neither pauses nor goes back. From then on, `all` must run for as long
+ * as `subset` is used. Call it before `subset` runs. `selects` must match the selection of `subset`.
+ */
+export function shareWatch<T extends ApiObject>(
+  all: Informer<T>,
+  subset: Informer<T>,
+  selects: (object: T) => boolean,
+): void {
+  assert(all instanceof SharedInformer && subset instanceof SharedInformer, 'a view has no watch to share');
+  subset.follow(all, selects);
+}
+
+/**
  * Keeps a store in sync with a reflector and notifies handlers of the changes. An object that was recreated
  * under the same name is reported as deleted and then added, even if both events were missed.
  */
 class SharedInformer<T extends ApiObject> implements Informer<T> {
   readonly #store = new ObjectStore<T>();
   readonly #handlers: ResourceEventHandler<T>[] = [];
-  readonly #reflector: Reflector<T>;
+  /** The reflector whose results the store holds. After `follow`, it can be that of another informer. */
+  #reflector: Reflector<T>;
+  readonly #ownWatch = new AbortController();
+  /** Called whenever the store has reached the reflector's revision. */
+  readonly #onProgress = new Set<() => void>();
   readonly #waiters = new Set<Deferred<boolean>>();
   readonly #containment: Containment;
+  readonly #logger: Logger;
   readonly #resource: string;
   #running = false;
   #synced = false;
+  #isReplacing = false;
 
   constructor(client: ApiClient, platform: Platform, ref: ResourceRef<T>, options: InformerOptions) {
     const { backoff, ...selection } = options;
     this.#containment = platform.containment;
+    this.#logger = platform.logger;
     this.#resource = ref.resource;
     const sink = {
-      replace: (objects: readonly T[]) => this.#replace(objects),
-      apply: (event: WatchEvent<T>): void => this.#apply(event),
+      replace: (objects: readonly T[]) => {
+        this.#isReplacing = true;
+        return this.#replace(objects);
+      },
+      apply: (event: WatchEvent<T>): void => {
+        this.#apply(event);
+        for (const listener of this.#onProgress) listener();
+      },
     };
     this.#reflector = new Reflector(platform, client, ref, selection, sink, backoff ?? reflectorBackoff);
     platform.inspect?.<InspectedInformer>({
@@ -103,7 +131,35 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
   async run(signal: AbortSignal): Promise<void> {
     assert(!this.#running, 'an informer can only be run once');
     this.#running = true;
-    await this.#reflector.run(signal);
+    if (signal.aborted) return;
+    const stopped = deferred<void>();
+    const stop = (): void => {
+      this.#ownWatch.abort();
+      stopped.resolve();
+    };
+    signal.addEventListener('abort', stop, { once: true });
+    await this.#reflector.run(this.#ownWatch.signal);
+    if (!signal.aborted) await stopped.promise;
+  }
+
+  /** Implements `shareWatch`. */
+  follow(all: SharedInformer<T>, selects: (object: T) => boolean): void {
+    const update = (object: T): void => (selects(object) ? this.#set(object) : this.#delete(keyOf(object)));
+    const switchIfCaughtUp = (): void => {
+      if (!all.#synced || all.#isReplacing || this.#isReplacing) return;
+      if (all.#reflector.revision < this.#reflector.revision) return;
+      for (const informer of [all, this]) informer.#onProgress.delete(switchIfCaughtUp);
+      this.#ownWatch.abort();
+      this.#reflector = all.#reflector;
+      this.#logger.info('switching to the watch of all objects', { resource: this.#resource });
+      finish(this.#replace(all.#store.list().filter(selects)));
+      all.#handlers.push({
+        added: update,
+        updated: (_before, after) => update(after),
+        deleted: (object) => this.#delete(keyOf(object), object),
+      });
+    };
+    for (const informer of [all, this]) informer.#onProgress.add(switchIfCaughtUp);
   }
 
   *#replace(objects: readonly T[]): Sliced<void> {
@@ -117,7 +173,9 @@ class SharedInformer<T extends ApiObject> implements Informer<T> {
       yield;
     }
     this.#synced = true;
+    this.#isReplacing = false;
     for (const waiter of this.#waiters) waiter.resolve(true);
+    for (const listener of this.#onProgress) listener();
   }
 
   #apply(event: WatchEvent<T>): void {

@@ -1,4 +1,5 @@
 import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { Service } from '../api/types/service.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { Informer } from '../client/informer.ts';
@@ -28,7 +29,12 @@ export interface KubeletOptions {
   readonly nodeName: string;
   readonly client: ApiClient;
   /** Informers that the caller shares and runs. If unset, the kubelet runs its own. */
-  readonly informers?: { readonly node: Informer<Node>; readonly services: Informer<Service> };
+  readonly informers?: {
+    readonly node: Informer<Node>;
+    readonly services: Informer<Service>;
+    /** It may start late or never. Until then, the kubelet watches its own pods. */
+    readonly allPods?: Informer<Pod> | undefined;
+  };
   /** The address that the kubelet's server listens on. */
   readonly listen: Address;
   /**

@@ -22,7 +22,7 @@
 import { TaskScope } from '../base/task-scope.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { nodes, pods, services } from '../client/resources.ts';
-import { createInformer } from '../client/shared-informer.ts';
+import { createInformer, shareWatch } from '../client/shared-informer.ts';
 import type { Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
 import { ImageAccess } from './credentials/image-access.ts';
@@ -94,6 +94,8 @@ export class Kubelet {
     const podInformer = createInformer(client, this.#platform, pods, {
       fieldSelector: `spec.nodeName=${nodeName}`,
     });
+    if (informers?.allPods !== undefined)
+      shareWatch(informers.allPods, podInformer, ({ spec }) => spec.nodeName === nodeName);
     const nodeInformer =
       informers?.node ??
       createInformer(client, this.#platform, nodes, {

@@ -17,8 +17,10 @@
  */
 
 import type { ApiObject } from '../api/types/meta.ts';
+import type { Pod } from '../api/types/pod.ts';
 import { deferred } from '../base/deferred.ts';
 import type { ApiClient } from '../client/api-client.ts';
+import type { Informer } from '../client/informer.ts';
 import { namespaces, networkPolicies, pods } from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { createInformer, Informers } from '../client/shared-informer.ts';
@@ -45,10 +47,17 @@ export interface PolicyEnforcerOptions extends PolicyTableOptions {
 export class PolicyEnforcer {
   readonly #platform: Platform;
   readonly #options: PolicyEnforcerOptions;
+  readonly #peers: Informers;
 
   constructor(platform: Platform, options: PolicyEnforcerOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#peers = new Informers(options.client, platform);
+  }
+
+  /** The informer of all pods, which `run` starts at the first policy. */
+  get pods(): Informer<Pod> {
+    return this.#peers.get(pods);
   }
 
   /**
@@ -57,8 +66,8 @@ export class PolicyEnforcer {
    */
   async run(signal: AbortSignal): Promise<void> {
     const policyInformer = createInformer(this.#options.client, this.#platform, networkPolicies);
-    const peers = new Informers(this.#options.client, this.#platform);
-    const [podInformer, namespaceInformer] = [peers.get(pods), peers.get(namespaces)];
+    const peers = this.#peers;
+    const [podInformer, namespaceInformer] = [this.pods, peers.get(namespaces)];
     const hasPolicies = (): boolean => policyInformer.lister.list().length > 0;
     const firstPolicy = deferred<void>();
     policyInformer.addHandler({ added: () => firstPolicy.resolve() });

@@ -257,7 +257,7 @@ async function runNode(
   // Without a service proxy and DNS, the slices only track the API servers.
   const needsAllSlices = network.backend !== undefined || informers.find(endpointSlices) !== undefined;
   const slices = informers.get(endpointSlices, needsAllSlices ? {} : apiServerSlices);
-  const shared = { node, slices, services: informers.get(services) };
+  const shared = { node, slices, services: informers.get(services), allPods: network.policies?.pods };
   const kubelet = new Kubelet(platform, {
     ...runtime,
     ...(network.annotations !== undefined && {
@@ -319,6 +319,7 @@ async function runNode(
     [
       (each) => kubelet.run(each).finally(() => kubeletStopped.abort()),
       () => informers.run(kubeletStopped.signal),
+      async () => network.policies?.run(kubeletStopped.signal),
       async (each) => watcher?.(node, each),
       runProxy,
       repair,

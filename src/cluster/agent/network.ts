@@ -76,6 +76,8 @@ export interface AgentNetwork extends NodeDns {
   readonly isRelayed: boolean;
   /** Absent if pods use loopback addresses or an external CNI plugin. */
   readonly pods?: PodNetwork;
+  /** Absent if NetworkPolicies are not enforced. The caller runs it. */
+  readonly policies?: PolicyEnforcer;
   /** The Node annotations from which other nodes decide how to reach this node's pods. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** Restores the pod network whenever another program changes it, until `signal` aborts. */
@@ -111,8 +113,6 @@ export async function openAgentNetwork(
       ? (await must(options.containerd).listPodSandbox()).some(({ state }) => state === 'Ready')
       : (await bridge.pods.list()).size > 0;
   const { nameserver, ...dns } = await openPodNetworkDns(platform, adapters, options, cluster, bridge?.pods);
-  const enforcePolicies = (signal: AbortSignal): Promise<void> =>
-    new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods, nameserver }).run(signal);
   const cidrs = {
     podCidrs: bridge?.pods.podCidrs ?? [must(parseIpPrefix(clusterCidr))],
     serviceCidrs: [new AddressBlock(serviceCidr).cidr],
@@ -123,12 +123,10 @@ export async function openAgentNetwork(
     isRelayed: false,
     backend:
       network.disableKubeProxy === true ? undefined : new NftablesBackend(platform, { ...host, ...cidrs }),
-    tasks: [
-      ...dns.tasks,
-      (signal) => monitor.run(signal),
-      ...(bridge?.tasks ?? []),
-      ...(network.disableNetworkPolicy === true ? [] : [enforcePolicies]),
-    ],
+    tasks: [...dns.tasks, (signal) => monitor.run(signal), ...(bridge?.tasks ?? [])],
+    ...(network.disableNetworkPolicy !== true && {
+      policies: new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods, nameserver }),
+    }),
   };
 }
 
