@@ -1,7 +1,5 @@
 import type { Containment } from './containment.ts';
-import type { ByteStream, StreamEvents } from './streams.ts';
-
-const ignoredEvents: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} };
+import { ignoredEvents, type ByteStream, type StreamEvents } from './streams.ts';
 
 /**
  * Wraps the receiver of a connection so that an exception in it breaks that connection only. After an

@@ -54,3 +54,5 @@ export interface StreamEvents {
   /** Called exactly once, after all other events. */
   closed(error?: string): void;
 }
+
+export const ignoredEvents: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} };

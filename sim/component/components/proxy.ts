@@ -2,6 +2,7 @@ import { decodeUtf8, emptyBytes, encodeUtf8 } from '../../../src/base/bytes.ts';
 import { endpointSlices, services } from '../../../src/client/resources.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import { ignoredEvents } from '../../../src/platform/streams.ts';
 import { ServiceProxy } from '../../../src/proxy/service-proxy.ts';
 import { runWithStatusPages } from '../../../src/proxy/status-pages.ts';
 import { UserspaceBackend } from '../../../src/proxy/userspace-backend.ts';
@@ -16,7 +17,6 @@ const ports = [80, 81, 30_001, 10_256];
 const healthCheckNodePort = 30_001;
 /** Each endpoint responds with its address, except the first, which refuses connections. */
 const addresses = ['10.42.0.1', '10.42.0.2', '10.42.0.3'];
-const ignoreStream = { data() {}, drained() {}, ended() {}, closed() {} };
 
 /** The userspace service proxy with one Service, beside a process that occupies its ports. */
 export const proxyComponent: Component<void> = {
@@ -71,7 +71,7 @@ export const proxyComponent: Component<void> = {
     pods.boot();
     for (const ip of addresses.slice(1))
       await pods.platform.network.streams.listen({ host: ip, port: 80 }, (stream) => ({
-        ...ignoreStream,
+        ...ignoredEvents,
         data: () => void stream.write(encodeUtf8(ip)),
         ended: () => stream.end(),
       }));
@@ -89,7 +89,7 @@ export const proxyComponent: Component<void> = {
         async occupy({ port, for: length }: { port: number; for: string }) {
           const { streams } = node.platformOf(node.newIncarnation('other')).network;
           const listener = await streams
-            .listen({ host, port }, (stream) => (stream.destroy(), ignoreStream))
+            .listen({ host, port }, (stream) => (stream.destroy(), ignoredEvents))
             .catch(ignoreRefusal);
           await run.sleep(run.faults.endOf(length) - run.world.now);
           await listener?.close();
@@ -131,7 +131,7 @@ function exchange({ network }: Platform, port: number): Promise<string> {
   return new Promise((resolve) => {
     let text = '';
     const data = (bytes: Uint8Array): void => void (text += decodeUtf8(bytes));
-    network.streams.connect({ host, port }, { ...ignoreStream, data, closed: () => resolve(text) }).then(
+    network.streams.connect({ host, port }, { ...ignoredEvents, data, closed: () => resolve(text) }).then(
       (stream) => {
         stream.write(encodeUtf8('?'));
         stream.end();

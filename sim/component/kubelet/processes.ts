@@ -6,6 +6,7 @@ import { unaryMethodsOf } from '../../../src/kubelet/plugins/unary-methods.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import type { ContainerResources } from '../../../src/kubelet/runtime/runtime.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
+import { ignoredEvents } from '../../../src/platform/streams.ts';
 import type { ProbeKind } from '../../cluster/containers/behaviour.ts';
 import { containerIdVariable } from '../../cluster/containers/node-containers.ts';
 import type { IsolatedContainers } from '../../cluster/containers/simulated-isolation.ts';
@@ -15,7 +16,6 @@ import type { Instance } from '../instance.ts';
 import type { Run } from '../run.ts';
 
 const tcpDelayMillis = 5000;
-const ignoreStream = { data() {}, drained() {}, ended() {}, closed() {} };
 const healthService = {
   name: 'grpc.health.v1.Health',
   methods: { Check: [HealthCheckRequest, HealthCheckResponse] },
@@ -174,7 +174,7 @@ export class NodeProcesses implements IsolatedContainers, ProcessSupervisor {
     if (TCP_PORT === undefined) return;
     await clock.sleep(tcpDelayMillis);
     attempt.isListening = true;
-    await network.streams.listen({ host, port: Number(TCP_PORT) }, () => ignoreStream);
+    await network.streams.listen({ host, port: Number(TCP_PORT) }, () => ignoredEvents);
   }
 
   #find(id: string | undefined): Attempt | undefined {

@@ -8,12 +8,10 @@ import { deferred } from '../../base/deferred.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
-import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
+import { ignoredEvents, type ByteStream, type StreamEvents } from '../../platform/streams.ts';
 
 /** The timeout for connecting, and again for the nonce. Both must fit into the timeout of a join request. */
 export const probeMillisMax = 4000;
-
-const ignoreEvents: StreamEvents = { data() {}, drained() {}, ended() {}, closed() {} };
 
 /** Sends `nonce` to every client of `addresses` until `run` settles. Rejects with a NetworkError if one is in use. */
 export async function whileServingNonce<T>(
@@ -25,7 +23,7 @@ export async function whileServingNonce<T>(
   const accept = (stream: ByteStream): StreamEvents => {
     stream.write(encodeUtf8(nonce));
     stream.end();
-    return ignoreEvents;
+    return ignoredEvents;
   };
   const listeners: Listener[] = [];
   try {
@@ -48,7 +46,7 @@ export async function probePort(
     received += decodeUtf8(bytes);
     if (received.length >= nonce.length) done.resolve();
   };
-  const events = { ...ignoreEvents, data, ended: () => done.resolve(), closed: () => done.resolve() };
+  const events = { ...ignoredEvents, data, ended: () => done.resolve(), closed: () => done.resolve() };
   try {
     const stream = await network.streams.connect(address, events, { timeoutMillis: probeMillisMax });
     const timer = clock.setTimer(probeMillisMax, () => done.resolve());

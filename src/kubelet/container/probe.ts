@@ -1,6 +1,7 @@
 import type { Container, HttpGetAction, Probe } from '../../api/types/pod.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { ignoredEvents } from '../../platform/streams.ts';
 import { checkGrpcHealth } from './grpc-health.ts';
 import { sendHttpGet, type HttpGetResult } from './http-get.ts';
 
@@ -93,7 +94,7 @@ export async function runProbe(
       const { host = podIP } = probe.tcpSocket;
       const port = portOf(probe.tcpSocket.port, container);
       if (port === undefined) return unknown(`container has no port named ${probe.tcpSocket.port}`);
-      const stream = await platform.network.streams.connect({ host, port }, ignoreStream, { timeoutMillis });
+      const stream = await platform.network.streams.connect({ host, port }, ignoredEvents, { timeoutMillis });
       stream.destroy();
       return { outcome: 'success', message: 'connected' };
     }
@@ -137,5 +138,3 @@ function portOf(port: number | string, container: Container): number | undefined
 function unknown(message: string): { outcome: ProbeOutcome; message: string } {
   return { outcome: 'unknown', message };
 }
-
-const ignoreStream = { data() {}, drained() {}, ended() {}, closed() {} };
