@@ -165,7 +165,7 @@ export class SchedulerCore {
         this.#emit({ type: 'node-changed', node: must(this.#cache.node(input.node.metadata.name)) }, now);
         return [];
       case 'node-gone':
-        if (this.#options.wakesAllWaiters !== false) this.#wakeWaitersOf(input.name, now);
+        if (this.#options.hasVersion4Fixes !== false) this.#wakeWaitersOf(input.name, now);
         this.#cache.removeNode(input.name);
         this.#emit({ type: 'node-gone', name: input.name }, now);
         return [];
@@ -200,9 +200,9 @@ export class SchedulerCore {
     if (!rejectors.has(gangScheduling)) return cycle.helps(event, shape, rejectors);
     // A claim that the members cannot share may have stopped the gang's preemption, which names no rejectors.
     const isClaim = event.type === 'object-changed' && event.kind === 'claims';
-    if (isClaim && shape.preempts && this.#options.wakesAllWaiters !== false) return true;
+    if (isClaim && shape.preempts && this.#options.hasVersion4Fixes !== false) return true;
     const others = [...rejectors].filter((name) => name !== gangScheduling);
-    const counts = event.type !== 'pod-placed' || this.#options.wakesAllWaiters !== false;
+    const counts = event.type !== 'pod-placed' || this.#options.hasVersion4Fixes !== false;
     return (counts && mayCompleteGang(event, shape)) || cycle.helps(event, shape, new Set(others));
   }
 
@@ -266,7 +266,7 @@ export class SchedulerCore {
       const assumedOn = this.#cache.nodeOf(uid);
       this.#queue.remove(uid);
       // The response to the binding may have ended the reservation already.
-      const wasPending = this.#pending.delete(uid) && this.#options.wakesAllWaiters !== false;
+      const wasPending = this.#pending.delete(uid) && this.#options.hasVersion4Fixes !== false;
       this.#gangs.placed(view);
       const isChange = this.#cache.confirm(view) || this.#placer.reservations.get(uid) !== undefined;
       // Another scheduler bound the pod to a different node, so the assumed resources are free again.
@@ -324,7 +324,7 @@ export class SchedulerCore {
     if (placed === undefined) return;
     this.#placer.reservations.unreserve(placed);
     const pod = this.#pending.get(uid);
-    if (pod !== undefined && this.#options.wakesAllWaiters !== false) this.#backOffGang(pod, now);
+    if (pod !== undefined && this.#options.hasVersion4Fixes !== false) this.#backOffGang(pod, now);
     if (pod !== undefined) this.#queue.returnFailed({ ...placed.entry, pod }, now);
     // The assumed resources are free again, which may help other pods.
     this.#state.notifyPodLeft(placed.entry.pod, placed.node, now);
@@ -397,7 +397,7 @@ export class SchedulerCore {
 
   /** Reports whether a pod has changed, or its gang has lost a placed member, while the extenders were called. */
   #isOutdated({ entries, needed }: Attempt): boolean {
-    if (this.#options.wakesAllWaiters === false) return false;
+    if (this.#options.hasVersion4Fixes === false) return false;
     const gang = gangOf(must(entries[0]).pod.shape);
     if (gang !== undefined && this.#gangs.state(gang).needed > needed) return true;
     return entries.some(({ pod }) => !equalJson(pod.shape, (this.#pending.get(pod.uid) ?? pod).shape));

@@ -62,18 +62,21 @@ describe('gangs', () => {
 it.each([
   [true, ['p → a']],
   [false, []],
-])('a binding whose response precedes its event wakes pods with affinity: %s', (wakesAllWaiters, actions) => {
-  const world = new CoreDriver({ wakesAllWaiters });
-  const labels = { app: 'db' };
-  const term = { labelSelector: { matchLabels: labels }, topologyKey: 'zone' };
-  world.node('a', { labels: { zone: 'a' } });
-  world.pod('p', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } });
-  world.pod('q', {}, { labels });
-  world.decide();
-  world.send({ type: 'bound', uid: 'uid-of-q' });
-  world.pod('q', { nodeName: 'a' }, { labels });
-  expect(world.decide()).toEqual(actions);
-});
+])(
+  'a binding whose response precedes its event wakes pods with affinity: %s',
+  (hasVersion4Fixes, actions) => {
+    const world = new CoreDriver({ hasVersion4Fixes });
+    const labels = { app: 'db' };
+    const term = { labelSelector: { matchLabels: labels }, topologyKey: 'zone' };
+    world.node('a', { labels: { zone: 'a' } });
+    world.pod('p', { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [term] } } });
+    world.pod('q', {}, { labels });
+    world.decide();
+    world.send({ type: 'bound', uid: 'uid-of-q' });
+    world.pod('q', { nodeName: 'a' }, { labels });
+    expect(world.decide()).toEqual(actions);
+  },
+);
 
 describe('Permit', () => {
   /** A Permit plugin that admits pods in pairs. */

@@ -26,7 +26,7 @@ export interface PlacerOptions {
    * repeats an attempt whose pods change during a call of the extenders, and retries the pods that wait for a deleted node.
    * Defaults to true. Recordings before version 4 need false.
    */
-  readonly wakesAllWaiters?: boolean;
+  readonly hasVersion4Fixes?: boolean;
   /**
    * Receives an exception from a scheduling cycle or a queueing hint. If it returns, the pods concerned are retried
    * with backoff. By default the exception propagates from `step`.
@@ -114,7 +114,7 @@ export class Placer {
     const message = `only ${placed.length} of ${needed} pods of the group fit: ${reason}`;
     const rejectors = new Set([gangScheduling, ...failed.flatMap((each) => [...each.rejectors])]);
     // No plugin has rejected a pod if there are no nodes, so any event may help.
-    if (rejectors.size === 1 && this.#options.wakesAllWaiters !== false) rejectors.clear();
+    if (rejectors.size === 1 && this.#options.hasVersion4Fixes !== false) rejectors.clear();
     const entries = [...placed, ...failed].map(({ entry }) => entry);
     const pods = entries.map((entry) => this.#latestOf(entry)!);
     const plan =
@@ -129,7 +129,7 @@ export class Placer {
   /** The extenders have not received the full nodes, which are the ones where preemption helps. */
   #preemptionOptions(pod: PodView, attempt: Attempt): DecideOptions {
     const results = attempt.extenderResults.get(pod.uid);
-    if (results === undefined || this.#options.wakesAllWaiters === false)
+    if (results === undefined || this.#options.hasVersion4Fixes === false)
       return extenderOptions(pod, attempt);
     const nodes = this.#state.cache.snapshot().nodes.map(({ name }) => name);
     return { extraPlugins: pluginsOf({ ...results, nodes }) };

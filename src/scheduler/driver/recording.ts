@@ -6,7 +6,7 @@ import type { AdmissionSettings } from '../jobs/admission/job-admission.ts';
 
 /**
  * Version 2 added `version` and `admission` to TermStart, and preemption for gangs. In version 3, a pod is retried
- * when preemption may have become possible or a nomination is released. Version 4 added `wakesAllWaiters`.
+ * when preemption may have become possible or a nomination is released. For version 4, see `hasVersion4Fixes`.
  */
 export const recordingVersion = 4;
 
@@ -80,7 +80,7 @@ export class RecordingReplayer {
         onDecision,
         preemptsForGangs: (line.version ?? 1) > 1,
         retriesPreemption: (line.version ?? 1) > 2,
-        wakesAllWaiters: (line.version ?? 1) > 3,
+        hasVersion4Fixes: (line.version ?? 1) > 3,
       });
       return undefined;
     }
