@@ -108,7 +108,10 @@ describe('shipped scenarios', () => {
     const name = 'single-node-lost-write';
     const json = async (...args: string[]) => JSON.parse(await drydock('sim', ...args, '--json'));
     expect(await json(name, '--seeds', '1..1')).toMatchObject({ seeds: 1, passed: 1 });
-    expect(await json('replay', name, '--seed', '1', '--until', '1s')).toMatchObject({ scenario: name });
+    expect(await json('replay', name, '--seed', '1', '--until', '1s')).toMatchObject({
+      scenario: name,
+      untested: expect.arrayContaining([expect.stringContaining('the run stopped at 1s')]),
+    });
     expect(await drydock('sim', 'replay', name, '--seed', '1', '--until', '1s')).toMatch(
       /incomplete.*the run stopped at 1s/s,
     );

@@ -70,7 +70,7 @@ Examples:
       const stopped = `the run stopped at ${options.until}, before the final expectations and availability bounds`;
       const shown = hasStoppedEarly ? { ...report, untested: [stopped, ...(report.untested ?? [])] } : report;
       process.stdout.write(
-        options.json === true ? `${JSON.stringify(report, null, 2)}\n` : `${renderRun(scenario, shown)}\n`,
+        options.json === true ? `${JSON.stringify(shown, null, 2)}\n` : `${renderRun(scenario, shown)}\n`,
       );
       if (report.verdict === 'failed') process.exitCode = 1;
     });
