@@ -129,6 +129,8 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     await measure('pods on two hosts communicate', () => waitForResults('welcome', 'welcome'));
     await client.resource(networkPolicies).create(policy, namespace);
     await measure('a NetworkPolicy takes effect', () => waitForResults('welcome', 'silence'));
+    for (const agent of [a1, a2])
+      await cluster.processOf(agent).waitForOutput('switching to the watch of all objects');
     await client.resource(networkPolicies).delete(policy.metadata.name, { namespace });
     await waitForResults('welcome', 'welcome');
     for (const name of Object.keys(programs))
