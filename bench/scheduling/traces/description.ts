@@ -20,6 +20,7 @@ export interface TraceDescription {
   /** The jobs that do not fit the empty cluster. They add nothing to the load. */
   readonly tooLarge: number;
   readonly neverEnding: number;
+  readonly withoutEstimate: number;
   readonly longerThanEstimate: number;
   /** Sizes are totals over a job's pods. A distribution that no job has a value for is absent. */
   readonly distributions: Readonly<Record<DistributionName, Distribution | undefined>>;
@@ -69,6 +70,7 @@ export function describeTrace(trace: Trace): TraceDescription {
     peakDemand: peakDemand(fitting, capacity.total, sizeOf),
     tooLarge: nodes.length === 0 ? 0 : jobs.length - fitting.length,
     neverEnding: count((job) => lifetimeMillis(job) === Infinity),
+    withoutEstimate: count((job) => job.estimateMillis === undefined),
     longerThanEstimate: count((job) => lifetimeMillis(job) > (job.estimateMillis ?? Infinity)),
     distributions: {
       pods: distribution(jobs, (job) => job.podCount),

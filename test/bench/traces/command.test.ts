@@ -32,7 +32,7 @@ it('prints the description of a trace as text or JSON', () => {
 
 it('describes a trace whose nodes are unknown, with its warnings', () => {
   const path = writeFile('submit,run\n0,600\n9,60\n');
-  expect(benchTrace(path)).toMatch(/^Cluster +unknown.*\nJobs +2\n/m);
+  expect(benchTrace(path)).toMatch(/^Cluster +unknown.*\nJobs +2; 2 without an estimate\n/m);
   expect(JSON.parse(benchTrace(`${path},first=3`, '--json')).warnings).toEqual([
     expect.stringContaining('first=3'),
   ]);

@@ -162,6 +162,7 @@ it('describes a trace', () => {
     bottleneck: 'gpu',
     peakDemand: { cpu: 7 / 16, gpu: 3 / 4 },
     tooLarge: 1,
+    withoutEstimate: 3,
     longerThanEstimate: 1,
     distributions: {
       runSeconds: { count: 5, min: 1, p50: 20, mean: 20.2, max: 40 },

@@ -76,6 +76,7 @@ function render(description: TraceDescription, counts: readonly string[]): strin
   const remarks = [
     [description.tooLarge, 'too large for the cluster'],
     [description.neverEnding, 'without an end'],
+    [description.withoutEstimate, 'without an estimate'],
     [description.longerThanEstimate, 'longer than the estimate'],
   ] as const;
   const facts = [
