@@ -282,7 +282,8 @@ export class PodWorker {
       this.#probers.stop();
       this.#volumes.stop();
       this.#objects.release();
-      this.#context.admission.release(this);
+      // The pod outlives a kubelet that stops, and the admission of another pod may still be in progress.
+      if (!signal.aborted) this.#context.admission.release(this);
       signal.removeEventListener('abort', onAbort);
       writerController.abort();
       await writing;

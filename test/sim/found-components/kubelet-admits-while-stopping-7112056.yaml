@@ -1,0 +1,4 @@
+name: kubelet-devices-7112056
+component: kubelet-devices
+timeline: [{at: 9338ms, create: {resource: pods, object: {metadata: {name: c}, spec: {nodeName: node, restartPolicy: OnFailure, terminationGracePeriodSeconds: 10, initContainers: [], containers: [{name: main, image: app:1, env: [{name: STOP_MILLIS, value: "8000"}, {name: COUNT, value: "2"}], resources: {limits: {example.com/gpu: "2"}}}]}}}}, {at: 15945ms, pause: {for: 4032ms}}, {at: 17873ms, create: {resource: pods, object: {metadata: {name: b}, spec: {nodeName: node, restartPolicy: Never, terminationGracePeriodSeconds: 10, initContainers: [{name: init, image: app:1, env: [{name: RUN_MILLIS, value: "1000"}, {name: COUNT, value: "2"}], resources: {limits: {example.com/gpu: "2"}}}], containers: [{name: main, image: app:1, env: [{name: STOP_MILLIS, value: "0"}, {name: COUNT, value: "2"}], resources: {limits: {example.com/gpu: "2"}}}]}}}}, {at: 17913ms, restart: {how: stop, after: 7171ms}}]
+duration: 60000ms
