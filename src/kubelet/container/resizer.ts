@@ -42,16 +42,15 @@ export class ContainerResizer {
       const container = allContainers(pod.spec).find((each) => each.name === name);
       if (container === undefined) continue;
       const desired = container.resources ?? {};
-      const recorded = this.#actual.get(id) ?? reportedResourcesOf(id, reportedStatus);
-      const current = recorded ?? desired;
+      const current = this.#actual.get(id) ?? reportedResourcesOf(id, reportedStatus) ?? desired;
       const podLimits = podLimitsOf(pod);
       const inherited = this.#inherited.get(id);
       const changed = changedBetween(inherit(current, inherited ?? podLimits), inherit(desired, podLimits));
       // The status does not record inherited limits, so they are applied again after an agent restart.
       const isUnknown =
         inherited === undefined && changedBetween(desired, inherit(desired, podLimits)).length > 0;
-      // An earlier agent may have stopped before it reported the container, and the spec has changed since.
-      const mayBeOutdated = recorded === undefined && (pod.metadata.generation ?? 1) > 1;
+      // An earlier agent may have stopped before it reported what it had applied, and the spec has changed since.
+      const mayBeOutdated = !this.#actual.has(id) && (pod.metadata.generation ?? 1) > 1;
       if (changed.length > 0 || isUnknown || mayBeOutdated)
         condition = (await this.#change(pod, container, id, changed, shortfall)) ?? condition;
       else this.recordApplied(id, pod, container);
