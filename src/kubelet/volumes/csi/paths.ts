@@ -41,18 +41,27 @@ export async function removeMountPoint({ disk, files }: Platform, path: string):
     await (found.type === 'directory' ? files.removeDirectory(path) : disk.remove(path));
 }
 
-/** Removes the empty parents of a mount point that belong only to its pod or its volume. */
-export async function removeParents({ files }: Platform, path: string): Promise<void> {
-  if (parentOf(path).endsWith('/volumeDevices/staging')) return;
-  let directory = path;
-  for (let levels = path.endsWith('/mount') ? 4 : 1; levels > 0; levels--) {
-    directory = parentOf(directory);
+/**
+ * Removes the empty parents of a mount point that belong only to its pod or its volume. The removal is durable, because
+ * the caller then deletes the only record of the path.
+ */
+export async function removeParents({ disk, files }: Platform, path: string): Promise<void> {
+  let directory = parentOf(path);
+  const ownLevels = directory.endsWith('/volumeDevices/staging') ? 0 : path.endsWith('/mount') ? 4 : 1;
+  for (let level = 0; level < ownLevels; level++) {
     try {
       await files.removeDirectory(directory);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      if (error.code !== 'ENOENT') return;
+      if (error.code !== 'ENOENT') break;
     }
+    directory = parentOf(directory);
+  }
+  try {
+    await disk.syncDirectory(directory);
+  } catch (error) {
+    // The removal of another volume of the pod may have taken the directory.
+    if (!(error instanceof DiskError && error.code === 'ENOENT')) throw error;
   }
 }
 
