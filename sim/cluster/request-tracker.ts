@@ -4,7 +4,8 @@ import { fencingTokenHeader } from '../../src/api/meta/fencing-token.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { Pod } from '../../src/api/types/pod.ts';
 import { decodeUtf8, equalBytes } from '../../src/base/bytes.ts';
-import { pods } from '../../src/client/resources.ts';
+import { deployments, pods } from '../../src/client/resources.ts';
+import { revisionAnnotation } from '../../src/controllers/workloads/revisions.ts';
 import { withOverrides, type EtcdClient } from '../../src/etcd/client/client.ts';
 import type { Compare, Event, Key, KeyValue, TxnRequest } from '../../src/mvcc/types.ts';
 import type { HttpRequest } from '../../src/platform/http.ts';
@@ -127,6 +128,7 @@ export class RequestTracker implements HttpListener {
     };
     if (request !== undefined) this.#sent.set(http, request);
     const bindingEnded = request?.guest === undefined ? undefined : this.#reportBinding(request, http);
+    const isLastWrite = request !== undefined && guest === undefined && this.#isLastWrite(request, http);
     return (status) => {
       if (request !== undefined) request.outcome = { atMillis: this.#world.now, status };
       this.#sink.emit({ type: 'request-ended', user, guest, method, path, status });
@@ -134,7 +136,7 @@ export class RequestTracker implements HttpListener {
       if (target?.resource === 'volumeattachments' && target.verb === 'create' && (status ?? 500) >= 500)
         this.#recordUnknownAttachment(http);
       const mayBeRetried = status === 429 || (status === undefined && method === 'GET');
-      const endsReconcile = target?.subresource === 'status' && status === 200 && statusLastUsers.has(user);
+      const endsReconcile = isLastWrite && status === 200;
       if (guest !== undefined)
         this.#guestReconciles.ended(client, sentAtMillis, this.#world.now, mayBeRetried);
       else if (!endsReconcile) this.#ended(client, decidedAfterMillis);
@@ -235,6 +237,19 @@ export class RequestTracker implements HttpListener {
     return (status = 500) => {
       if (status >= 300) this.#sink.emit({ type: 'binding-failed', podUid });
     };
+  }
+
+  /** Reports whether a built-in controller's reconcile ends with this request. */
+  #isLastWrite(
+    { user, resource, subresource, namespace, name = '' }: ApiRequest,
+    { body }: HttpRequest,
+  ): boolean {
+    if (subresource !== 'status' || !statusLastUsers.has(user)) return false;
+    if (resource !== 'deployments') return true;
+    // The Deployment controller records a new revision through this subresource, before it resizes ReplicaSets.
+    const sent = mapOf(mapOf(parseObject(body)['metadata'])['annotations']);
+    const stored = this.#sink.state.get(deployments, namespace, name)?.metadata.annotations;
+    return sent[revisionAnnotation] === stored?.[revisionAnnotation];
   }
 
   #recordUnknownAttachment({ body }: HttpRequest): void {

@@ -48,6 +48,7 @@ const reaches: Readonly<Record<string, readonly string[]>> = {
   'recreate-stalls.yaml': [],
   'reboot-reruns-container.yaml': ['crash'],
   'replacement-for-orphan.yaml': ['event-delayed'],
+  'revision-before-resize.yaml': ['event-delayed'],
   'restarted-node.yaml': ['crash'],
   'second-replicaset.yaml': ['event-delayed'],
   'join-after-upgrade.yaml': ['version-raised'],
