@@ -14,7 +14,7 @@ import type { Plan } from '../plan.ts';
 import { countSchema, durationSchema, keysSchema, positiveSchema } from '../value-schemas.ts';
 import { type Machine, nodeName, rareCalls, timing } from './machine.ts';
 import { PodRules, restartAllCode, restarts } from './pod-rules.ts';
-import type { NodeProcesses } from './processes.ts';
+import type { Attempt } from './processes.ts';
 import { createServerClient, serverPaths, users } from './server-client.ts';
 
 const diskFaults = {
@@ -160,7 +160,7 @@ export function kubeletContract(machine: Machine, parts: ContractParts): Contrac
     *unsettled() {
       for (const pod of run.api.list(pods)) {
         if (pod.metadata.deletionTimestamp !== undefined) yield `${keyOf(pod)} is not deleted`;
-        else if (isPodActive(pod) && parts.mayWait?.(pod) !== true) yield* podProblems(processes, pod);
+        else if (isPodActive(pod) && parts.mayWait?.(pod) !== true) yield* podProblems(machine, pod);
       }
       yield* nodeProblems(machine);
       yield* parts.unsettled?.() ?? [];
@@ -203,18 +203,23 @@ function localUidOf({ metadata }: Pod): string {
   return metadata.annotations?.[mirrorAnnotation] ?? metadata.uid;
 }
 
-function* podProblems(processes: NodeProcesses, pod: Pod): Iterable<string> {
+/** As upstream, a kubelet that restarts while it stops a container for a failed hook leaves that container running. */
+function mustStop(machine: Machine, { hasReceivedSigterm, instance, plan }: Attempt): boolean {
+  return hasReceivedSigterm === true && (instance.incarnation.alive || !machine.hookHasFailed(plan.id));
+}
+
+function* podProblems(machine: Machine, pod: Pod): Iterable<string> {
   const uid = localUidOf(pod);
   let finished = 0;
   for (const { name, image } of allContainers(pod.spec).filter((one) => one.name !== 'init')) {
     const status = allContainerStatuses(pod.status).find((one) => one.name === name);
-    const [attempt] = processes.running(uid, name);
+    const [attempt] = machine.processes.running(uid, name);
     const exit = status?.state?.terminated;
     if (name === 'debug') {
       if ((attempt === undefined ? exit : status?.state?.running) === undefined)
         yield `${name} of ${uid} has not run, or has an outdated status`;
     } else if (attempt === undefined && exit !== undefined && !restarts(pod, name, exit.exitCode)) finished++;
-    else if (attempt?.plan.config.image !== image || attempt.hasReceivedSigterm)
+    else if (attempt?.plan.config.image !== image || mustStop(machine, attempt))
       yield `${name} of ${uid} does not run ${image}`;
     else if (
       !status?.ready ||

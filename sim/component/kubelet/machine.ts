@@ -101,6 +101,11 @@ export class Machine {
     return this.run.instances.some(({ calls }) => calls.some((call) => call.fault && matches(call)));
   }
 
+  /** Generated hooks run `sleep`, and fail only if the runtime does. */
+  hookHasFailed(containerId: string): boolean {
+    return this.wasHit(({ key, body }) => key === containerId && JSON.stringify(body).includes('"sleep"'));
+  }
+
   /** Reports whether a disk fault can have hit the files of an attempt's pod since the attempt started. */
   hadDiskFault({ uid, startedAtMillis }: Attempt): boolean {
     return (

@@ -66,16 +66,9 @@ export class PodRules {
     return this.#processes.of(uid).some(({ exitCode }) => exitCode === restartAllCode);
   }
 
-  /** Generated hooks run `sleep`, and fail only if the runtime does. */
-  #hookHasFailed(containerId: string): boolean {
-    return this.#machine.wasHit(
-      ({ key, body }) => key === containerId && JSON.stringify(body).includes('"sleep"'),
-    );
-  }
-
   /** Generated probes have a failure threshold of 2, and only `main` changes its spec. */
   #mayReplace({ uid, name, probes, plan }: Attempt): boolean {
-    if (this.#hookHasFailed(plan.id)) return true;
+    if (this.#machine.hookHasFailed(plan.id)) return true;
     const isUnhealthy = probes.liveness.includes('--') || probes.startup.includes('--');
     return isUnhealthy || (name === 'main' && this.#edited.has(uid)) || this.#restartsAll(uid);
   }
@@ -233,7 +226,7 @@ export class PodRules {
     check('justified-ends', isDue && reason === undefined, `became ${phase} without a cause`);
     const mayForget = main?.powerCuts !== call.instance.host.powerCuts || this.#machine.hadDiskFault(main);
     // As upstream, the exit code decides whether a container restarts after a failed postStart hook.
-    if (pod.spec.restartPolicy === 'OnFailure' && !mayForget && !this.#hookHasFailed(main.plan.id))
+    if (pod.spec.restartPolicy === 'OnFailure' && !mayForget && !this.#machine.hookHasFailed(main.plan.id))
       check('justified-ends', main.isSignalled !== true, 'ended although the kubelet was restarting it');
   }
 }
