@@ -19,7 +19,7 @@ interface Change {
 
 function createTracker() {
   const tracker = new RequestTracker(
-    { now: 0, hits: { count: () => 1 } } as never,
+    { now: 0, host: () => ({ clock: { wallMillis: () => 0 } }) } as never,
     { emit: () => {} } as never,
   );
   const etcd = tracker.observeStore(
