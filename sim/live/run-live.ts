@@ -286,13 +286,20 @@ class LiveRun {
   /** Waits until every acknowledged revision has been read, then records each member's hash. */
   async #readRemaining(cluster: LiveCluster): Promise<void> {
     await this.#pollStatus(cluster);
+    await this.#awaitHistory();
+    for (const member of cluster.members.filter(({ isUp }) => isUp)) await this.#recordHash(member);
+    // A write that was still in flight can have been observed in the meantime.
+    this.#offlineChecker.close();
+    await this.#awaitHistory();
+  }
+
+  async #awaitHistory(): Promise<void> {
     const { revisions } = this.#truth;
     const startedAt = performance.now();
     while (this.#offlineChecker.missing(revisions) !== undefined) {
       if (performance.now() - startedAt > readRemainingMillisMax) break;
       await this.#platform.clock.sleep(pollMillis);
     }
-    for (const member of cluster.members.filter(({ isUp }) => isUp)) await this.#recordHash(member);
   }
 
   async #recordHash(member: RealMember): Promise<void> {

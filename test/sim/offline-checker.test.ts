@@ -96,7 +96,9 @@ describe('OfflineChecker', () => {
     const checker = recorded(puts('x', 'lost'));
     checker.close();
     checker.emit(acknowledged('x', 3));
+    checker.noteRevision(4);
     expect(checker.count).toBe(1);
+    expect(checker.missing(new Map())).toBeUndefined();
   });
 
   it('detects two concurrent holders of a lock', () => {

@@ -48,7 +48,7 @@ export class OfflineChecker implements FactSink {
 
   /** Records that a client has seen this revision. */
   noteRevision(revision: number): void {
-    if (revision > this.#known) this.#known = revision;
+    if (!this.#closed && revision > this.#known) this.#known = revision;
   }
 
   /**
