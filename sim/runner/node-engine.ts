@@ -1,6 +1,7 @@
 import { AssertionError } from '../../src/base/assert.ts';
 import type { Engine } from '../engine/core/event-loop.ts';
 import { runningUserCode } from '../engine/core/user-code.ts';
+import { restoreTickTrap } from './node-traps.ts';
 import { runWatched } from './watchdog.ts';
 
 /**
@@ -15,7 +16,12 @@ const realSetImmediate = setImmediate;
 
 /** The Node implementation of what the simulator needs from a JavaScript engine. */
 export const nodeEngine: Engine = {
-  macrotask: (callback) => void realSetImmediate(callback),
+  macrotask(callback) {
+    realSetImmediate(() => {
+      restoreTickTrap();
+      callback();
+    });
+  },
   ...(tickCallback === undefined ? {} : { drainMicrotasks: () => tickCallback() }),
   runWatched,
   onUnhandledRejection(listener) {

@@ -17,6 +17,7 @@ const fileFunctions =
   /^(access|appendFile|chmod|chown|copyFile|cp|create(Read|Write)Stream|exists|glob|link|lstat|mkdir|mkdtemp|open|opendir|readFile|readdir|readlink|realpath|rename|rm|rmdir|stat|statfs|symlink|truncate|unlink|utimes|watch|watchFile|writeFile)(Sync)?$/;
 
 let isInstalled = false;
+let nextTicks: Readonly<Record<'original' | 'trapped', typeof process.nextTick>> | undefined;
 
 /** Installs the traps, once per thread. */
 export function installNodeTraps(): void {
@@ -120,4 +121,10 @@ function catchTickExceptions(): void {
       }
     });
   };
+  nextTicks = { original: nextTick, trapped: process.nextTick };
+}
+
+/** vitest restores the original `process.nextTick` permanently if it sends two messages in one tick. */
+export function restoreTickTrap(): void {
+  if (process.nextTick === nextTicks?.original) process.nextTick = nextTicks.trapped;
 }

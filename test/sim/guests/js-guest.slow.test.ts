@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
+import { installNodeTraps } from '../../../sim/runner/node-traps.ts';
 import { runTimedSimulation } from '../../../sim/runner/scenario-run.ts';
 import { readScenario } from '../../../sim/runner/source.ts';
 import { packageDirectory } from '../../../src/host/program.ts';
@@ -217,6 +218,15 @@ describe('a JavaScript guest', () => {
     expect(violations).toMatchObject([
       { checker: `controller-${kind}`, message: expect.stringContaining(message) },
     ]);
+  });
+
+  it("reports a stream's exception after the test runner has restored process.nextTick", async () => {
+    installNodeTraps();
+    const { rpc } = globalThis['__vitest_worker__'];
+    await Promise.all([rpc.getCountOfFailedTests(), rpc.getCountOfFailedTests()]);
+    const code = `new (require('stream').PassThrough)().destroy(new Error('broken'))`;
+    const { violations } = await run({ 'main.cjs': code });
+    expect(violations).toMatchObject([{ checker: 'controller-panic' }]);
   });
 
   it.each(['for (;;) await null;', 'const spin = () => process.nextTick(spin); spin();'])(
