@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { drydock, runCommand } from '../e2e/live-cluster.ts';
-import { shareOf } from '../thorough.ts';
+import { oneOf } from '../thorough.ts';
 import { releaseCommits, releaseDirectories, toolCache } from '../tools.ts';
 
 /** The source tree and the program of each release, oldest first. */
@@ -29,8 +29,8 @@ export function releasedTraceOptions(release: (typeof releases)[number]): string
   return release.commit === '5df562cb' || isBefore(release, '5df562cb') ? ',unfit=keep' : '';
 }
 
-/** The releases for expensive tests: two of them, or all in thorough mode. */
-export const sampledReleases = shareOf(releases, releases.length - 1);
+/** The releases for expensive tests: an earlier one and the last, or all in thorough mode. */
+export const sampledReleases = [...oneOf(releases.slice(0, -1)), releases.at(-1)!];
 
 /** Tests of a migration use the oldest release, because its data goes through every step. */
 export const programs = { released: releases[0].program, current: drydock };

@@ -10,7 +10,7 @@ import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
 import { call } from '../e2e/etcd-tools.ts';
 import { Writer } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isBefore, releases, Workspace, type Build } from './builds.ts';
+import { isBefore, releases, sampledReleases, Workspace, type Build } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 import { filesContaining } from './stored-files.ts';
 
@@ -25,7 +25,7 @@ const timeout = 90_000;
 const polling = { timeout, interval: 200 };
 
 // The tests are consecutive steps on one cluster.
-describe.each(releases)(
+describe.each(sampledReleases)(
   'a cluster created by release $commit',
   { ...requires('release'), timeout: 3 * timeout },
   (release) => {

@@ -5,7 +5,7 @@ import { isNodeUsable } from '../../src/host/supervisor/verify.ts';
 import { configMaps, nodes, pods, secrets, services } from '../../src/client/resources.ts';
 import { TestCluster, Writer } from '../multi-host/test-cluster.ts';
 import { requires } from '../requirements.ts';
-import { isThorough } from '../thorough.ts';
+import { isThorough, oneOf } from '../thorough.ts';
 import { programs, releases } from './builds.ts';
 
 const namespace = 'default';
@@ -39,7 +39,7 @@ function fetchFrom(host, url: string): Promise<string> {
 // cluster.test.ts covers the directories that `drydock init` writes. Those of real hosts come from bootstrapping
 // and joining instead, and configure a pod network.
 // In CI, test/multi-host/acceptance.test.ts upgrades the hosts of the newest release.
-it.for(isThorough ? releases : releases.slice(0, -1))(
+it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
   'the hosts of $commit are upgraded in turn under writes, keep their pod, and restore its snapshot',
   { ...requires('release', 'test-hosts'), timeout: 600_000 },
   async (release) => {
