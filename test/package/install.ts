@@ -29,7 +29,7 @@ export async function packTarball(directory: string): Promise<string> {
 
 /** Commits the sources, including uncommitted changes, to a new repository and returns the commit. */
 export async function createRepository(directory: string): Promise<string> {
-  const omitted = /^(\.git|\.drydock|node_modules|dist|test|docs|bench\/results)$/;
+  const omitted = /^(\.cache|\.git|\.drydock|node_modules|dist|test|docs|bench\/results)$/;
   await cp(checkout, directory, {
     recursive: true,
     filter: (path) => !omitted.test(relative(checkout, path)),
