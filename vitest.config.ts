@@ -1,7 +1,9 @@
 import { defineConfig } from 'vitest/config';
 
 import { cacheDirectory } from './src/host/files/cache-directory.ts';
-import { DurationReporter } from './test/duration-reporter.ts';
+import { systemDirectories } from './test/ci/projects.ts';
+import { ResultReporter } from './test/ci/result-reporter.ts';
+import { SlowestFirst } from './test/ci/sequencer.ts';
 import { SampleReporter } from './test/sample-reporter.ts';
 import { SkipReporter } from './test/skip-reporter.ts';
 import { sampleNumber } from './test/thorough.ts';
@@ -11,8 +13,7 @@ const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
 const slow = 'test/**/*.slow.test.ts';
 const system = [
   'test/**/*.system.test.ts',
-  'test/{e2e,kubernetes,monitoring,multi-host,package,upgrade}/**/*.test.ts',
-  'test/{etcd/differential,kubelet/runtime,sim/live}/**/*.test.ts',
+  ...systemDirectories.map((directory) => `${directory}/**/*.test.ts`),
 ];
 
 export default defineConfig({
@@ -37,8 +38,9 @@ export default defineConfig({
       // Real processes, hosts, browsers, outside programs or reference data.
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
     ],
-    setupFiles: ['test/seed.ts', 'test/tune-engine.ts'],
-    reporters: ['default', new DurationReporter(), new SkipReporter(), new SampleReporter()],
+    sequence: { sequencer: SlowestFirst },
+    setupFiles: ['test/ci/setup.ts', 'test/seed.ts', 'test/tune-engine.ts'],
+    reporters: ['default', new ResultReporter(), new SkipReporter(), new SampleReporter()],
     // Workers are processes, not threads: a thread that exits closes every file descriptor that it ever passed
     // to a socket, even if that number has since been reused.
     pool: 'forks',

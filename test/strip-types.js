@@ -2,15 +2,18 @@
 // and column numbers do not change.
 import { createHash, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import module from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 
-// Node loads this file again in the thread that runs module hooks.
-if (isMainThread) register(import.meta.url);
-
 /** Stripping all sources takes several seconds in each process. The cache holds one entry per source file. */
 const cacheDirectory = join(import.meta.dirname, '../node_modules/.cache/strip-types');
+
+// Hooks cost a round trip to their thread for each import, so tests prefer Node's own stripping. That is faster only
+// with the compile cache, which would distort `npm run swarm:coverage`.
+if (process.features.typescript && process.env.VITEST) module.enableCompileCache(cacheDirectory);
+// Node loads this file again in the thread that runs module hooks.
+else if (isMainThread) module.register(import.meta.url);
 
 /** @param {string} text */
 const hashOf = (text) => createHash('sha256').update(text).digest('hex');

@@ -1,7 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 
 import { findSampleNumber, seedsUpTo, selectSample } from './thorough.ts';
 
@@ -25,15 +22,6 @@ it.each([
 );
 
 it('DRYDOCK_SAMPLE overrides the sample number', () => {
-  expect(findSampleNumber('0', '.')).toBe(0);
-  expect(() => findSampleNumber('-1', '.')).toThrow('invalid DRYDOCK_SAMPLE "-1"');
-});
-
-it('the sample number of a tree without git changes with its sources', () => {
-  const checkout = mkdtempSync(join(tmpdir(), 'drydock-sample-'));
-  onTestFinished(() => rmSync(checkout, { recursive: true }));
-  mkdirSync(join(checkout, 'src'));
-  const before = findSampleNumber(undefined, checkout);
-  writeFileSync(join(checkout, 'src/a.ts'), 'export {};');
-  expect(findSampleNumber(undefined, checkout)).not.toBe(before);
+  expect(findSampleNumber('0')).toBe(0);
+  expect(() => findSampleNumber('-1')).toThrow('invalid DRYDOCK_SAMPLE "-1"');
 });

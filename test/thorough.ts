@@ -1,25 +1,16 @@
-/** The largest suites run a sample of their cases, which changes with the commit. */
-import { spawnSync } from 'node:child_process';
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+/** The largest suites run a sample of their cases, which follows the rotation of .ci/run. */
+import { findHead, readHistory, rotationAt, sampleOf } from './ci/history.ts';
 
 /** With DRYDOCK_THOROUGH=1, the suites run all their cases. */
 export const isThorough = process.env['DRYDOCK_THOROUGH'] !== undefined;
 
 /** Selects the sample of every suite. vitest.config.ts passes it to the workers, so that one run has one number. */
-export const sampleNumber = findSampleNumber(process.env['DRYDOCK_SAMPLE'], join(import.meta.dirname, '..'));
+export const sampleNumber = findSampleNumber(process.env['DRYDOCK_SAMPLE']);
 
-export function findSampleNumber(override: string | undefined, checkout: string): number {
-  if (override) {
-    if (/^\d{1,15}$/.test(override)) return Number(override);
-    throw new Error(`invalid DRYDOCK_SAMPLE "${override}": expected a whole number of at most 15 digits`);
-  }
-  const { status, stdout } = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: checkout, encoding: 'utf8' });
-  if (status === 0) return Number.parseInt(stdout.slice(0, 6), 16);
-  // An exported tree has no commit, but the size of its sources changes with most commits.
-  return readdirSync(join(checkout, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.ts'))
-    .reduce((bytes, path) => bytes + statSync(join(checkout, 'src', path)).size, 0);
+export function findSampleNumber(override: string | undefined): number {
+  if (!override) return sampleOf(rotationAt(findHead(), readHistory()));
+  if (/^\d{1,15}$/.test(override)) return Number(override);
+  throw new Error(`invalid DRYDOCK_SAMPLE "${override}": expected a whole number of at most 15 digits`);
 }
 
 /** Returns every `stride`-th case, counted cyclically from `first`. The size and the order do not depend on `first`. */

@@ -10,6 +10,10 @@ on:
 permissions:
   contents: read
 
+env:
+  # All commits of a pull request get the same sample, so that a fix runs the cases that failed.
+  DRYDOCK_SAMPLE: ${{ github.event.pull_request.number }}
+
 jobs:
   # What a new contributor runs: only Node.js, and no root.
   test:
@@ -59,6 +63,8 @@ jobs:
       fail-fast: false
       matrix:
         node: [20, 24]
+        # The release check runs every file itself.
+        shard: ${{ fromJSON((github.ref_type == 'tag' || github.event_name == 'workflow_dispatch') && '[1]' || '[1, 2, 3, 4]') }}
     container:
       image: node:${{ matrix.node }}-bookworm
       # /tmp is a volume, because an overlay cannot be the upper layer of another.
@@ -79,7 +85,7 @@ jobs:
           git config --system --add safe.directory '*'
           apt-get update && apt-get install -y --no-install-recommends systemd python3-venv
       - if: env.IS_RELEASE != 'true'
-        run: .ci/run
+        run: .ci/run --all --shard ${{ matrix.shard }}/4
         timeout-minutes: 90
       - if: env.IS_RELEASE == 'true'
         name: Download the reference data
@@ -96,3 +102,10 @@ jobs:
           echo DRYDOCK_REFERENCE_DATA=/tmp/reference-data >>"$GITHUB_ENV"
       - if: env.IS_RELEASE == 'true'
         run: .ci/release-check
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: host-logs-${{ matrix.node }}-${{ matrix.shard }}
+          path: .cache/host-logs
+          include-hidden-files: true
+          if-no-files-found: ignore

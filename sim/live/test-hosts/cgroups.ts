@@ -12,6 +12,11 @@ export function cgroupTrees(): readonly string[] {
   return [...mounts.matchAll(/^\S+ (\S+) cgroup2? /gm)].map(([, tree]) => must(tree));
 }
 
+/** Returns the mount point of the cgroup v2 hierarchy, which counts CPU time even without controllers. */
+export function findUnifiedTree(): string | undefined {
+  return cgroupTrees().find((tree) => existsSync(join(tree, 'cgroup.controllers')));
+}
+
 /** Returns the PIDs in a cgroup and its descendants. */
 export function processesIn(directory: string): readonly number[] {
   try {

@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Server } from 'node:net';
 import { join } from 'node:path';
 
@@ -39,6 +39,8 @@ export interface TestHostOptions {
   /** Holds what survives a crash: /var/lib, /var/log and the host's identity. */
   readonly disk: HostDisk;
   readonly init: 'bash' | 'systemd';
+  /** Receives the output of started programs, and systemd's journal. */
+  readonly logFile: string | undefined;
   /** The unique name of the host's cgroup. */
   readonly group: string;
   /**
@@ -157,6 +159,7 @@ export class TestHost {
         booted.code === 0,
         () => `systemd failed to start on ${this.name}: ${booted.stderr}${errorOutput}`,
       );
+      if (this.#options.logFile !== undefined) this.start('journalctl', ['--follow', '--no-tail']);
     }
     for (const [socket, forward] of this.#forwards) await this.#openForward(socket, forward);
   }
@@ -202,7 +205,11 @@ export class TestHost {
 
   /** Starts a program that runs until it is stopped or the host crashes. `onOutput` receives its output. */
   start(command: string, args: readonly string[] = [], onOutput?: (text: string) => void): HostProcess {
-    return new HostProcess(this.#spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] }), onOutput);
+    const { logFile } = this.#options;
+    return new HostProcess(this.#spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'] }), (text) => {
+      if (logFile !== undefined && this.isUp) appendFileSync(logFile, text);
+      onOutput?.(text);
+    });
   }
 
   /**

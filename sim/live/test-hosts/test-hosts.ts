@@ -8,15 +8,25 @@
  * - Network faults are applied in the switch, not in the hosts, so they affect established connections and
  *   pod traffic too.
  * - A power cut drops the writes that were not synced.
+ * - With $DRYDOCK_TEST_HOST_LOGS, each set of hosts leaves its logs and its CPU counters below that directory.
  */
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
 import { assert, must } from '../../../src/base/assert.ts';
-import { removeCgroups } from './cgroups.ts';
+import { findUnifiedTree, removeCgroups } from './cgroups.ts';
 import { HostDisk } from './host-disk.ts';
 import { TestHost } from './test-host.ts';
 
@@ -98,6 +108,7 @@ export class TestHosts implements AsyncDisposable {
   readonly #directory: string;
   readonly #disks: HostDisk[] = [];
   readonly #group: string;
+  readonly #logs: string | undefined;
   /** The packet loss in percent, keyed by `FROM TO`. */
   readonly #lost = new Map<string, number>();
   /** Serializes changes of faults. */
@@ -112,6 +123,9 @@ export class TestHosts implements AsyncDisposable {
     this.#rack = rack;
     this.#directory = directory;
     this.#group = basename(directory);
+    const logs = process.env['DRYDOCK_TEST_HOST_LOGS'];
+    this.#logs = logs ? join(logs, this.#group) : undefined;
+    if (this.#logs !== undefined) mkdirSync(this.#logs, { recursive: true });
     this.all = names.map((name, i) => {
       const disk = new HostDisk(join(directory, name), must(rack.pid));
       this.#disks.push(disk);
@@ -122,6 +136,7 @@ export class TestHosts implements AsyncDisposable {
         ...(behindRouter !== undefined && { gateway: `${prefix}.1` }),
         disk,
         init,
+        logFile: this.#logs && join(this.#logs, `${name}.log`),
         group: `${this.#group}/${name}`,
         rack: must(rack.pid),
         plugIn: (pid) =>
@@ -197,12 +212,20 @@ export class TestHosts implements AsyncDisposable {
     const ended = once(this.#rack, 'exit');
     must(this.#rack.stdin).end();
     await ended;
+    this.#saveCpuCounters();
     await removeCgroups(this.#group);
     rmSync(this.#directory, { recursive: true, force: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #saveCpuCounters(): void {
+    const tree = findUnifiedTree();
+    if (this.#logs === undefined || tree === undefined) return;
+    const counters = join(tree, this.#group, 'cpu.stat');
+    if (existsSync(counters)) writeFileSync(join(this.#logs, 'cpu.stat'), readFileSync(counters));
   }
 
   /** Replaces all rules atomically. */

@@ -1,0 +1,90 @@
+/** The program of .ci/run. It imports no package, because it starts before `npm ci`. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { findUnifiedTree, removeCgroups } from '../../sim/live/test-hosts/cgroups.ts';
+import { readCosts, updateCosts, writeCosts } from './costs.ts';
+import { findHead, readHistory, sampleOf, writeHistory } from './history.ts';
+import { planRun, usage, type Plan } from './plan.ts';
+import { listTestFiles, root } from './projects.ts';
+import type { FileResult } from './result-reporter.ts';
+import { Steps } from './steps.ts';
+
+const cgroup = `drydock-test-costs-${process.pid}`;
+
+/** Stops at the first tier that fails. The steps of a tier run side by side. */
+async function runTiers({ scope, files }: Plan, steps: Steps): Promise<boolean> {
+  const isWhole = scope !== 'files';
+  const tiers = [
+    () => (isWhole || !existsSync(join(root, 'node_modules')) ? [steps.run('npm ci')] : []),
+    () => [steps.run('.ci/install-tools'), steps.run(isWhole ? 'npm test' : 'npm run build')],
+    () => [isWhole ? steps.run('npm start -- --once') : steps.test('unit', files)],
+    () => [steps.test('system', files), steps.test('slow', files)],
+  ];
+  for (const start of tiers) {
+    if ((await Promise.all(start())).includes(false)) return false;
+  }
+  return true;
+}
+
+function startMeasuring(): void {
+  const tree = findUnifiedTree();
+  if (tree === undefined || process.getuid?.() !== 0)
+    throw new Error('cannot measure CPU time: run --measure as root, on a machine with a cgroup2 mount');
+  mkdirSync(join(tree, cgroup));
+  process.env['DRYDOCK_TEST_CGROUP'] = join(tree, cgroup);
+}
+
+function saveCosts(results: readonly FileResult[]): void {
+  const files = listTestFiles('slow', 'system');
+  const costs = readCosts().filter(({ file }) => files.includes(file));
+  const isNew = (file: string): boolean => !costs.some((cost) => cost.file === file);
+  // A file that this machine skips must not lose the cost that another machine measured.
+  const measured = results
+    .filter(
+      ({ file, state }) =>
+        files.includes(file) && (state === 'passed' || (state === 'skipped' && isNew(file))),
+    )
+    .map(({ file, cpuSeconds, wallSeconds }) => ({ file, cpuSeconds: cpuSeconds!, wallSeconds }));
+  writeCosts(updateCosts(costs, measured));
+}
+
+async function run(plan: Plan): Promise<boolean> {
+  const { rotation, scope } = plan;
+  const head = findHead();
+  if (plan.measure) startMeasuring();
+  process.env['DRYDOCK_STRICT_TESTS'] = '1';
+  process.env['DRYDOCK_SAMPLE'] ||= String(sampleOf(rotation));
+  console.log(plan.summary);
+  const steps = new Steps();
+  const hasPassed = await runTiers(plan, steps);
+
+  const failed = steps.results.filter(({ state }) => state === 'failed').map(({ file }) => file);
+  const notRepeated = readHistory().failed.filter((name) => !steps.results.some(({ file }) => file === name));
+  const passedAt = hasPassed && (scope === 'rotation' || scope === 'all') ? head : undefined;
+  writeHistory({ rotation, passedAt, failed: [...failed, ...notRepeated] });
+
+  steps.printSummary();
+  console.log(plan.summary);
+  if (failed.length > 0) console.log(`Repeat these files with .ci/run --failed:\n  ${failed.join('\n  ')}`);
+  console.log(
+    hasPassed ? 'The selected tests passed.' : 'The run failed. No tier after the failed one has run.',
+  );
+  if (plan.measure) {
+    saveCosts(steps.results);
+    await removeCgroups(cgroup);
+  }
+  return hasPassed;
+}
+
+async function main(args: readonly string[]): Promise<void> {
+  if (args.includes('--help')) return console.log(usage);
+  const plan = planRun(args, readHistory());
+  if (plan.list) return console.log([...plan.files, plan.summary].join('\n'));
+  if (!(await run(plan))) process.exitCode = 1;
+}
+
+await main(process.argv.slice(2)).catch((error: Error) => {
+  console.error(`.ci/run: ${error.message}`);
+  process.exitCode = 2;
+});

@@ -1,0 +1,22 @@
+/** Runs in the worker before each test file. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import module from 'node:module';
+import { join, relative } from 'node:path';
+import { afterAll, expect } from 'vitest';
+
+import { cgroupOf, hostLogsOf } from './file-records.ts';
+import { root } from './projects.ts';
+
+const file = relative(root, expect.getState().testPath!);
+
+rmSync(hostLogsOf(file), { recursive: true, force: true });
+process.env['DRYDOCK_TEST_HOST_LOGS'] = hostLogsOf(file);
+
+const cgroup = cgroupOf(file);
+if (cgroup !== undefined) {
+  mkdirSync(cgroup, { recursive: true });
+  writeFileSync(join(cgroup, 'cgroup.procs'), String(process.pid));
+}
+
+// Node.js saves its compile cache when it exits, but vitest kills its workers.
+afterAll(() => module.flushCompileCache?.());

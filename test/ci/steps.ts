@@ -1,0 +1,71 @@
+/** Runs the commands of .ci/run, and collects their times and the results of the test files. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { availableParallelism, tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { projectOf, root, type Project } from './projects.ts';
+import type { FileResult } from './result-reporter.ts';
+
+const excerptCharsMax = 8000;
+
+/**
+ * Tests of real processes wait for half of their time, so they get more workers than there are cores. They have
+ * deadlines, so the tests that only compute run at a lower priority.
+ */
+const launchers: Readonly<Record<Project, readonly string[]>> = {
+  unit: [],
+  slow: ['env', 'DRYDOCK_TEST_PORT_RANGE=0', 'nice', '-n', '7'],
+  system: ['env', `VITEST_MAX_WORKERS=${availableParallelism() + 1}`],
+};
+
+export class Steps {
+  readonly results: FileResult[] = [];
+  readonly #times: string[] = [];
+  readonly #excerpts: string[] = [];
+
+  /** Runs a command, and reports whether it succeeded. */
+  async run(name: string, [program, ...args]: readonly string[] = name.split(' ')): Promise<boolean> {
+    const started = performance.now();
+    const directory = mkdtempSync(join(tmpdir(), 'drydock-ci-'));
+    const results = join(directory, 'results');
+    writeFileSync(results, '');
+    const env = { ...process.env, DRYDOCK_TEST_RESULTS: results };
+    const child = spawn(program!, args, { cwd: root, env, stdio: ['ignore', 'pipe', 'pipe'] });
+    let excerpt = '';
+    for (const stream of [child.stdout, child.stderr]) {
+      stream.setEncoding('utf8').on('data', (text: string) => {
+        process.stdout.write(text);
+        excerpt = (excerpt + text).slice(-excerptCharsMax);
+      });
+    }
+    const [code] = await once(child, 'close');
+    for (const line of readFileSync(results, 'utf8').split('\n').slice(0, -1))
+      this.results.push(JSON.parse(line));
+    rmSync(directory, { recursive: true });
+    this.#times.push(`${((performance.now() - started) / 1000).toFixed(0).padStart(6)} s  ${name}`);
+    if (code !== 0) this.#excerpts.push(`The step "${name}" failed. Its output ended with:\n${excerpt}`);
+    return code === 0;
+  }
+
+  /** Runs those of `selected` that belong to a project, and reports whether all of them ran and passed. */
+  async test(project: Project, selected: readonly string[]): Promise<boolean> {
+    const files = selected.filter((file) => projectOf(file) === project);
+    if (files.length === 0) return true;
+    const vitest = ['node_modules/.bin/vitest', 'run', '--project', project, ...files];
+    const hasSucceeded = await this.run(`${project} tests`, [...launchers[project], ...vitest]);
+    // A file has no result if its worker crashed.
+    const missing = files.filter((file) => !this.results.some((result) => result.file === file));
+    for (const file of missing)
+      this.results.push({ file, state: 'failed', wallSeconds: 0, cpuSeconds: undefined });
+    return hasSucceeded && missing.length === 0;
+  }
+
+  /** The output is long, so it ends with what failed. */
+  printSummary(): void {
+    console.log(
+      [...this.#excerpts, `The steps took ${process.uptime().toFixed(0)} s:`, ...this.#times].join('\n'),
+    );
+  }
+}
