@@ -19,6 +19,7 @@ export class FakeApiServer {
   #compacted = this.#api.revision;
   #changed = deferred<void>();
   #watchEpoch = 0;
+  readonly #held = new Set<ObjectHistory>();
   /** Called before each request. If it returns a response, that is sent instead. */
   intercept: (request: HttpServerRequest) => HttpResponse | undefined = () => undefined;
   /** `METHOD path` of every write, in order. */
@@ -70,6 +71,16 @@ export class FakeApiServer {
     this.#compacted = this.revision;
   }
 
+  /** Delays the watch events of a resource, such as `pods`, until the returned function is called. */
+  holdEvents(resource: string): () => void {
+    const history = this.#api.historyOf(this.#api.refOf(resource));
+    this.#held.add(history);
+    return () => {
+      this.#held.delete(history);
+      this.#wake();
+    };
+  }
+
   /** Ends every watch cleanly. */
   endWatches(): void {
     this.#watchEpoch++;
@@ -112,6 +123,10 @@ export class FakeApiServer {
         return;
       }
       const changed = this.#changed.promise;
+      if (this.#held.has(history)) {
+        await changed;
+        continue;
+      }
       const lines = history.changes
         .slice(history.indexAfter(seen))
         .filter(({ object }) => matches(object))

@@ -97,6 +97,17 @@ describe('WorkQueue', () => {
     expect(queue.failures('a')).toBe(0);
   });
 
+  it('retries a key within a minute, however often it has failed', async () => {
+    const clock = new FakeClock();
+    const queue = new WorkQueue(clock);
+    for (let failures = 0; failures < 20; failures++) {
+      queue.addRateLimited('a');
+      await clock.advance(60_000);
+      expect(queue.length).toBe(1);
+      queue.done(await queue.get());
+    }
+  });
+
   it('releases waiting workers at shutdown', async () => {
     const queue = new WorkQueue(new FakeClock());
     const waiting = queue.get();

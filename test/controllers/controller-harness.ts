@@ -7,7 +7,7 @@ import type { Controller, ControllerContext } from '../../src/controllers/contro
 import { nodeOf } from '../../src/controllers/workloads/daemonset-decision.ts';
 import { ServedObjects } from '../../src/controllers/served-objects.ts';
 import { fastControllerTiming } from '../../src/controllers/timing.ts';
-import { FakeApiServer } from '../client/fake-api-server.ts';
+import { failure, FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform } from '../client/fake-platform.ts';
 
 /**
@@ -53,6 +53,12 @@ export class ControllerHarness {
 
   pods(): Pod[] {
     return this.server.objects<Pod>('/api/v1/pods');
+  }
+
+  /** Rejects every creation of a pod, as an exhausted quota does. */
+  refusePods(): void {
+    this.server.intercept = ({ method, path }) =>
+      method === 'POST' && path.includes('/pods') ? failure(403, 'Forbidden', 'exceeded quota') : undefined;
   }
 
   /**

@@ -2,12 +2,17 @@
 import { afterEach, expect, it } from 'vitest';
 
 import { garbageCollector } from '../../src/controllers/housekeeping/garbage-collector.ts';
+import { rootCaPublisher } from '../../src/controllers/identity/root-ca-publisher.ts';
+import { serviceAccount } from '../../src/controllers/identity/service-account.ts';
 import { serviceAccountToken } from '../../src/controllers/identity/service-account-token.ts';
+import { endpoints } from '../../src/controllers/network/endpoints.ts';
 import { endpointSlice } from '../../src/controllers/network/endpointslice.ts';
 import { controllerReference } from '../../src/controllers/ownership.ts';
+import { ephemeralVolume } from '../../src/controllers/storage/ephemeral-volume.ts';
 import { volumeBinder } from '../../src/controllers/storage/volume-binder.ts';
 import { cronJob } from '../../src/controllers/workloads/cronjob.ts';
 import { daemonSet } from '../../src/controllers/workloads/daemonset.ts';
+import { deployment } from '../../src/controllers/workloads/deployment.ts';
 import { job } from '../../src/controllers/workloads/job.ts';
 import { resourceClaim } from '../../src/controllers/workloads/resource-claim.ts';
 import { meta } from './builders.ts';
@@ -19,18 +24,14 @@ afterEach(() => lab.stop());
 /** Starts a controller whose watches of `resource` deliver nothing. */
 async function startWithoutEvents(controller, resource: string): Promise<void> {
   lab = new ControllerHarness(controller);
-  lab.platform.network.http.handlers.set(1, (request) => {
-    const isWatch = request.path.includes('watch=true');
-    return lab.server.handle({
-      ...request,
-      path: isWatch ? request.path.replace(`/${resource}?`, '/others?') : request.path,
-    });
-  });
+  lab.server.holdEvents(resource);
   await lab.advanceSeconds(2);
 }
 
+const resourceOf = (kind: string): string => kind.toLowerCase().replace(/s?$/, 's');
+
 function collectionOf({ apiVersion, kind }, scope = ''): string {
-  return `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}${scope}/${kind.toLowerCase()}s`;
+  return `/${apiVersion === 'v1' ? 'api' : 'apis'}/${apiVersion}${scope}/${resourceOf(kind)}`;
 }
 
 function put(apiVersion: string, kind: string, metadata = {}, fields = {}) {
@@ -98,25 +99,28 @@ it('stops listing a Job as active in its CronJob', async () => {
   expect(await aroundDeletionOf({ apiVersion: 'batch/v1', kind: 'Job' }, countActive)).toEqual([1, 0]);
 });
 
-it('creates a ControllerRevision again', async () => {
-  await startWithoutEvents(daemonSet, 'controllerrevisions');
-  const labels = { app: 'agent' };
-  const template = { metadata: { labels }, spec: { containers: [] } };
-  put('apps/v1', 'DaemonSet', {}, { spec: { selector: { matchLabels: labels }, template } });
-  const revision = { apiVersion: 'apps/v1', kind: 'ControllerRevision' };
-  expect(await aroundDeletionOf(revision, () => current(revision)?.revision)).toEqual([1, 1]);
-});
+const labels = { app: 'web' };
+const template = { metadata: { labels }, spec: { containers: [] } };
+const putWorkload = (kind: string) =>
+  put('apps/v1', kind, {}, { spec: { selector: { matchLabels: labels }, template } });
+const putService = () =>
+  put('v1', 'Service', {}, { spec: { selector: labels, ipFamilies: ['IPv4'], ports: [{ port: 80 }] } });
+const putNamespace = () => put('v1', 'Namespace', { name: 'default', namespace: undefined });
+const volumes = [{ name: 'data', ephemeral: { volumeClaimTemplate: { spec: {} } } }];
 
-it('creates an EndpointSlice again', async () => {
-  await startWithoutEvents(endpointSlice, 'endpointslices');
-  put(
-    'v1',
-    'Service',
-    {},
-    { spec: { selector: { app: 'web' }, ipFamilies: ['IPv4'], ports: [{ port: 80 }] } },
-  );
-  const slice = { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice' };
-  expect(await aroundDeletionOf(slice, () => lab.server.objects(collectionOf(slice)).length)).toEqual([1, 1]);
+it.each([
+  ['ControllerRevision', 'apps/v1', daemonSet, () => putWorkload('DaemonSet')],
+  ['ReplicaSet', 'apps/v1', deployment, () => putWorkload('Deployment')],
+  ['EndpointSlice', 'discovery.k8s.io/v1', endpointSlice, putService],
+  ['Endpoints', 'v1', endpoints, putService],
+  ['ServiceAccount', 'v1', serviceAccount, putNamespace],
+  ['ConfigMap', 'v1', withContext(rootCaPublisher, { rootCa: 'CA' }), putNamespace],
+  ['PersistentVolumeClaim', 'v1', ephemeralVolume, () => put('v1', 'Pod', {}, { spec: { volumes } })],
+])('creates the %s again', async (kind, apiVersion, controller, putOwner) => {
+  await startWithoutEvents(controller, resourceOf(kind));
+  putOwner();
+  const type = { apiVersion, kind };
+  expect(await aroundDeletionOf(type, () => lab.server.objects(collectionOf(type)).length)).toEqual([1, 1]);
 });
 
 it('releases the volume of a claim', async () => {

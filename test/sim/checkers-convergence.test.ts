@@ -108,7 +108,29 @@ describe('exemptions from convergence', () => {
       podOf('p', { nodeName: 'a' }, ownedBy(set), { phase: 'Failed' }),
     ];
     expect(problemsAt(9000, objects)).not.toContain('has not deleted');
+    expect(problemsAt(9000, objects)).toContain('currentNumberScheduled 0 instead of 1');
     expect(problemsAt(21_000, objects)).toContain('has not deleted');
+  });
+
+  it('lets a budget list an evicted pod while its expected count is unknown', () => {
+    const set = workload('ReplicaSet', {});
+    const fields = {
+      spec: { selector, maxUnavailable: 1 },
+      status: { disruptedPods: { p: deleting.deletionTimestamp } },
+    };
+    const objects = [
+      objectOf('policy/v1', 'PodDisruptionBudget', 'b', fields),
+      readyPod('p', { ...ownedBy(set), ...deleting }),
+    ];
+    expect(problemsAt(0, objects)).not.toContain('still lists p');
+    expect(problemsAt(0, [set, ...objects])).toContain('still lists p');
+  });
+
+  it('lets a Parallel StatefulSet stop at a pod whose name is taken', () => {
+    const set = workload('StatefulSet', { replicas: 2, podManagementPolicy: 'Parallel' });
+    const withNamesake = (name) => problemsAt(0, [set, revisionOf(set), podOf(name)]);
+    expect(withNamesake('web-0')).not.toContain('has not created');
+    expect(withNamesake('web-1')).toContain('has not created the pod web-0');
   });
 
   it.each([

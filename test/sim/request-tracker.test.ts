@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 
+import { ClusterState } from '../../sim/cluster/cluster-state.ts';
 import { RequestTracker } from '../../sim/cluster/request-tracker.ts';
 import { GuestReconciles } from '../../sim/cluster/guests/guest-reconciles.ts';
 import { encodeProtobuf } from '../../src/api/formats/protobuf.ts';
@@ -18,15 +19,13 @@ interface Change {
 }
 
 function createTracker() {
-  const tracker = new RequestTracker(
-    { now: 0, host: () => ({ clock: { wallMillis: () => 0 } }) } as never,
-    { emit: () => {} } as never,
-  );
+  const world = { now: 0, host: () => ({ clock: { wallMillis: () => 0 } }) };
+  const tracker = new RequestTracker(world as never, { emit: () => {}, state: new ClusterState() } as never);
   const etcd = tracker.observeStore(
     Object.assign(new StoreClient(), { txn: () => new Promise<never>(() => {}) }),
     'server',
   );
-  return { tracker, etcd };
+  return { tracker, etcd, world };
 }
 
 /** Returns the verb of the request to which the change is attributed, given the bodies in progress by method. */
@@ -118,6 +117,31 @@ it.each([
       tracker.causeOf({ type: 'put', kv } as never, pod as never, undefined, () => undefined)?.user,
     ).toBe(user);
   }
+});
+
+it.each([
+  ['ends with its status', {}, 1000],
+  ['continues after its revision', { 'deployment.kubernetes.io/revision': '2' }, 0],
+])("assumes that a Deployment's reconcile %s", (_, annotations, decidedAfterMillis) => {
+  const { tracker, etcd, world } = createTracker();
+  const identity = { user: 'system:serviceaccount:kube-system:deployment-controller', groups: [] };
+  const object = { metadata: { ...metadata, annotations } };
+  const request = (method: string, path: string) => ({
+    method,
+    path: `/apis/apps/v1/namespaces/default/${path}`,
+    headers: {},
+    body: encoded(object),
+  });
+  const end = tracker.sent('client', identity, request('PUT', 'deployments/a/status'));
+  world.now = 1000;
+  end(200);
+  const next = request('POST', 'replicasets');
+  tracker.sent('client', identity, next);
+  tracker.received('server', next);
+  const kv = { key: '/registry/replicasets/default/a', value: encoded(object) };
+  void etcd.txn({ compare: [], success: [{ type: 'put', request: kv }] } as never);
+  const cause = tracker.causeOf({ type: 'put', kv } as never, object as never, undefined, () => undefined);
+  expect(cause).toMatchObject({ decidedAfterMillis });
 });
 
 it("extends a guest's reconcile over slow, repeated and throttled requests, but not over endless polling", () => {

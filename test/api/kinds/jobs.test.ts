@@ -140,6 +140,11 @@ describe('jobs', () => {
 
   it.each<[Change, Change, ...string[]]>([
     [complete, {}],
+    // `completions` was reduced, and `parallelism` has changed since.
+    [
+      { 'status.completedIndexes': '4', 'status.succeeded': 1 },
+      { ...indexed, 'spec.parallelism': 2, 'status.completedIndexes': '4,5', 'status.succeeded': 2 },
+    ],
     [
       conditions('Complete'),
       {},

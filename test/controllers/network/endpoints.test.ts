@@ -66,6 +66,24 @@ it('Endpoints list ready and unready addresses in one object, and are deleted wi
   expect(stored()).toBeUndefined();
 });
 
+it('Endpoints drop a pod that came and went while their cache lagged', async () => {
+  lab = new ControllerHarness(endpoints);
+  const { server } = lab;
+  const subsets = () => server.get<Endpoints>('/api/v1/namespaces/default/endpoints/web').subsets ?? [];
+  server.put('/api/v1/services', service());
+  // The recheck of the creation must be over, because it would repair the object too.
+  await lab.advanceSeconds(15);
+  const release = server.holdEvents('endpoints');
+  server.put('/api/v1/pods', pod('a', { node: 'n1', ready: true, ip: '10.0.0.1' }));
+  await lab.advanceSeconds(2);
+  server.remove('/api/v1/namespaces/default/pods/a');
+  await lab.advanceSeconds(2);
+  expect(subsets()).toHaveLength(1);
+  release();
+  await lab.advanceSeconds(2);
+  expect(subsets()).toEqual([]);
+});
+
 it('user-managed Endpoints of a Service without a selector are mirrored to slices', async () => {
   lab = new ControllerHarness(endpoints, endpointSliceMirroring);
   const { server } = lab;

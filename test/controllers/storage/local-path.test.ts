@@ -211,3 +211,14 @@ it('provisions a claim once the class in its beta annotation is created', async 
   await lab.advanceSeconds(3);
   expect(claim()).toMatchObject({ status: { phase: 'Bound' } });
 });
+
+it('creates a cleaner again that was deleted before the cache showed it', async () => {
+  createClaim('n1');
+  await lab.advanceSeconds(3);
+  lab.server.holdEvents('pods');
+  lab.server.remove(claimPath);
+  await lab.advanceSeconds(2);
+  lab.server.remove(`/api/v1/namespaces/kube-system/pods/${cleaners()[0].metadata.name}`);
+  await lab.advanceSeconds(12);
+  expect(cleaners()).toHaveLength(1);
+});

@@ -201,6 +201,31 @@ describe('deleted claims and volumes', () => {
     },
   );
 
+  function deleteHalfBoundVolume(): void {
+    claim('a');
+    volume('v', '5Gi', { claimRef: { namespace: 'default', name: 'a', uid: 'uid-of-a' } });
+    const stored = volumeNamed('v');
+    const deleted = {
+      deletionTimestamp: '2026-11-23T00:00:00Z',
+      finalizers: ['kubernetes.io/pv-protection'],
+    };
+    lab.server.put('/api/v1/persistentvolumes', { ...stored, metadata: { ...stored.metadata, ...deleted } });
+  }
+
+  it('remain once their binding has begun', async () => {
+    lab = new ControllerHarness(volumeProtection);
+    deleteHalfBoundVolume();
+    await lab.advanceSeconds(2);
+    expect(volumeNamed('v')?.metadata.finalizers).toEqual(['kubernetes.io/pv-protection']);
+  });
+
+  it('finish a binding that has begun', async () => {
+    lab = new ControllerHarness(volumeBinder);
+    deleteHalfBoundVolume();
+    await lab.advanceSeconds(3);
+    expect(claimStates('a')).toEqual(['a: Bound → v']);
+  });
+
   it('remain while a pod or a claim uses them', async () => {
     lab = new ControllerHarness(claimProtection, volumeProtection);
     const using: Pod = pod('p', {

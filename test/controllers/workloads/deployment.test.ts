@@ -177,6 +177,44 @@ describe('a Deployment', () => {
     expect(images()).toEqual(['b', 'b', 'b']);
   });
 
+  it('continues a Recreate rollout that is resized while two ReplicaSets have pods', async () => {
+    lab = new ControllerHarness(deployment, replicaSet);
+    lab.isHealthy = (pod) => imageOf(pod) === 'a';
+    apply('a');
+    await lab.advanceSeconds(4);
+    apply('b');
+    await lab.advanceSeconds(4);
+    expect(bySize()).toEqual({ a: 3, b: 1 });
+    apply('b', { replicas: 2, strategy: { type: 'Recreate' } });
+    await lab.advanceSeconds(6);
+    expect(bySize()).toEqual({ a: 0, b: 2 });
+  });
+
+  it('waits for an orphan with its template that the cache does not show', async () => {
+    lab = new ControllerHarness(deployment);
+    lab.server.holdEvents('replicasets');
+    apply('a');
+    await lab.advanceSeconds(2);
+    const [set] = sets();
+    lab.server.put('/apis/apps/v1/replicasets', {
+      ...set,
+      metadata: { ...set.metadata, ownerReferences: [] },
+    });
+    apply('a');
+    await lab.advanceSeconds(2);
+    expect(sets()).toHaveLength(1);
+  });
+
+  it('creates no second ReplicaSet for a template after a name collision', async () => {
+    lab = new ControllerHarness(deployment);
+    lab.server.holdEvents('replicasets');
+    apply('a');
+    await lab.advanceSeconds(2);
+    lab.server.put('/apis/apps/v1/deployments', { ...stored(), status: { collisionCount: 1 } });
+    await lab.advanceSeconds(2);
+    expect(sets()).toHaveLength(1);
+  });
+
   it('does not roll while it is paused', async () => {
     lab = new ControllerHarness(deployment, replicaSet);
     apply('a');

@@ -56,6 +56,16 @@ describe('a disruption budget', () => {
     },
   );
 
+  it('follows the scale of a workload that cannot create its pods', async () => {
+    await withWeb(2);
+    budget({ maxUnavailable: 1 });
+    await lab.advanceSeconds(2);
+    lab.refusePods();
+    lab.server.put('/api/v1/replicationcontrollers', replicationController(4));
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ currentHealthy: 2, desiredHealthy: 3, disruptionsAllowed: 0 });
+  });
+
   it('does not count an evicted pod until the eviction expires', async () => {
     const [first] = await withWeb(4);
     const { platform } = lab;

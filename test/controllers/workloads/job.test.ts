@@ -71,6 +71,14 @@ describe('a Job', () => {
     },
   );
 
+  it('does not count a pod as active whose creation is refused', async () => {
+    lab = new ControllerHarness(job);
+    lab.refusePods();
+    apply({});
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ active: 0 });
+  });
+
   it('completes each index once', async () => {
     lab = new ControllerHarness(job);
     const failedOnce = new Set<number>();
@@ -186,6 +194,19 @@ describe('a CronJob', () => {
     });
     await lab.advanceSeconds(5);
     expect(jobs().map(({ metadata }) => metadata.name)).toEqual([`tick-${Date.parse(latest) / 60_000}`]);
+  });
+
+  it('applies its concurrency policy to a Job that the cache does not show', async () => {
+    lab = new ControllerHarness(cronJob);
+    lab.server.holdEvents('jobs');
+    lab.server.put('/apis/batch/v1/cronjobs', {
+      apiVersion: 'batch/v1',
+      kind: 'CronJob',
+      metadata: meta('tick', { creationTimestamp: new Date(lab.platform.clock.wallMillis()).toISOString() }),
+      spec: { schedule: '* * * * *', concurrencyPolicy: 'Forbid', jobTemplate: { spec: { template } } },
+    });
+    await lab.advanceSeconds(125);
+    expect(jobs()).toHaveLength(1);
   });
 
   it('does not replace a run with itself after losing its status', async () => {

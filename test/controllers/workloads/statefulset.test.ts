@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import type { StatefulSet } from '../../../src/api/types/apps.ts';
 import { deferred } from '../../../src/base/deferred.ts';
+import { expectationExpiryMillis } from '../../../src/controllers/expectations.ts';
 import { statefulSet } from '../../../src/controllers/workloads/statefulset.ts';
 import { meta } from '../builders.ts';
 import { ControllerHarness } from '../controller-harness.ts';
@@ -35,6 +36,7 @@ function apply(image: string, more: Partial<StatefulSet['spec']> = {}): void {
   });
 }
 
+const revisions = () => lab.server.objects('/apis/apps/v1/controllerrevisions');
 const names = (): string[] => lab.pods().map(({ metadata }) => metadata.name);
 const images = (): string[] => lab.pods().map(({ spec }) => spec.containers[0]!.image);
 
@@ -124,6 +126,62 @@ describe('a StatefulSet', () => {
     replaced.resolve();
     await lab.advanceSeconds(5);
     expect(names()).toEqual(['db-0', 'db-1']);
+  });
+
+  it('writes its status although it cannot create a pod', async () => {
+    lab = new ControllerHarness(statefulSet);
+    lab.refusePods();
+    apply('a');
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ observedGeneration: 1, replicas: 0 });
+  });
+
+  it('does not restore the current revision of a stale copy', async () => {
+    lab = new ControllerHarness(statefulSet);
+    apply('a', { replicas: 1 });
+    await lab.advanceSeconds(3);
+    apply('b', { replicas: 1 });
+    await lab.advanceSeconds(1);
+    lab.server.holdEvents('statefulsets');
+    await lab.advanceSeconds(4);
+    const { updateRevision } = stored().status;
+    lab.server.put('/api/v1/pods', { ...lab.pods()[0], status: { phase: 'Running' } });
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ readyReplicas: 0, currentRevision: updateRevision });
+  });
+
+  it('reuses an orphaned revision that the cache does not show', async () => {
+    lab = new ControllerHarness(statefulSet);
+    lab.server.holdEvents('controllerrevisions');
+    apply('a');
+    await lab.advanceSeconds(2);
+    const [revision] = revisions();
+    const metadata = { ...revision.metadata, ownerReferences: [] };
+    lab.server.put('/apis/apps/v1/controllerrevisions', { ...revision, metadata });
+    apply('a');
+    await lab.advanceSeconds(2);
+    expect(revisions()).toHaveLength(1);
+  });
+
+  it('creates no second revision for a template after a name collision', async () => {
+    lab = new ControllerHarness(statefulSet);
+    lab.server.holdEvents('controllerrevisions');
+    apply('a');
+    await lab.advanceSeconds(2);
+    lab.server.put('/apis/apps/v1/statefulsets', { ...stored(), status: { collisionCount: 1 } });
+    await lab.advanceSeconds(2);
+    expect(revisions()).toHaveLength(1);
+  });
+
+  it('replaces a pod that it never observed as soon as the expectation expires', async () => {
+    lab = new ControllerHarness(statefulSet);
+    lab.server.holdEvents('pods');
+    apply('a');
+    await lab.advanceSeconds(2);
+    lab.server.remove('/api/v1/namespaces/default/pods/db-0');
+    // The recheck of the new revision comes in between, and must not restart the wait.
+    await lab.advanceSeconds(expectationExpiryMillis / 1000);
+    expect(names()).toEqual(['db-0']);
   });
 
   it('waits for each pod before creating the next', async () => {

@@ -119,6 +119,17 @@ describe('rollout-bounds', () => {
     expect(recreating().remove(pod).write(author, set('new', 10))).toBeUndefined();
   });
 
+  it('lets Recreate scale down all but the oldest ReplicaSet of the template', () => {
+    const twin = (name: string, replicas: number) => ({
+      ...set(name, replicas, 5),
+      spec: set('new', replicas).spec,
+    });
+    const recreating = (): FedCluster =>
+      cluster(deployment({ type: 'Recreate' }), twin('a', 10), twin('b', 10));
+    expect(recreating().write(author, twin('b', 0))).toBeUndefined();
+    expect(recreating().write(author, twin('a', 0))).toContain('then has 5 available pods');
+  });
+
   it('counts a pod that was adopted although the cache does not show that yet', () => {
     const pod = (name: string, owner?: ApiObject) => object('Pod', name, { owner, status: ready() });
     const report = (available: number): string | undefined => {

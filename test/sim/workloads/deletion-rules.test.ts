@@ -118,6 +118,18 @@ describe('justified-deletions', () => {
     expect(deleteIn('Running')).toContain('no rule lets it delete');
   });
 
+  it('protects only the oldest ReplicaSet of the current template', () => {
+    const template = { spec: { containers: [] } };
+    const owner = object('Deployment', 'web', { spec: { template, revisionHistoryLimit: 0 } });
+    const twins = ['a', 'b'].map((name) =>
+      object('ReplicaSet', name, { owner, spec: { template, replicas: 0 } }),
+    );
+    const prune = (twin: ApiObject) =>
+      new FedCluster(new JustifiedDeletions(), owner, ...twins).delete('deployment-controller', twin);
+    expect(prune(twins[0])).toContain('it is not an old ReplicaSet');
+    expect(prune(twins[1])).toBeUndefined();
+  });
+
   it('protects claims, volumes and finished Jobs', () => {
     const claim = object('PersistentVolumeClaim', 'data');
     expect(cluster(claim).delete('statefulset-controller', claim)).toContain('no rule lets it delete');
