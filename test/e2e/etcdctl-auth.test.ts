@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { CtlPair } from './etcdctl-pair.ts';
+import { CtlPair } from './etcdctl.ts';
 
 /**
  * Compares etcdctl's user, role and auth commands with a real etcd. etcd-auth.test.ts tests certificates and

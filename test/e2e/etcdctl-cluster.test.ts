@@ -7,7 +7,7 @@ import { must } from '../../src/base/assert.ts';
 import { requires } from '../requirements.ts';
 import { EtcdProcess, freePorts } from './etcd-process.ts';
 import { eventually, runDrydock } from './etcd-tools.ts';
-import { CtlPair, type CtlSide } from './etcdctl-pair.ts';
+import { CtlPair, type CtlSide } from './etcdctl.ts';
 
 /**
  * Compares etcdctl's cluster commands on three members with a real etcd, and tests mirrors and snapshots

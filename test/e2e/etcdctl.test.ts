@@ -2,7 +2,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
 import { eventually } from './etcd-tools.ts';
-import { CtlPair } from './etcdctl-pair.ts';
+import { CtlPair } from './etcdctl.ts';
 
 /**
  * Compares etcdctl's commands for keys, transactions, watches, leases, locks and elections with a real etcd.
