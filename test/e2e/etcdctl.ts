@@ -1,22 +1,24 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { assert, must } from '../../src/base/assert.ts';
 import { decode } from '../etcd/differential/wire.ts';
+import { requires } from '../requirements.ts';
 import { findTool } from '../tools.ts';
-import { startCluster, type EtcdProcess, type Flavour } from './etcd-process.ts';
+import { freePorts, startCluster, type EtcdProcess, type Flavour } from './etcd-process.ts';
 import { call, eventually } from './etcd-tools.ts';
+import { flavours, openRecording, type Outcome, type Recording } from './etcdctl-recording.ts';
 
 /**
- * Runs the same etcdctl command against a real etcd and drydock, and requires identical stdout, stderr and
- * exit code. Values that each side chooses (IDs, ports, times, sizes, Raft terms and indexes) are replaced by
- * common placeholders. Everything else must match exactly, including whitespace.
+ * Runs etcdctl commands, and requires the stdout, stderr and exit code that were recorded with a real etcd.
+ * Values that each cluster chooses (IDs, ports, times, sizes, Raft terms and indexes) are replaced by
+ * placeholders. Everything else must match exactly, including whitespace.
  */
 
-export interface Command {
+interface Command {
   /**
-   * The arguments, quoted as in a shell. A lowercase `$name` is replaced by the side's bound value. `$NAME`
+   * The arguments, quoted as in a shell. A lowercase `$name` is replaced by its bound value. `$NAME`
    * is left for a shell.
    */
   readonly run: string;
@@ -37,12 +39,6 @@ export interface Command {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-export interface Outcome {
-  readonly code: number | null;
-  readonly stdout: unknown;
-  readonly stderr: string;
-}
-
 interface RawResult {
   readonly code: number | null;
   readonly stdout: Buffer;
@@ -56,16 +52,50 @@ const untilMillisMax = 10_000;
 const ownNumbers =
   /("?(?:raft_?term|raft_?index|raft_?applied_?index|dbsize|dbsizeinuse|db_?size_?quota)"? ?: ?)\d+/gi;
 
-/** One cluster of one implementation, with the names bound to its specific values. */
-export class CtlSide {
-  readonly flavour: Flavour;
-  readonly members: readonly EtcdProcess[];
-  readonly names = new Map<string, string>();
+/** Defines a suite whose tests are consecutive steps on one cluster. `name` selects its recording. */
+export function describeRecorded(
+  name: string,
+  { members = 1, flags = [] as readonly string[] },
+  body: (etcdctl: Etcdctl) => void,
+): void {
+  for (const flavour of flavours) {
+    const needs = flavour === 'etcd' ? requires('etcd', 'etcdctl') : requires('etcdctl');
+    describe(`etcdctl prints the recording "${name}" for ${flavour}`, needs, () => {
+      const etcdctl = new Etcdctl(flavour);
+      let recording: Recording;
+      beforeAll(async () => {
+        recording = openRecording(name, flavour);
+        await etcdctl.connect(await startCluster(flavour, members, flags), recording);
+      });
+      afterAll(() => etcdctl.close());
+      body(etcdctl);
+      it('has run every command', ({ task }) => {
+        const unfinished = task.suite!.tasks.filter((one) => one !== task && one.result?.state !== 'pass');
+        expect(unfinished.map((one) => one.name)).toEqual([]);
+        recording.finish();
+      });
+    });
+  }
+}
 
-  constructor(flavour: Flavour, members: readonly EtcdProcess[]) {
+/** etcdctl for one cluster, with the names bound to its specific values. */
+export class Etcdctl {
+  readonly flavour: Flavour;
+  members: readonly EtcdProcess[] = [];
+  readonly names = new Map<string, string>();
+  readonly #running: RunningCommand[] = [];
+  #recording: Recording | undefined;
+
+  constructor(flavour: Flavour) {
     this.flavour = flavour;
+  }
+
+  async connect(members: readonly EtcdProcess[], recording: Recording): Promise<void> {
     this.members = members;
+    this.#recording = recording;
     for (const [i, member] of members.entries()) this.#nameMember(`${i}`, member);
+    this.names.set('closed', `127.0.0.1:${(await freePorts()).client}`);
+    await this.#learnIds();
   }
 
   /** Binds `$endpointX` and `$peerX` to a member's addresses. */
@@ -75,7 +105,7 @@ export class CtlSide {
   }
 
   /** Binds `$cluster`, `$id0`, … to the cluster and member IDs. `$NAME.decimal` is the decimal form. */
-  async learnIds(): Promise<void> {
+  async #learnIds(): Promise<void> {
     const { code, stdout, stderr } = await this.run({ run: 'member list -w json' });
     assert(code === 0, `etcdctl member list of ${this.flavour}: ${stderr}`);
     // The IDs exceed 2^53, so they are parsed as strings.
@@ -144,7 +174,7 @@ export class CtlSide {
     );
   }
 
-  /** Replaces bound values with their names, and masks values that may differ between the sides. */
+  /** Replaces bound values with their names, and masks values that may differ between clusters. */
   mask(text: string): string {
     let masked = text;
     // If a value has several names, the latest one wins.
@@ -155,18 +185,19 @@ export class CtlSide {
         // Short IDs are padded with spaces or zeros.
         .replace(/\b(Member|cluster) +</g, '$1 <')
         .replace(/\b0+</g, '<')
-        // Round the remaining TTL of a long lease up to 10 s, because the two servers are queried at
-        // different times.
+        // Round the remaining TTL of a long lease up to 100 s, because it depends on the speed of the machine.
         .replace(/("ttl"\s*:\s*|remaining\()(\d{3,})/gi, (_, before: string, seconds: string) => {
-          return `${before}${Math.ceil(Number(seconds) / 10) * 10}`;
+          return `${before}${Math.ceil(Number(seconds) / 100) * 100}`;
         })
         .replace(ownNumbers, '$1#')
-        .replace(/"ts":"[^"]*"/g, '"ts":"#"')
-        .replace(/0xc[0-9a-f]{9}/g, '0x#')
+        // The number of renewals depends on it too.
+        .replace(/^(lease .* keepalived .*\n)\1+/gm, '$1$1')
+        // These fields of a log line describe etcdctl, not the response.
+        .replace(/"(level|ts|logger|caller|target)":"[^"]*",/g, '')
         // The version of etcd, and the etcd version that drydock reports.
         .replace(/("version"\s*:\s*"|, )3\.[56]\.\d+/gi, '$1#')
         .replace(/\b\d+(\.\d+)?(ns|µs|ms)\b|\b(\d+m)?\d+\.\d+s\b/g, '#s')
-        .replace(/"size":"[^"]*"/g, '"size":"#"')
+        .replace(/"(size|took)":"[^"]*"/g, '"$1":"#"')
         .replace(/"took":\d+(\.\d+)?(e-\d+)?/g, '"took":#')
     );
   }
@@ -183,11 +214,11 @@ export class CtlSide {
     }
   }
 
-  outcome(command: Command, { code, stdout, stderr }: RawResult): Outcome {
+  #outcomeOf(command: Command, { code, stdout, stderr }: RawResult): Outcome {
     const text = stdout.toString();
     this.bind(command, text, stderr);
     if (command.message !== undefined) {
-      return { code, stdout: maskHeader(decode(command.message, stdout)), stderr: this.mask(stderr) };
+      return [code, maskHeader(decode(command.message, stdout)), this.mask(stderr)];
     }
     const order = (masked: string): string =>
       command.unordered === true
@@ -196,164 +227,54 @@ export class CtlSide {
             .toSorted()
             .join('\n')
         : masked;
-    return { code, stdout: order(this.mask(text)), stderr: order(this.mask(stderr)) };
+    return [code, order(this.mask(text)), order(this.mask(stderr))];
+  }
+
+  /** Compares the result of a command with the recording. */
+  compare(command: Command, result: RawResult): void {
+    const { run, input } = command;
+    const line = input === undefined ? run : `${run} < ${input}`;
+    must(this.#recording).observe(line.trim(), this.#outcomeOf(command, result));
+  }
+
+  /** Runs each command, and compares its result with the recording. */
+  async expectSame(...commands: readonly (string | Command)[]): Promise<void> {
+    for (const command of commands.map(toCommand)) this.compare(command, await this.run(command));
+  }
+
+  /** Runs commands that only prepare a test. They must succeed, and their output is not compared. */
+  async prepare(...commands: readonly (string | Command)[]): Promise<void> {
+    for (const command of commands.map(toCommand)) {
+      const { code, stderr } = await this.run(command);
+      expect(code, `etcdctl ${command.run}: ${stderr}`).toBe(0);
+    }
+  }
+
+  /** Starts a long-running command. */
+  start(command: string | Command): RunningCommand {
+    const running = new RunningCommand(this, toCommand(command));
+    this.#running.push(running);
+    return running;
   }
 
   async close(): Promise<void> {
+    for (const running of this.#running) running.kill();
     await Promise.all(this.members.map((member) => member.close()));
   }
 }
 
-/** A real etcd and drydock that receive the same commands. */
-export class CtlPair {
-  readonly etcd: CtlSide;
-  readonly drydock: CtlSide;
-  /** The number of comparisons. Suites assert it, so that comparing nothing cannot pass. */
-  comparisons = 0;
-  readonly #running = new Set<RunningPair>();
-
-  private constructor(etcd: CtlSide, drydock: CtlSide) {
-    this.etcd = etcd;
-    this.drydock = drydock;
-  }
-
-  static async start({ members = 1, flags = [] as readonly string[] } = {}): Promise<CtlPair> {
-    const started = await Promise.allSettled(
-      (['etcd', 'drydock'] as const).map(async (flavour) => {
-        const side = new CtlSide(flavour, await startCluster(flavour, members, flags));
-        try {
-          await side.learnIds();
-        } catch (error) {
-          await side.close();
-          throw error;
-        }
-        return side;
-      }),
-    );
-    const sides = started.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
-    const failed = started.find((one) => one.status === 'rejected');
-    if (failed !== undefined) {
-      await Promise.all(sides.map((side) => side.close()));
-      throw failed.reason;
-    }
-    return new CtlPair(sides[0]!, sides[1]!);
-  }
-
-  get sides(): readonly [CtlSide, CtlSide] {
-    return [this.etcd, this.drydock];
-  }
-
-  /**
-   * Runs each command on both sides and compares the results. Assertions are soft, so that one run shows all
-   * differences.
-   */
-  async expectSame(...commands: readonly (string | Command)[]): Promise<void> {
-    for (const one of commands) {
-      const command = typeof one === 'string' ? { run: one } : one;
-      const [etcd, drydock] = await this.outcomes(command);
-      this.compare(command.run, etcd, drydock);
-    }
-  }
-
-  /**
-   * Like `same`, but each command must also succeed. Use it for setup, whose failure would leave only errors
-   * to compare.
-   */
-  async expectSameSuccess(...commands: readonly (string | Command)[]): Promise<void> {
-    for (const one of commands) {
-      const command = typeof one === 'string' ? { run: one } : one;
-      const [etcd, drydock] = await this.outcomes(command);
-      this.compare(command.run, etcd, drydock);
-      assert(etcd.code === 0, () => `etcdctl ${command.run} of etcd: ${etcd.stderr}`);
-    }
-  }
-
-  /** Runs a command on both sides and returns the masked results. */
-  async outcomes(command: Command): Promise<[Outcome, Outcome]> {
-    const [etcd, drydock] = await Promise.all(
-      this.sides.map(async (side) => side.outcome(command, await side.run(command))),
-    );
-    return [etcd!, drydock!];
-  }
-
-  compare(what: string, etcd: Outcome, drydock: Outcome): void {
-    this.comparisons++;
-    expect.soft(drydock, `etcdctl ${what}`).toEqual(etcd);
-  }
-
-  async waitForWatchers(count: number): Promise<void> {
-    await Promise.all(this.sides.map((side) => side.waitForWatchers(count)));
-  }
-
-  /** Starts a long-running command on both sides. */
-  start(command: string | Command): RunningPair {
-    const pair = new RunningPair(this, typeof command === 'string' ? { run: command } : command);
-    this.#running.add(pair);
-    return pair;
-  }
-
-  async close(): Promise<void> {
-    for (const pair of this.#running) pair.kill();
-    await Promise.all(this.sides.map((side) => side.close()));
-  }
-}
-
-/** A long-running command on both sides. */
-export class RunningPair {
-  readonly #pair: CtlPair;
-  readonly #command: Command;
-  readonly #children: readonly RunningCommand[];
-
-  constructor(pair: CtlPair, command: Command) {
-    this.#pair = pair;
-    this.#command = command;
-    this.#children = pair.sides.map((side) => new RunningCommand(side, command));
-  }
-
-  /** Waits until the output of both commands matches. */
-  async until(pattern: RegExp): Promise<this> {
-    const waited = await Promise.allSettled(this.#children.map((child) => child.until(pattern)));
-    const failed = waited.flatMap((one) => (one.status === 'rejected' ? [String(one.reason)] : []));
-    assert(failed.length === 0, () => failed.join('\n'));
-    return this;
-  }
-
-  /** Waits for a match, and binds `name` to its first group on each side. */
-  async bind(name: string, pattern: RegExp): Promise<this> {
-    await this.until(pattern);
-    for (const child of this.#children) child.bind(name, pattern);
-    return this;
-  }
-
-  /** Writes to the standard input of both commands. */
-  type(text: string): this {
-    for (const child of this.#children) child.type(text);
-    return this;
-  }
-
-  /** Sends `signal`, if given, waits for both commands to exit, and compares their output. */
-  async stop(signal?: 'SIGINT' | 'SIGTERM'): Promise<void> {
-    const [etcd, drydock] = await Promise.all(this.#children.map((child) => child.end(signal)));
-    this.#pair.compare(this.#command.run, etcd!, drydock!);
-  }
-
-  kill(): void {
-    for (const child of this.#children) child.kill();
-  }
-}
-
 class RunningCommand {
-  readonly #side: CtlSide;
+  readonly #etcdctl: Etcdctl;
   readonly #command: Command;
   readonly #child: ChildProcess;
   readonly #ended: Promise<number | null>;
   #stdout = '';
   #stderr = '';
 
-  constructor(side: CtlSide, command: Command) {
-    this.#side = side;
+  constructor(etcdctl: Etcdctl, command: Command) {
+    this.#etcdctl = etcdctl;
     this.#command = command;
-    this.#child = side.spawn(command);
+    this.#child = etcdctl.spawn(command);
     this.#child.stdin!.on('error', () => {});
     this.#child.stdout!.on('data', (chunk: Buffer) => (this.#stdout += chunk.toString()));
     this.#child.stderr!.on('data', (chunk: Buffer) => (this.#stderr += chunk.toString()));
@@ -365,27 +286,30 @@ class RunningCommand {
     while (!pattern.test(this.#stdout)) {
       assert(
         performance.now() < until,
-        `etcdctl ${this.#command.run} of ${this.#side.flavour}: no ${pattern} in ${this.#stdout}${this.#stderr}`,
+        `etcdctl ${this.#command.run} of ${this.#etcdctl.flavour}: no ${pattern} in ${this.#stdout}${this.#stderr}`,
       );
       await sleep(10);
     }
   }
 
-  bind(name: string, pattern: RegExp): void {
-    this.#side.bind({ ...this.#command, bind: { [name]: pattern } }, this.#stdout, this.#stderr);
+  /** Waits for a match, and binds `name` to its first group. */
+  async bind(name: string, pattern: RegExp): Promise<void> {
+    await this.until(pattern);
+    this.#etcdctl.bind({ ...this.#command, bind: { [name]: pattern } }, this.#stdout, this.#stderr);
   }
 
   type(text: string): void {
-    this.#child.stdin!.write(this.#side.resolve(text));
+    this.#child.stdin!.write(this.#etcdctl.resolve(text));
   }
 
-  async end(signal: NodeJS.Signals | undefined): Promise<Outcome> {
+  /** Sends `signal`, if given, waits for the command to exit, and compares its result with the recording. */
+  async stop(signal?: NodeJS.Signals): Promise<void> {
     if (signal !== undefined) this.#child.kill(signal);
     const timer = setTimeout(() => this.kill(), commandMillisMax);
     const code = await this.#ended;
     clearTimeout(timer);
     const ended = { code, stdout: Buffer.from(this.#stdout), stderr: this.#stderr };
-    return this.#side.outcome(this.#command, ended);
+    this.#etcdctl.compare(this.#command, ended);
   }
 
   kill(): void {
@@ -393,8 +317,12 @@ class RunningCommand {
   }
 }
 
+function toCommand(command: string | Command): Command {
+  return typeof command === 'string' ? { run: command } : command;
+}
+
 /** Splits a command line into arguments. Quotes group words, and a backslash has no special meaning. */
-export function splitArguments(line: string): string[] {
+function splitArguments(line: string): string[] {
   return [...line.matchAll(/(?:[^\s'"]|'[^']*'|"[^"]*")+/g)].map(([word]) =>
     word.replace(/'([^']*)'|"([^"]*)"/g, (_, single?: string, double?: string) => single ?? double ?? ''),
   );
