@@ -13,6 +13,7 @@ import { flag, frameType, preface } from '../../src/grpc/frame.ts';
 import { createAuthority, issueCertificate } from '../../src/platform/os/crypto/pki.ts';
 import { data, frame, headers, hello, message, settings, uint32 } from '../grpc/wire.ts';
 import { requires } from '../requirements.ts';
+import { isThorough } from '../thorough.ts';
 import { EtcdProcess, startCluster } from './etcd-process.ts';
 import { base64, call, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
@@ -158,15 +159,17 @@ describe('the client port', { timeout: 120_000 }, () => {
     await put(member, 'after');
   });
 
-  it('of a real etcd responds identically to the common inputs', requires('etcd'), async () => {
-    const etcd = await EtcdProcess.start({ flavour: 'etcd' });
-    cleanups.push(() => etcd.close());
-    await Promise.all(
-      Object.entries(commonInputs).map(async ([name, [expected, parts]]) => {
-        expect.soft(await outcomeOf(etcd, parts), name).toBe(expected);
-      }),
-    );
-  });
+  // This validates only the expectations.
+  if (isThorough)
+    it('of a real etcd responds identically to the common inputs', requires('etcd'), async () => {
+      const etcd = await EtcdProcess.start({ flavour: 'etcd' });
+      cleanups.push(() => etcd.close());
+      await Promise.all(
+        Object.entries(commonInputs).map(async ([name, [expected, parts]]) => {
+          expect.soft(await outcomeOf(etcd, parts), name).toBe(expected);
+        }),
+      );
+    });
 
   /** Runs `disturb` while another client writes, and checks that client's latency and the server's memory. */
   const expectUnaffectedBy = async (disturb: () => Promise<unknown>): Promise<void> => {

@@ -5,8 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { methodOf } from '../etcd/differential/schema.ts';
 import { crashesEtcd } from '../etcd/differential/scripts/bad-input.ts';
-import { Side, type Response } from '../etcd/differential/side.ts';
-import type { UnaryStep } from '../etcd/differential/step.ts';
+import { Side } from '../etcd/differential/side.ts';
 import { decode, encode, type Fields } from '../etcd/differential/wire.ts';
 import { data, headers, hello, message } from '../grpc/wire.ts';
 import { describeFlavours } from './etcd-flavours.ts';
@@ -15,162 +14,13 @@ import { base64, call, eventually, gateway } from './etcd-tools.ts';
 import { RawConnection } from './raw-connection.ts';
 
 /**
- * Sends oversized, excessive and invalid requests to real processes, and connects clients that do not read.
- * The responses must be etcd's, memory must stay bounded, and other clients must be served.
+ * Sends excessive requests to real processes, and connects clients that do not read. Memory must stay bounded,
+ * and other clients must be served. test/etcd/differential compares the responses to invalid requests.
  */
 
 const mebibyte = 1024 * 1024;
 
 const x = (length: number): string => 'x'.repeat(length);
-const invalidUtf8 = Uint8Array.from([0xff, 0xfe, 0x80]);
-const putOp = (i: number): Fields => ({ request_put: { key: `many/${i}`, value: 'v' } });
-const ranged = (count: number): Fields => (count === 0 ? {} : { count });
-
-/**
- * Requests with their expected responses: `CODE MESSAGE`, or fields. `none` lists fields that must be absent.
- */
-const requests: Readonly<Record<string, readonly [UnaryStep, string | RegExp | Fields]>> = {
-  'a request above 1.5 MiB': [
-    { call: 'KV.Put', request: { key: 'k', value: x(1.5 * mebibyte) } },
-    '3 etcdserver: request is too large',
-  ],
-  'a request just below 1.5 MiB': [
-    { call: 'KV.Put', request: { key: 'big', value: x(1.5 * mebibyte - 100) } },
-    {},
-  ],
-  'a message above 2 MiB': [
-    { call: 'KV.Put', request: { key: 'k', value: x(2_200_000) } },
-    '8 grpc: received message larger than max (2200008 vs. 2097152)',
-  ],
-  '129 operations': [
-    { call: 'KV.Txn', request: { success: Array.from({ length: 129 }, (_, i) => putOp(i)) } },
-    '3 etcdserver: too many operations in txn request',
-  ],
-  '129 comparisons': [
-    { call: 'KV.Txn', request: { compare: Array.from({ length: 129 }, () => ({ key: 'k', target: 0 })) } },
-    '3 etcdserver: too many operations in txn request',
-  ],
-  '128 operations': [
-    { call: 'KV.Txn', request: { success: Array.from({ length: 128 }, (_, i) => putOp(i)) } },
-    { succeeded: true },
-  ],
-  'unknown fields': [
-    { call: 'KV.Put', request: { key: 'k', value: 'v' }, raw: '\xf8\x07\x05\xfa\x07\x03abc' },
-    {},
-  ],
-  'a truncated field': [{ call: 'KV.Put', raw: '\x0a\x05a' }, /^13 grpc: error unmarshalling request: .*EOF/],
-  'no key': [{ call: 'KV.Range', request: {} }, '3 etcdserver: key is not provided'],
-  'a limit of -1': [
-    { call: 'KV.Range', request: { key: 'many/', range_end: 'many0', limit: -1 } },
-    ranged(128),
-  ],
-  'an end before the key': [
-    { call: 'KV.Range', request: { key: 'z', range_end: 'a' } },
-    { none: ['kvs', 'count'] },
-  ],
-  'an end at the key': [
-    { call: 'KV.Range', request: { key: 'k', range_end: 'k' } },
-    { none: ['kvs', 'count'] },
-  ],
-  'an end before what is to be deleted': [
-    { call: 'KV.DeleteRange', request: { key: 'z', range_end: 'a' } },
-    { none: ['deleted'] },
-  ],
-  'a future revision': [
-    { call: 'KV.Range', request: { key: 'k', revision: 2n ** 63n - 1n } },
-    '11 etcdserver: mvcc: required revision is a future revision',
-  ],
-  'a TTL above the maximum': [
-    { call: 'Lease.LeaseGrant', request: { TTL: 9_000_000_001 } },
-    '11 etcdserver: too large lease TTL',
-  ],
-  'the maximum TTL': [
-    { call: 'Lease.LeaseGrant', request: { TTL: 9_000_000_000, ID: 77 } },
-    { TTL: 9_000_000_000 },
-  ],
-  'a TTL of -5': [
-    { call: 'Lease.LeaseGrant', request: { TTL: -5, ID: 78 } },
-    { ID: 78, TTL: 2 },
-  ],
-  'the minimum TTL': [
-    { call: 'Lease.LeaseGrant', request: { TTL: -(2n ** 63n), ID: 79 } },
-    { ID: 79, TTL: 2 },
-  ],
-  'a lease of -1': [
-    { call: 'KV.Put', request: { key: 'k', value: 'v', lease: -1 } },
-    '5 etcdserver: requested lease not found',
-  ],
-  'a name that is not UTF-8': [{ call: 'Auth.UserAdd', request: { name: invalidUtf8, password: 'x' } }, {}],
-  'a URL that is not UTF-8': [
-    { call: 'Cluster.MemberAdd', request: { peerURLs: [invalidUtf8] } },
-    '3 etcdserver: given member URLs are invalid',
-  ],
-  'a compaction at a future revision': [
-    { call: 'KV.Compact', request: { revision: 2n ** 63n - 1n } },
-    '11 etcdserver: mvcc: required revision is a future revision',
-  ],
-  'an unknown method': [{ call: '/etcdserverpb.KV/Nothing' }, /^12 unknown method Nothing/],
-  'an unknown service': [{ call: '/nothing.Nothing/Nothing' }, /^12 unknown service nothing.Nothing/],
-};
-
-const summarize = (response: Response): string | Fields =>
-  'ok' in response ? response.ok : 'code' in response ? `${response.code} ${response.message}` : '';
-
-describeFlavours('bad requests to %s', { timeout: 120_000 }, (flavour) => {
-  let side: Side;
-
-  beforeAll(async () => {
-    side = await Side.start({ flavour });
-  });
-
-  afterAll(() => side?.close());
-
-  it('get the same responses as from etcd', async () => {
-    for (const [name, [step, expected]] of Object.entries(requests)) {
-      const response = summarize(await side.unary(step));
-      if (typeof expected === 'string') expect.soft(response, name).toBe(expected);
-      else if (expected instanceof RegExp) expect.soft(response, name).toMatch(expected);
-      else {
-        const { none = [], ...fields } = expected;
-        expect.soft(response, name).toMatchObject(fields);
-        for (const field of none as readonly string[]) expect.soft(response, name).not.toHaveProperty(field);
-      }
-    }
-    expect(side.process.running).toBe(true);
-  });
-
-  it('for invalid watches are rejected on the stream, which stays open', async () => {
-    side.open('w', 'Watch.Watch');
-    for (const request of [
-      { key: 'z', range_end: 'a' },
-      { key: 'a', range_end: 'a' },
-      { key: 'a', watch_id: 7 },
-      { key: 'b', watch_id: 7 },
-      { key: 'k', filters: [-1, 99] },
-    ]) {
-      side.send('w', { create_request: request });
-    }
-    side.send('w', { cancel_request: { watch_id: 2n ** 63n - 1n } });
-    const messages = (): readonly Fields[] => side.streams.get('w')!.messages;
-    await eventually('five responses', async () => expect(messages().length).toBe(5));
-    expect(
-      messages().map(({ watch_id: id, canceled, cancel_reason: reason }) => [
-        id ?? 0,
-        canceled ?? false,
-        reason,
-      ]),
-    ).toEqual([
-      [-1, true, 'mvcc: watcher range is empty'],
-      [-1, true, 'mvcc: watcher range is empty'],
-      [7, false, undefined],
-      [-1, true, 'mvcc: duplicate watch ID provided on the WatchStream'],
-      [0, false, undefined],
-    ]);
-    await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } });
-    await eventually('an event', async () => expect(messages().length).toBe(6));
-    side.cancel('w');
-  });
-});
 
 describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
   it('do not crash drydock', async () => {
@@ -178,9 +28,9 @@ describe('requests that crash a real etcd', { timeout: 120_000 }, () => {
     try {
       for (const step of crashesEtcd) if ('call' in step) await side.unary(step);
       expect(side.process.running, side.process.output).toBe(true);
-      expect(
-        summarize(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } })),
-      ).toHaveProperty('header');
+      expect(await side.unary({ call: 'KV.Put', request: { key: 'k', value: 'v' } })).toHaveProperty(
+        'ok.header',
+      );
     } finally {
       await side.close();
     }

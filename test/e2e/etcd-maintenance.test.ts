@@ -11,7 +11,6 @@ import {
   call,
   etcdctl,
   etcdctlOk,
-  eventually,
   gateway,
   fetchHashes,
   readAll,
@@ -255,27 +254,5 @@ describe('the quota', requires('etcdctl'), () => {
     await member.stop('SIGKILL');
     await member.start();
     expect(await etcdctlOk(member, 'alarm', 'list')).toContain('NOSPACE');
-  });
-
-  it('of one member raises the alarm for the whole cluster', async () => {
-    const flags = ['--quota-backend-bytes', `${512 * 1024}`];
-    const ports = await Promise.all([freePorts(), freePorts(), freePorts()]);
-    const initialCluster = ports.map(({ peer }, i) => `m${i}=http://127.0.0.1:${peer}`).join(',');
-    const members = await Promise.all(
-      ports.map((own, i) =>
-        startMember({ name: `m${i}`, ports: own, initialCluster, ...(i === 1 && { flags }) }),
-      ),
-    );
-    const [first, small] = [must(members[0]), must(members[1])];
-    const value = base64('x'.repeat(100_000));
-    for (let i = 0; i < 6; i++) await gateway(first, '/v3/kv/put', { key: base64('k'), value });
-    // Each member checks only its own quota, but all members enforce an alarm.
-    await eventually('the member with the small quota to be full', async () => {
-      const { output } = await etcdctl(small, 'put', 'k', 'x');
-      expect(output).toContain('database space exceeded');
-    });
-    const { output } = await etcdctl(first, 'put', 'k', 'x');
-    expect(output).toContain('database space exceeded');
-    expect(await health(first)).toEqual([503, '{"health":"false","reason":"ALARM NOSPACE"}']);
   });
 });

@@ -49,13 +49,12 @@ export class Pair {
    */
   static async start(
     label: string,
-    {
-      flavours = flavoursUnderTest(),
-      options = {},
-    }: { flavours?: [Flavour, Flavour]; options?: Partial<EtcdOptions> } = {},
+    { options = {} }: { options?: Partial<EtcdOptions> } = {},
   ): Promise<Pair> {
     const all = { ...options, flags: [...flags, ...(options.flags ?? [])] };
-    const started = await Promise.allSettled(flavours.map((flavour) => Side.start({ ...all, flavour })));
+    const started = await Promise.allSettled(
+      flavoursUnderTest().map((flavour) => Side.start({ ...all, flavour })),
+    );
     const sides = started.flatMap((one) => (one.status === 'fulfilled' ? [one.value] : []));
     const failed = started.find((one) => one.status === 'rejected');
     if (failed !== undefined) {
@@ -64,10 +63,6 @@ export class Pair {
     }
     await Promise.all(sides.map((side) => side.clusterVersionDecided()));
     return new Pair([must(sides[0]), must(sides[1])], label);
-  }
-
-  get sides(): readonly [Side, Side] {
-    return this.#sides;
   }
 
   /**
