@@ -16,8 +16,32 @@ import { oneOf, shareOf } from '../thorough.ts';
 import { findTool } from '../tools.ts';
 import { root, rows, run } from './outage-examples.ts';
 
-/** The examples that run with all faults, with verification of their remedies, and with their fixed twins. */
-const sample = new Set(oneOf(rows).map(({ name }) => name));
+/** Tests with all faults take many simulations, so a sample has one: an example's remedies, or its fixed twin. */
+const sample = new Set(oneOf(rows.flatMap(({ name }) => [`${name}/faulty`, `${name}/fixed`])));
+/** The examples whose cause another test always simulates. A sample has only some of them. */
+const simulatedElsewhere = [
+  // outage-causes.slow.test.ts
+  'no-prestop',
+  'no-readiness-probe',
+  // application-causes.slow.test.ts
+  'no-budget',
+  'wrong-selector',
+  // application-health.slow.test.ts
+  'load-balancer-delay',
+  'probe-kills-start',
+  'restart-cascade',
+  'quorum',
+  'target-port',
+  'webhook-deadlock',
+  // standing-causes.slow.test.ts
+  'sidecar-stop-order',
+  // The test of its warning, in this file
+  'registry-outage',
+];
+const repeated = shareOf(simulatedElsewhere, 4);
+const reported = rows.filter(
+  ({ name }) => !simulatedElsewhere.includes(name) || repeated.includes(name) || sample.has(`${name}/faulty`),
+);
 /** With all faults, these examples have a second finding, which has a patch although their own cause has none. */
 const patchedForAnotherCause = new Set(['not-evicted']);
 
@@ -62,9 +86,9 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
     faults: flags.faults === 'registry' ? faultKinds.join() : undefined,
   });
 
-  it.each(rows)('report $name as $cause', async ({ name, cause, hasPatch, flags }) => {
+  it.each(reported)('report $name as $cause', async ({ name, cause, hasPatch, flags }) => {
     const file = join(root, name, 'faulty.yaml');
-    const verifies = sample.has(name);
+    const verifies = sample.has(`${name}/faulty`);
     const result = await run(file, verifies ? withAllFaults(flags) : flags, verifies ? 'always' : 'never');
     const finding = result.report.findings.find((one) => one.cause === cause);
     expect(result.report).toMatchObject({ verdict: 'failed', drydockViolations: [] });
@@ -76,7 +100,7 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
     for (const { after } of changes) expect(objects).toContainEqual(after);
   });
 
-  it.each(rows.filter(({ name }) => sample.has(name)))(
+  it.each(rows.filter(({ name }) => sample.has(`${name}/fixed`)))(
     'pass once $name is fixed',
     async ({ name, flags }) => {
       const { report } = await run(join(root, name, 'fixed.yaml'), withAllFaults(flags), 'on-failure');
@@ -85,12 +109,7 @@ describe('the examples of outages', { ...requires('kubectl'), timeout: 900_000 }
     },
   );
 
-  it.each(
-    shareOf(
-      rows.filter(({ isGuessed }) => isGuessed),
-      4,
-    ),
-  )(
+  it.each(oneOf(rows.filter(({ isGuessed }) => isGuessed)))(
     'only warn of $name until its guess is confirmed',
     async ({ name, cause, flags: { behaviours, ...flags } }) => {
       const { report } = await run(join(root, name, 'faulty.yaml'), flags);

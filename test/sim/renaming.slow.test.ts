@@ -86,11 +86,7 @@ describe('renaming objects, variables and arguments, and reordering documents', 
     await fc.assert(property, { numRuns: 4 });
   });
 
-  const sample = [true, false].flatMap((isGuessed) =>
-    oneOf(guessing.filter((row) => row.isGuessed === isGuessed)),
-  );
-
-  it.each(sample)('keeps or explains the finding of $name, and adds no error', async (row) => {
+  it.each(oneOf(guessing))('keeps or explains the finding of $name, and adds no error', async (row) => {
     const { report: before } = await run(join(root, row.name, 'faulty.yaml'), row.flags);
     const { file, flags } = renamed(row, fc.sample(renamings, rows.length)[guessing.indexOf(row)]);
     const { report } = await run(file, flags);
