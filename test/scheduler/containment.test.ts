@@ -67,6 +67,16 @@ it.each(['filter', 'score', 'reserve', 'permit', 'preBind'])(
   },
 );
 
+it('gives each PreBind effect its own signal, because Node warns about one with many listeners', async () => {
+  const signals = new Set();
+  const { platform, start, put } = setup({ preBind: () => async (_client, signal) => signals.add(signal) });
+  put('first');
+  put('second');
+  start();
+  await platform.clock.advance(1000);
+  expect(signals.size).toBe(2);
+});
+
 it.each(['filter', 'score'])('schedules on the other nodes when %s throws for one node', async (point) => {
   const { platform, server, bound, start, put, contained } = setup({
     [point](_, { name }) {

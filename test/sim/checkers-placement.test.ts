@@ -95,6 +95,21 @@ describe('valid-placement', () => {
     expect(check(...deleted(), ...synced(), ...scheduled(podOf('q', spread), 'a'))).toContain('maxSkew');
   });
 
+  it('counts an assumed pod with its old labels until the scheduler has received its binding', () => {
+    const relabelled = podOf('o', {}, { labels: { app: 'other' } });
+    const assumed = () => [
+      stored(podOf('p', { nodeName: 'a' })),
+      ...twoNodes(),
+      stored(podOf('o')),
+      stored(relabelled, 'MODIFIED'),
+      sent(relabelled, 'b'),
+      ...synced(),
+      bound(relabelled, 'b'),
+    ];
+    expect(check(...assumed(), ...scheduled(podOf('q', spread), 'a'))).toBeUndefined();
+    expect(check(...assumed(), ...synced(), ...scheduled(podOf('q', spread), 'a'))).toContain('maxSkew');
+  });
+
   it('lets a queue policy bind the pods of a spread job in any order', () => {
     const gang = ['p', 'q', 'r'].map((name) => podOf(name, spread));
     const on = (...names: string[]) =>

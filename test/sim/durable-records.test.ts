@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 
+import { withDiskObservations } from '../../sim/cluster/disk-observations.ts';
 import { DurableRecords } from '../../sim/engine/disk/durable-records.ts';
 import { FileSystem } from '../../sim/engine/disk/file-system.ts';
 import { FrameEncoder } from '../../src/wal/frame.ts';
@@ -12,7 +13,7 @@ function createLog() {
   const createSegment = (number: number) => {
     const inode = fileSystem.create(segmentPath('/wal', number));
     let offset = 0;
-    const append = (index: number, bytes = 5) => {
+    const append = (index: number, bytes = 8) => {
       const frame = new FrameEncoder().encode(
         [{ type: 1, index, payload: new Uint8Array(bytes).fill(7) }],
         offset,
@@ -63,3 +64,37 @@ describe('the durable records of a log', () => {
     }
   });
 });
+
+it.each(['before', 'after'])(
+  'the checkers see entries behind a frame that rots %s their first read',
+  (when) => {
+    const { fileSystem, createSegment } = createLog();
+    createSegment(1);
+    const { inode, append } = createSegment(2);
+    fileSystem.syncDirectory('/wal');
+    const disk = { fileSystem, onSync() {} };
+    const save = (index: number) => {
+      append(index);
+      inode.sync();
+      disk.onSync();
+    };
+    const rotFirstFrame = () => {
+      inode.write(32, Uint8Array.of(6));
+      inode.sync();
+    };
+    const seen = [];
+    const facts = { emit: ({ entries }) => seen.push(...entries.map(({ index }) => index)) };
+    const options = { host: { disk }, directory: '', facts, isIntact: () => false };
+
+    save(1);
+    save(2);
+    if (when === 'before') rotFirstFrame();
+    withDiskObservations({ opened() {} }, options).opened('a');
+    if (when === 'after') rotFirstFrame();
+    // After the removal of a segment, the remaining log is read again.
+    fileSystem.remove(segmentPath('/wal', 1));
+    save(3);
+    save(4);
+    expect(seen).toEqual([3, 4]);
+  },
+);

@@ -105,6 +105,20 @@ it.each([
   },
 );
 
+it('provisions on the node of a pod that was bound without its claim', async () => {
+  createClaim(undefined);
+  await lab.advanceSeconds(2);
+  const volume = { name: 'data', persistentVolumeClaim: { claimName: 'data' } };
+  const spec = { nodeName: 'n1', containers: [], volumes: [volume] };
+  lab.server.put('/api/v1/pods', { apiVersion: 'v1', kind: 'Pod', metadata: meta('db'), spec });
+  // Only the clock advances, because the harness would start the pod without its volume.
+  await lab.platform.clock.advance(3000);
+  expect(claim()).toMatchObject({
+    metadata: { annotations: { [selected]: 'n1' } },
+    status: { phase: 'Bound' },
+  });
+});
+
 it('reports an unknown volume type, and provisions once the class is corrected', async () => {
   putClass({ defaultVolumeType: 'nfs' });
   await lab.advanceSeconds(1);

@@ -103,6 +103,18 @@ describe('a store of three members', () => {
     expect(cluster.member(behind)!.store.hash()).toEqual(cluster.member(leader)!.store.hash());
   });
 
+  it('replaces a leader whose heartbeats arrive regularly, but seconds late', async () => {
+    const cluster = new StoreCluster(1, { requestTimeoutMillis: 3000 });
+    const slow = await cluster.elect();
+    const followers = cluster.hosts.filter((host) => host !== slow);
+    // The latency grows gradually, because a gap between two heartbeats would cause an election by itself.
+    for (let millis = 100; millis <= 2000; millis += 100) {
+      for (const host of followers) cluster.world.path(slow, host).faults.latencyMillis = [millis, millis];
+      await cluster.world.run({ forMillis: 200 });
+    }
+    await cluster.until('another leader', () => followers.includes(cluster.leader()));
+  });
+
   it('times out reads and writes without a quorum', async () => {
     const cluster = new StoreCluster(5);
     const leader = await cluster.elect();

@@ -46,3 +46,16 @@ it.each([
   }
   expect(open).toHaveBeenCalledTimes(accepted ? 2 : 1);
 });
+
+it('opens no backend for a snapshot while an earlier one waits to be installed', async () => {
+  const open = vi.fn(async () => new MemoryBackend());
+  const send = vi.fn();
+  const platform = { faults: noFaultPoints, logger: { warn() {} } };
+  const snapshots = new Snapshots({ platform, appliedIndex: () => 0, installing: () => true, open } as never);
+  const snapshot = { metadata: { ...emptySnapshot.metadata, index: 7, term: 1 }, data: emptyBytes };
+  const events = snapshots.receive({ send } as never);
+  events.message({ type: 'begin', message: { type: 'MsgSnap', from: 'a', to: 'b', term: 1, snapshot } });
+  await new Promise(setImmediate);
+  expect(open).not.toHaveBeenCalled();
+  expect(send).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ type: 'refused' }));
+});

@@ -33,12 +33,12 @@ it.each([
   await running;
 });
 
-it('corrects a change that arrives before the response to its own write', async () => {
+it.each(['Ready', 'PodScheduled'])('restores %s if it changes during a write', async (type) => {
   const platform = createFakePlatform();
-  const podAt = (resourceVersion, ready) => ({
+  const podAt = (resourceVersion, status) => ({
     metadata: { name: 'web', uid: 'u', resourceVersion },
     spec: { containers: [] },
-    status: { phase: 'Running', conditions: [{ type: 'Ready', status: ready }] },
+    status: { phase: 'Running', conditions: [{ type, status }] },
   });
   const responses = [podAt('2', 'True'), podAt('4', 'True')];
   const client = { patch: () => platform.clock.sleep(100).then(() => responses.shift()) };

@@ -1,7 +1,0 @@
-# A frame rotted after a starting member had read it, and the simulator's own reader of the log stopped there: seed 9110995.
-name: rot-during-start
-cluster: {store: 3, election-ticks: 5, snapshot-entries: 2, catch-up-entries: 0, segment-bytes: 2000, reorder-directories: true, limits: {raft.pending-reads: 1}}
-workload: {kv: {clients: 1, keys: 1, pause: 50ms, mix: {get: 4, put: 1, cas: 1, delete: 2, txn: 0, range: 1, stale: 2, past: 0, lease: 1}}, compact: {every: 50ms, keep: 0, defragment: false}}
-timeline: [{at: 0ms, rare-paths: {host: servers, branch: log.truncate-early, fires: 56%}, else: skip}, {at: 0ms, rare-paths: {host: servers, active: 50%}, else: skip}, {at: 828ms, at-point: {host: servers, point: log.install.before-release, fault: crash, after: 0ms..30ms, for: 1ms..50ms, times: 8}, else: skip}, {at: 1725ms, restart: server-1, else: skip}, {at: 2866ms, at-point: {host: servers, point: log.compact.before-release, fault: crash, after: 0ms..1ms, for: 1ms..50ms, times: 11}, else: skip}, {at: 2910ms, disk: {host: server-1, rot: wal}, else: skip}]
-expect: {always: [election-safety, log-matching, state-machine-safety, leader-completeness, durable-before-ack, vote-rules, commit-rules, read-index-rules, monotonic, hash-kv-equal, no-lost-ack, linearizable, no-time-travel, watch-guarantees, lease-rules, auth-rules, mutual-exclusion, snapshots-match, version-rules], liveness: 20s, finally: [{converged: true}, {leases-expired: true}], within: 20s}
-duration: 5000ms
