@@ -20,6 +20,7 @@ import {
   type WitnessResult,
 } from './results.ts';
 import { runTrial } from './trial-process.ts';
+import { witnessTrial } from './witness.ts';
 
 interface Options {
   readonly blind?: true;
@@ -33,8 +34,6 @@ interface Options {
   readonly json?: true;
 }
 
-const witnessSeedsDefault = 5;
-const witnessCpuSecondsMax = 300;
 /** Not imported from the swarm, because loading the simulator from its sources takes seconds. */
 const scopes = ['store', 'cluster', 'component'] as const;
 const groups = new Map([
@@ -84,17 +83,11 @@ function print(line: string): void {
 }
 
 async function testMutant(mutant: Mutant, directory: string, baseline: string): Promise<MutantResult> {
-  const { name, witnessSeeds = witnessSeedsDefault } = mutant;
+  const { name } = mutant;
   const script = await bundleSimulator(directory, mutant);
   const witnesses: WitnessResult[] = [];
   for (const scenario of options.searchOnly ? [] : mutant.witnesses) {
-    const result = await runTrial(script, {
-      source: { type: 'file', file: join(packageDirectory, scenario) },
-      firstSeed: 1,
-      lastSeed: witnessSeeds,
-      cpuSecondsMax: witnessCpuSecondsMax,
-      baseline,
-    });
+    const result = await runTrial(script, { ...witnessTrial(mutant, scenario), baseline });
     witnesses.push({ scenario, ...result });
     print(witnessText(name, { scenario, ...result }));
   }

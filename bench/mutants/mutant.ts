@@ -19,7 +19,10 @@ export interface Mutant {
   readonly edits: readonly Edit[];
   /** Scenario files, as paths from the repository's root. Each must fail with the bug and pass without it. */
   readonly witnesses: readonly string[];
-  /** A witness is run with seeds from 1 to this number, until it fails. Defaults to 5. */
+  /**
+   * A witness is run with seeds from 1 to this number, until it fails. Defaults to 5. A regression scenario is
+   * run only with the seed in its header.
+   */
   readonly witnessSeeds?: number;
 }
 

@@ -2,6 +2,7 @@ import { controllerMutants } from './definitions/controllers.ts';
 import { componentMutants } from './definitions/components.ts';
 import { keyspaceMutants } from './definitions/keyspace.ts';
 import { raftMutants } from './definitions/raft.ts';
+import { regressionMutants } from './definitions/regressions.ts';
 import { storageMutants } from './definitions/storage.ts';
 import type { Mutant } from './mutant.ts';
 
@@ -9,6 +10,10 @@ import type { Mutant } from './mutant.ts';
 export const storeMutants: readonly Mutant[] = [...raftMutants, ...storageMutants, ...keyspaceMutants];
 
 /** Bugs above the store. */
-export const clusterMutants: readonly Mutant[] = [...controllerMutants, ...componentMutants];
+export const clusterMutants: readonly Mutant[] = [
+  ...controllerMutants,
+  ...componentMutants,
+  ...regressionMutants,
+];
 
 export const mutants: readonly Mutant[] = [...storeMutants, ...clusterMutants];

@@ -72,7 +72,6 @@ export const componentMutants: readonly Mutant[] = [
       },
     ],
     witnesses: ['test/sim/found/shared-claim.yaml'],
-    witnessSeeds: 2,
   },
   {
     name: 'ready-condition-not-restored',
