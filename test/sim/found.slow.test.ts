@@ -9,6 +9,7 @@ import { runTrial } from '../../bench/mutants/trial-process.ts';
 import { readPinnedSeed, regressionDirectory, witnessTrial } from '../../bench/mutants/witness.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { simulate } from '../../sim/scenario/simulation.ts';
+import { shareOf } from '../thorough.ts';
 import { engine } from './engine.ts';
 
 const rule =
@@ -37,7 +38,8 @@ describe('regression scenarios', () => {
     expect(warn).not.toHaveBeenCalled();
   });
 
-  it.each(reversals)('%s fails with the mutant %s', async (file, _name, mutant) => {
+  // Only a sample runs, because each mutant needs its own bundle.
+  it.each(shareOf(reversals, 4))('%s fails with the mutant %s', async (file, _name, mutant) => {
     // The bundle is below dist/, so that it resolves the packages in node_modules.
     mkdirSync('dist', { recursive: true });
     const directory = mkdtempSync(resolve('dist/mutants-'));
