@@ -8,14 +8,12 @@
 export const setUpOrdinaryHost = `
 cat >/etc/ordinary-host.nft <<'END'
 table inet host {
-  chain exceptions {}
   chain input {
     type filter hook input priority filter; policy drop
     ct state { established, related } accept
     iifname lo accept
     tcp dport { 2380, 6443, 10250 } accept
     udp dport 8472 accept
-    jump exceptions
   }
 }
 END
@@ -49,18 +47,6 @@ ExecStart=dnsmasq --no-resolv --local=/#/ --host-record=outside.test,192.0.2.1
 WantedBy=multi-user.target
 END
 systemctl enable --now ordinary-host dnsmasq`;
-
-/** Release 0.2.0 serves DNS on the node's port 53, so its operator had to free that port and open it. */
-export const freeDnsPort = `
-printf 'bind-interfaces\\ninterface=lo\\n' >/etc/dnsmasq.conf
-systemctl restart dnsmasq
-nft add rule inet host exceptions udp dport 53 accept`;
-
-/** Reverts `freeDnsPort`. */
-export const takeDnsPort = `
-: >/etc/dnsmasq.conf
-systemctl restart dnsmasq
-nft flush chain inet host exceptions`;
 
 const callerScript = `
 busybox mkdir /www; echo ok >/www/index.html; busybox httpd -h /www

@@ -26,21 +26,14 @@ import { drydock, eventually } from '../e2e/live-cluster.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { archiveOf, currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
-import { findTool, toolCache } from '../tools.ts';
+import { findTool, releaseCommits, toolCache } from '../tools.ts';
 import { faults } from './acceptance-faults.ts';
-import {
-  callerPod,
-  freeDnsPort,
-  setUpOrdinaryHost,
-  takeDnsPort,
-  waitForFiveCalls,
-} from './acceptance-host.ts';
+import { callerPod, setUpOrdinaryHost, waitForFiveCalls } from './acceptance-host.ts';
 import { confinedLog, createScratchDevice, tenantPod, tenantSetup, tenantUser } from './acceptance-tenant.ts';
 import { setUpContainerdNetwork } from './containerd-network.ts';
 
 const what = 'the installed release with real workloads';
 const workloads = join(toolCache, 'workloads');
-const previousRelease = '5df562cb13917a3ede59dc58c65d470facbb0559';
 const imagesByNode = {
   h1: ['tenant'],
   h2: ['traefik', 'postgres', 'tenant'],
@@ -231,11 +224,10 @@ describe(
           hosts = await TestHosts.create(4, { init: 'systemd' });
           [h1, h2, h3, outside] = hosts.all;
           nodeHosts = runtime === 'OCI' ? [h1, h2, h3] : [h2, h3];
-          const release = await (runtime === 'OCI' ? archiveOf(previousRelease) : currentArchive());
+          const release = await (runtime === 'OCI' ? archiveOf(releaseCommits.at(-1)) : currentArchive());
           for (const host of [h1, h2, h3]) {
             copyRelease(host, release);
             await runScript(host, setUpOrdinaryHost);
-            if (runtime === 'OCI') await runScript(host, freeDnsPort);
           }
           await runScript(h1, limitServerMemory);
           servers = [];
@@ -283,7 +275,6 @@ describe(
               copyRelease(host, await currentArchive());
               expect(await runInstallScript(host)).toMatchObject({ code: 0 });
               await waitForCalls(host);
-              await runScript(host, takeDnsPort);
             }
             expect(await run(h2, 'check')).toMatch(
               /OCI runtime: runc \S+ \(\/usr\/local\/lib\/drydock\/libexec/,

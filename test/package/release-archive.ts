@@ -29,5 +29,5 @@ export const shippedPrograms = {
 /** Returns the directory with the release of this build. It needs the requirement `archive`. */
 export const currentArchive = () => buildOnce(root, shippedPrograms);
 
-/** Returns the directory with the release of an earlier commit. It needs the requirements `release` and `oci`. */
-export const archiveOf = (commit: string) => buildOnce(join(toolCache, `release-${commit}`), {});
+/** Returns the directory with the release of an earlier commit. It needs the requirements `release` and `archive`. */
+export const archiveOf = (commit: string) => buildOnce(join(toolCache, `release-${commit}`), shippedPrograms);
