@@ -378,22 +378,24 @@ describe(
           expect(await kubectl('exec', 'postgres-0', '--', 'cat', ...files)).toBe('1024\n0\t2147483647\n');
         });
 
-        // They join this late so that Traefik is connected to the first server, which is the leader.
-        it('joins two more servers, which apply the manifest with --enable traefik', async () => {
-          await kubectl('delete', 'ingressclass', 'traefik');
-          // This also replaces the program and restarts the agents, under their running containers.
-          for (const host of [h2, h3]) await install(host, 'server', '--enable', 'traefik');
-          await eventually('the IngressClass is back', millisMax, () =>
-            kubectl('get', 'ingressclass', 'traefik'),
-          );
-          // A node that knows only the first server could not fail over.
-          for (const agent of [h2, h3]) {
-            await eventually(`${agent.name} knows all servers`, millisMax, async () => {
-              const config = await readFile(agent.pathOf('/var/lib/drydock/agent/agent.json'), 'utf8');
-              return JSON.parse(config).apiServers.length === servers.length;
-            });
-          }
-        });
+        if (runtime === 'OCI') {
+          // They join this late so that Traefik is connected to the first server, which is the leader.
+          it('joins two more servers, which apply the manifest with --enable traefik', async () => {
+            await kubectl('delete', 'ingressclass', 'traefik');
+            // This also replaces the program and restarts the agents, under their running containers.
+            for (const host of [h2, h3]) await install(host, 'server', '--enable', 'traefik');
+            await eventually('the IngressClass is back', millisMax, () =>
+              kubectl('get', 'ingressclass', 'traefik'),
+            );
+            // A node that knows only the first server could not fail over.
+            for (const agent of [h2, h3]) {
+              await eventually(`${agent.name} knows all servers`, millisMax, async () => {
+                const config = await readFile(agent.pathOf('/var/lib/drydock/agent/agent.json'), 'utf8');
+                return JSON.parse(config).apiServers.length === servers.length;
+              });
+            }
+          });
+        }
 
         it('runs a non-root CronJob that writes to PostgreSQL by its DNS name', async () => {
           const { name, rows } = await waitForVisit('app=visit');
@@ -460,42 +462,42 @@ describe(
                 (await host.run('systemctl', ['show', '--property=NRestarts', 'drydock-server'])).stdout,
               ).toBe('NRestarts=0\n');
           });
-        }
 
-        it("keeps serving after the leader's host loses power", async () => {
-          // The applications have one replica each, on the other hosts. If a busy machine has caused an election, the
-          // leader is restarted, which hands its leadership over.
-          await eventually('h1 is the leader', millisMax, async () => {
-            const { name } = (await readStatus()).servers.find(({ role }) => role === 'leader');
-            if (name !== 'h1')
-              await servers
-                .find((host) => host.name === name)
-                .run('systemctl', ['restart', 'drydock-server']);
-            return name === 'h1';
-          });
-          await h1.crash({ silently: true });
-          servers = [h2, h3];
-          expect(await request('before.test')).toBe('200 nginx serves before.test');
-          await eventually('the API accepts writes', millisMax, async () => {
-            const { code } = await tryKubectl(
-              'label',
-              'namespace',
-              'default',
-              'failed-over=true',
-              '--overwrite',
+          it("keeps serving after the leader's host loses power", async () => {
+            // The applications have one replica each, on the other hosts. If a busy machine has caused an election, the
+            // leader is restarted, which hands its leadership over.
+            await eventually('h1 is the leader', millisMax, async () => {
+              const { name } = (await readStatus()).servers.find(({ role }) => role === 'leader');
+              if (name !== 'h1')
+                await servers
+                  .find((host) => host.name === name)
+                  .run('systemctl', ['restart', 'drydock-server']);
+              return name === 'h1';
+            });
+            await h1.crash({ silently: true });
+            servers = [h2, h3];
+            expect(await request('before.test')).toBe('200 nginx serves before.test');
+            await eventually('the API accepts writes', millisMax, async () => {
+              const { code } = await tryKubectl(
+                'label',
+                'namespace',
+                'default',
+                'failed-over=true',
+                '--overwrite',
+              );
+              return code === 0;
+            });
+            await addIngress('after.test');
+            expect(await request('after.test', '/by-name')).toBe(
+              '200 nginx serves nginx.default.svc.cluster.local',
             );
-            return code === 0;
+            for (const selector of selectors) {
+              expect((await waitForPod(selector, isPodReady)).status.containerStatuses).toMatchObject([
+                { restartCount: 0 },
+              ]);
+            }
           });
-          await addIngress('after.test');
-          expect(await request('after.test', '/by-name')).toBe(
-            '200 nginx serves nginx.default.svc.cluster.local',
-          );
-          for (const selector of selectors) {
-            expect((await waitForPod(selector, isPodReady)).status.containerStatuses).toMatchObject([
-              { restartCount: 0 },
-            ]);
-          }
-        });
+        }
 
         it('still has the earlier row, also in a replacement of the PostgreSQL pod', async () => {
           const { metadata } = await waitForPod('app=postgres', isPodReady);

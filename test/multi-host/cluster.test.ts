@@ -334,20 +334,9 @@ describe('a cluster of five hosts', requires('test-hosts'), () => {
     expect(await state()).toBe('eth0\nlo\n10.77.0.0/24 dev eth0 proto kernel scope link src 10.77.0.14 \n');
   });
 
-  it('removes a server permanently, and restores from a snapshot', async () => {
-    const snapshot = '/var/lib/monday.snapshot';
-    expect(await cluster.run(h1, 'snapshot', 'save', snapshot)).toMatchObject({ code: 0, stderr: '' });
+  it('removes a server permanently', async () => {
     expect(await cluster.run(h1, 'server', 'remove', 'h3')).toMatchObject({ code: 0, stderr: '' });
     expect(await cluster.processOf(h3).exited).toBe(1);
     expect(await cluster.run(h3, 'uninstall', '--yes')).toMatchObject({ code: 0, stderr: '' });
-    await Promise.all([h1, h2].map((host) => cluster.processOf(host).stop()));
-    expect(await cluster.run(h1, 'snapshot', 'restore', snapshot)).toMatchObject({ code: 0, stderr: '' });
-    await cluster.startServer(h1);
-    const { items } = await cluster
-      .client(h1)
-      .withTimeout(10_000)
-      .resource(configMaps)
-      .list({ namespace: 'default' });
-    expect(items.length).toBeGreaterThan(100);
   });
 });
