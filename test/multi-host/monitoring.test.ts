@@ -71,7 +71,7 @@ describe(
       hosts = await TestHosts.create(3);
       [h1, h2, h3] = hosts.all;
       cluster = new TestCluster(h1);
-      await cluster.startServer(h1, ['--failover', 'fast']);
+      await cluster.startServer(h1);
       await Promise.all([
         cluster.startServer(h2).then(() => cluster.startServer(h3)),
         cluster.startAgent(h1),
