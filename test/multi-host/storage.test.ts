@@ -17,6 +17,7 @@ import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { findTool, toolCache } from '../tools.ts';
+import { succeed } from './host-commands.ts';
 import { TestCluster } from './test-cluster.ts';
 
 const execute = promisify(execFile);
@@ -39,12 +40,6 @@ describe(
   () => {
     let directory, hosts, h1, h2, h3, cluster, gpus;
     let hasFailed = false;
-
-    async function succeed(running) {
-      const { code, stdout, stderr } = await running;
-      expect(code, stderr).toBe(0);
-      return stdout.trim();
-    }
 
     const shell = (host, script) => succeed(host.run('sh', ['-ec', script]));
     const kubectl = (...args) =>

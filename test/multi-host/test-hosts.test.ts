@@ -157,14 +157,10 @@ describe('test hosts', requires('test-hosts'), () => {
     await hosts.heal();
     expect(response).toBe('hello');
   });
-});
 
-describe('a test host that is booting again', requires('test-hosts'), () => {
-  it('can be closed', async () => {
-    const hosts = await TestHosts.create(1);
-    const host = must(hosts.all[0]);
-    await host.crash();
-    await Promise.all([host.boot(), hosts.close()]);
-    expect(host.isUp).toBe(false);
+  it('can be closed while they boot again', async () => {
+    await h3.crash();
+    await Promise.all([h3.boot(), h3.close()]);
+    expect(h3.isUp).toBe(false);
   });
 });

@@ -1,41 +1,27 @@
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { Container, Pod } from '../../src/api/types/pod.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
-import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
+import { configMaps, pods, services } from '../../src/client/resources.ts';
 import { eventually } from '../e2e/live-cluster.ts';
-import { Containerd } from '../kubelet/runtime/containerd.ts';
 import { requires } from '../requirements.ts';
-import { setUpContainerdNetwork } from './containerd-network.ts';
 import { findTool } from '../tools.ts';
-import { TestCluster } from './test-cluster.ts';
-
-const suiteName = 'an agent whose pods run in containerd';
+import type { TestCluster } from './test-cluster.ts';
 
 const units = '/etc/systemd/system';
 
-const image = 'drydock.test/shell:1';
 const namespace = 'default';
 const millisMax = 60_000;
 
-/** Follows the documented containerd setup on a test host. */
-describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * millisMax }, () => {
-  let hosts: TestHosts;
+export function testContainerdNode(started) {
+  let server: TestHost;
   let node: TestHost;
-  let containerd: Containerd;
   let cluster: TestCluster;
   let client: ApiClient;
+  let image, flagsOf;
 
-  const startAgent = (isNew: boolean): Promise<void> =>
-    cluster.launchAgent(node, isNew, [
-      '--runtime',
-      'containerd',
-      '--container-runtime-endpoint',
-      containerd.socket,
-    ]).ready;
   const podNamed = (name: string): Promise<Pod> => client.resource(pods).get(name, namespace);
   const run = (name: string, script: string, more: Partial<Container> = {}): Promise<Pod> =>
     client.resource(pods).create({
@@ -43,6 +29,7 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
       kind: 'Pod',
       metadata: { name, namespace, labels: { app: name } },
       spec: {
+        nodeName: node.name,
         restartPolicy: 'Never',
         terminationGracePeriodSeconds: 1,
         containers: [{ name: 'main', image, command: ['sh', '-c', script], ...more }],
@@ -60,33 +47,10 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     return (await podNamed(name)).status?.containerStatuses?.[0]?.state?.terminated?.message;
   };
 
-  beforeAll(async () => {
-    hosts = await TestHosts.create(2);
-    const server = hosts.all[0]!;
-    node = hosts.all[1]!;
-    cluster = new TestCluster(server);
-    await cluster.startServer(server);
-    client = cluster.clientAt([{ host: '127.0.0.1', port: await server.forwardPort(6443) }], millisMax);
-    containerd = await Containerd.start(node);
-    await containerd.importShell(image);
-    await startAgent(true);
-    const conditions = async () => (await client.resource(nodes).get(node.name)).status?.conditions;
-    const notReady = {
-      type: 'Ready',
-      status: 'False',
-      message: expect.stringContaining('drydock cni --pod-cidr'),
-    };
-    await vi.waitFor(
-      async () => expect(await conditions()).toContainEqual(expect.objectContaining(notReady)),
-      millisMax,
-    );
-    await setUpContainerdNetwork({ cluster, client }, node, containerd);
-  }, 3 * millisMax);
-
-  afterAll(async () => {
-    await hosts?.close();
-    await containerd?.stop();
-  }, millisMax);
+  beforeAll(() => {
+    ({ server, cluster, client, image, flagsOf } = started());
+    [, node] = started().agents;
+  });
 
   it('provides volumes, probes, DNS and Services', async () => {
     await client.resource(configMaps).create({
@@ -111,7 +75,6 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
   });
 
   it('forwards a port of a pod’s own localhost', requires('kubectl'), async () => {
-    const server = hosts.all[0]!;
     const flags = ['--kubeconfig', '/var/lib/drydock/server/kubeconfig'];
     const forward = server.start(findTool('kubectl')!, [...flags, 'port-forward', 'web', '8081']);
     await forward.waitForOutput('Forwarding from 127.0.0.1');
@@ -141,7 +104,7 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     const containerID = (await podNamed('web')).status?.containerStatuses?.[0]?.containerID;
     expect(containerID).toMatch(/^containerd:/);
     await cluster.processOf(node).stop('SIGKILL');
-    await startAgent(false);
+    await cluster.launchAgent(node, false, flagsOf(node)).ready;
     expect(await visit('second')).toBe('ahoy');
     expect((await podNamed('web')).status?.containerStatuses).toMatchObject([
       { containerID, restartCount: 0 },
@@ -170,4 +133,4 @@ describe(suiteName, { ...requires('test-hosts', 'containerd'), timeout: 3 * mill
     );
     await expect.poll(atBridge, { timeout: millisMax, interval: 200 }).toEqual(['dns']);
   });
-});
+}

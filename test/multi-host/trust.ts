@@ -1,16 +1,14 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, expect, it } from 'vitest';
 
 import { isPodReady } from '../../src/api/pods/state.ts';
 import type { TestHost } from '../../sim/live/test-hosts/test-host.ts';
-import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import { configMaps, nodes, pods, services } from '../../src/client/resources.ts';
 import { createSelfSigned } from '../../src/platform/os/crypto/pki.ts';
 import { drydock, eventually } from '../e2e/live-cluster.ts';
-import { requires } from '../requirements.ts';
-import { TestCluster } from './test-cluster.ts';
+import type { TestCluster } from './test-cluster.ts';
 
 const namespace = 'default';
 const millisMax = 60_000;
@@ -26,8 +24,7 @@ const extension = `
     response.end(JSON.stringify({ kind: 'APIResourceList', resources: [], seen }));
   }).listen(8443);`;
 
-describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millisMax }, () => {
-  let hosts: TestHosts;
+export function testTrust(started) {
   let cluster: TestCluster;
   let client: ApiClient;
   /** Runs the server and an agent. */
@@ -62,12 +59,10 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
     });
 
   beforeAll(async () => {
-    hosts = await TestHosts.create(3);
-    [h1, x, y] = hosts.all as readonly [TestHost, TestHost, TestHost];
-    cluster = new TestCluster(h1);
+    ({ server: h1, cluster } = started());
+    [x, y] = started().emptyHosts;
     // Without a route that covers them, a host cannot connect to ClusterIPs.
     await h1.run('ip', ['route', 'add', 'default', 'dev', 'eth0']);
-    await cluster.startServer(h1);
     client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.forwardPort(6443) }], 20_000);
     await cluster.startAgent(h1);
     // The agent creates its Node before the kubelet reports an address in it.
@@ -76,8 +71,6 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
       return (status?.addresses ?? []).length > 0;
     });
   }, 3 * millisMax);
-
-  afterAll(() => hosts?.close(), millisMax);
 
   it("signs a kubelet's certificate for the API server's address with the kubelet serving CA only", async () => {
     const read = (file: string) => new X509Certificate(readFileSync(h1.pathOf(`${agentData}/pki/${file}`)));
@@ -215,4 +208,4 @@ describe('trust between hosts', { ...requires('test-hosts'), timeout: 3 * millis
     });
     expect(await isPodRunning()).toBe(false);
   });
-});
+}
