@@ -19,6 +19,7 @@ import type { Disk } from './disk.ts';
 import type { FaultPoints } from './fault-points.ts';
 import type { Files } from './files.ts';
 import type { Http } from './http.ts';
+import type { LastingErrors } from './lasting-errors.ts';
 import type { Links } from './links.ts';
 import type { Logger } from './logger.ts';
 import type { Processes } from './processes.ts';
@@ -45,6 +46,8 @@ export interface Platform {
   readonly containment: Containment;
   /** The registry that `/metrics` serves. Absent in simulation and in a browser, which skip the measurements. */
   readonly metrics?: Metrics | undefined;
+  /** What `drydock status` shows of this process. Absent where `metrics` is. */
+  readonly lastingErrors?: LastingErrors | undefined;
   /** The simulator's fault injection hooks. They do nothing in production. */
   readonly faults: FaultPoints;
   /** Gives the simulator read access to a cache, so that it can compare the cache with its source. */

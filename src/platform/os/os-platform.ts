@@ -14,6 +14,7 @@
 import { Metrics } from '../../base/metrics.ts';
 import { addProcessMetrics } from '../../base/process-metrics.ts';
 import { noFaultPoints } from '../fault-points.ts';
+import { LastingErrors } from '../lasting-errors.ts';
 import type { Logger } from '../logger.ts';
 import type { Platform } from '../platform.ts';
 import { ConsoleLogger } from './console-logger.ts';
@@ -29,6 +30,9 @@ import { readProcessMetrics } from './process/own-metrics.ts';
 import { OsRandom } from './os-random.ts';
 import { OsStreams } from './net/os-streams.ts';
 import type { TlsMaterial } from './net/tls.ts';
+
+/** One process has several platforms (one for each certificate), which share this list. */
+const lastingErrors = new LastingErrors(new OsClock());
 
 export interface OsPlatformOptions {
   readonly hostname: string;
@@ -74,6 +78,7 @@ export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
     logger,
     containment,
     metrics,
+    lastingErrors,
     faults: noFaultPoints,
     retireConnections: () => http.retireConnections(),
   };
