@@ -7,6 +7,7 @@ export const recordTypes = { A: 1, NS: 2, CNAME: 5, SOA: 6, PTR: 12, TXT: 16, AA
 /** The query type ANY. */
 export const anyType = 255;
 const optType = 41;
+const cookieOption = 10;
 const classIn = 1;
 /**
  * The UDP message size that every client accepts. A client can advertise a larger one with EDNS (RFC 6891).
@@ -123,8 +124,92 @@ export function writeResponse(
   return write([], [], true);
 }
 
-/** Parses the A, AAAA and CNAME records of a response. Returns undefined if it is malformed. */
-export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefined {
+/** Parses the header of a message that has at least 12 bytes. NXDOMAIN does not count as a failure. */
+export function readHeader(bytes: Uint8Array): {
+  readonly id: number;
+  readonly isResponse: boolean;
+  readonly isAuthoritative: boolean;
+  readonly isTruncated: boolean;
+  readonly isFailure: boolean;
+} {
+  const view = viewOf(bytes);
+  const flags = view.getUint16(2);
+  const code = flags & 0x000f;
+  return {
+    id: view.getUint16(0),
+    isResponse: (flags & 0x8000) !== 0,
+    isAuthoritative: (flags & 0x0400) !== 0,
+    isTruncated: (flags & 0x0200) !== 0,
+    isFailure: code !== codes.NOERROR && code !== codes.NXDOMAIN,
+  };
+}
+
+/** Reports whether `bytes` has the ID and the question of `query` (RFC 5452 §9.1). A failure may omit the question. */
+export function isResponseTo(query: Uint8Array, bytes: Uint8Array): boolean {
+  if (bytes.length < 12) return false;
+  const { id, isResponse, isFailure, isTruncated } = readHeader(bytes);
+  if (!isResponse || id !== readHeader(query).id) return false;
+  return viewOf(bytes).getUint16(4) === 0
+    ? isFailure || isTruncated
+    : questionOf(bytes) === questionOf(query);
+}
+
+function questionOf(bytes: Uint8Array): string | undefined {
+  const question = readName(bytes, 12);
+  if (question === undefined || question.end + 4 > bytes.length) return undefined;
+  return `${question.name.toLowerCase()} ${viewOf(bytes).getUint32(question.end)}`;
+}
+
+export function withId(message: Uint8Array, id: number): Uint8Array {
+  const copy = new Uint8Array(message);
+  viewOf(copy).setUint16(0, id);
+  return copy;
+}
+
+/** Removes a cookie (RFC 7873) that is the query's only option. It differs by client, and would defeat the cache. */
+export function withoutCookie(query: Uint8Array): Uint8Array {
+  const [record] = readRecords(query) ?? [];
+  if (record?.type !== optType || record.end !== query.length || record.data + 4 > record.end) return query;
+  const { data, end } = record;
+  const view = viewOf(query);
+  if (view.getUint16(data) !== cookieOption || data + 4 + view.getUint16(data + 2) !== end) return query;
+  const copy = new Uint8Array(query.subarray(0, data));
+  viewOf(copy).setUint16(data - 2, 0);
+  return copy;
+}
+
+/** Returns how long a response may be cached. A negative one needs an SOA record, which limits it (RFC 2308 §5). */
+export function cacheSecondsOf(response: Uint8Array): number {
+  const { isFailure, isTruncated } = readHeader(response);
+  const view = viewOf(response);
+  const records = (readRecords(response) ?? []).filter(({ type }) => type !== optType);
+  const soa = records.find(({ type }) => type === recordTypes.SOA);
+  if (isFailure || isTruncated || (soa === undefined && !records.some(({ isAnswer }) => isAnswer))) return 0;
+  const negativeSeconds = soa === undefined ? Infinity : view.getInt32(soa.end - 4);
+  return Math.min(negativeSeconds, ...records.map(({ ttl }) => view.getInt32(ttl)));
+}
+
+export function withTtl(response: Uint8Array, seconds: number): Uint8Array {
+  const copy = new Uint8Array(response);
+  for (const { type, ttl } of readRecords(copy) ?? []) {
+    // An OPT record has flags in the place of the TTL.
+    if (type !== optType) viewOf(copy).setUint32(ttl, seconds);
+  }
+  return copy;
+}
+
+/** A record in a message. `ttl`, `data` and `end` are offsets. */
+interface WireRecord {
+  readonly name: string;
+  readonly type: number;
+  readonly isAnswer: boolean;
+  readonly ttl: number;
+  readonly data: number;
+  readonly end: number;
+}
+
+/** Locates the records of all sections. Returns undefined if the message is malformed. */
+function readRecords(bytes: Uint8Array): readonly WireRecord[] | undefined {
   if (bytes.length < 12) return undefined;
   const view = viewOf(bytes);
   let at = 12;
@@ -133,8 +218,9 @@ export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefin
     if (question === undefined) return undefined;
     at = question.end + 4;
   }
-  const records: DnsRecord[] = [];
-  for (let i = 0; i < view.getUint16(6); i++) {
+  const records: WireRecord[] = [];
+  const answerCount = view.getUint16(6);
+  for (let i = 0; i < answerCount + view.getUint16(8) + view.getUint16(10); i++) {
     const owner = readName(bytes, at);
     if (owner === undefined || owner.end + 10 > bytes.length) return undefined;
     const { name, end } = owner;
@@ -142,7 +228,19 @@ export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefin
     const data = end + 10;
     at = data + view.getUint16(end + 8);
     if (at > bytes.length) return undefined;
-    const octets = bytes.subarray(data, at);
+    records.push({ name, type, isAnswer: i < answerCount, ttl: end + 4, data, end: at });
+  }
+  return records;
+}
+
+/** Parses the A, AAAA and CNAME records of a response. Returns undefined if it is malformed. */
+export function readAddresses(bytes: Uint8Array): readonly DnsRecord[] | undefined {
+  const answers = readRecords(bytes)?.filter(({ isAnswer }) => isAnswer);
+  if (answers === undefined) return undefined;
+  const view = viewOf(bytes);
+  const records: DnsRecord[] = [];
+  for (const { name, type, data, end } of answers) {
+    const octets = bytes.subarray(data, end);
     if (type === recordTypes.A) {
       if (octets.length !== 4) return undefined;
       records.push({ type: 'A', name, data: octets.join('.') });

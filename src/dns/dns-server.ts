@@ -6,7 +6,7 @@
  * The caller supplies the UDP transport, because the simulator has none.
  *
  * Invariants:
- * - D1: A response is a function of the caches at the time of the query. Responses are not cached.
+ * - D1: The response for a cluster name is a function of the caches at the time of the query.
  * - D2: Until the caches have synced, queries for cluster names wait. If that takes too long they get SERVFAIL,
  *   never NXDOMAIN, which clients would treat as final.
  * - D3: While the API server is unavailable, the last known records are served.
@@ -15,7 +15,7 @@
 
 import { defineLimit } from '../base/limits.ts';
 import type { Containment } from '../platform/containment.ts';
-import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
+import type { DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { NamespaceSockets } from '../platform/namespace-sockets.ts';
 import type { Address, Listener } from '../platform/network.ts';
@@ -24,7 +24,7 @@ import type { ClusterZone } from './cluster-zone.ts';
 import { readAddresses, readQuery, writeResponse, writeQuery } from './dns-message.ts';
 import type { DnsResponse, DnsQuery, DnsRecord } from './dns-message.ts';
 import { TcpSession } from './tcp-session.ts';
-import { Upstream } from './upstream.ts';
+import { Upstream, type UpstreamOptions } from './upstream.ts';
 
 /** The default TTL of records, the same as in CoreDNS's kubernetes plugin. */
 const ttlSecondsDefault = 5;
@@ -33,10 +33,8 @@ const portAttemptsMax = 8;
 /** The maximum number of queries that wait for the caches. Further ones get no response. */
 const waitingMax = defineLimit('dns.waiting-queries', 4_096, [1, 4]);
 
-export interface DnsServerOptions {
+export interface DnsServerOptions extends UpstreamOptions {
   readonly listen: Address;
-  /** If undefined, queries are served and forwarded over TCP only. */
-  readonly datagrams: Datagrams | undefined;
   /** Opens the listening sockets, if they belong in another network namespace. */
   readonly sockets?: NamespaceSockets;
   readonly zone: ClusterZone;
@@ -44,8 +42,6 @@ export interface DnsServerOptions {
   readonly isReady: () => boolean;
   /** Resolves when queries are no longer to wait for the caches. */
   readonly startup?: Promise<void>;
-  /** The host's resolvers, in the order in which they are tried. */
-  readonly upstream: readonly Address[];
   readonly ttlSeconds?: number;
 }
 
@@ -59,11 +55,7 @@ export class DnsServer {
 
   /** Listens on UDP and TCP. Rejects with a NetworkError if the address cannot be bound. */
   static async open(platform: Platform, options: DnsServerOptions): Promise<DnsServer> {
-    const server = new DnsServer(
-      platform.containment,
-      options,
-      await Upstream.open(platform, options.datagrams, options.upstream),
-    );
+    const server = new DnsServer(platform.containment, options, new Upstream(platform, options));
     try {
       await server.#listenOnFreePort(platform);
     } catch (error) {
@@ -86,7 +78,7 @@ export class DnsServer {
   async close(): Promise<void> {
     await this.#socket?.close();
     await this.#listener?.close();
-    await this.#upstream.close();
+    this.#upstream.close();
   }
 
   async #listenOnFreePort(platform: Platform): Promise<void> {

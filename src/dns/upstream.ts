@@ -1,136 +1,128 @@
-import { concatBytes } from '../base/bytes.ts';
+import { must } from '../base/assert.ts';
+import { toHex } from '../base/bytes.ts';
+import { isLoopback } from '../base/ip.ts';
 import type { Timer } from '../platform/clock.ts';
-import type { DatagramSocket, Datagrams } from '../platform/datagrams.ts';
-import { NetworkError } from '../platform/errors.ts';
+import type { Datagrams } from '../platform/datagrams.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
-import { FrameReader, framed } from './frames.ts';
+import { readAddresses, readHeader, readQuery, withId, withoutCookie, writeResponse } from './dns-message.ts';
+import { ResponseCache } from './response-cache.ts';
+import { UpstreamServer, type Transport } from './upstream-server.ts';
 
-/** How long to wait for one server before trying the next. */
-const timeoutMillis = 2_000;
-/** The maximum number of outstanding UDP queries. Further queries fail immediately. */
+/** The address of systemd-resolved's stub. */
+export const resolvedStub = '127.0.0.53';
+/** The maximum number of outstanding queries. Further ones fail immediately, unless they are cached. */
 const pendingMax = 4_096;
+/** How long the list of the host's resolvers is used before it is read again. */
+const refreshMillis = 1_000;
 
-/**
- * Forwards queries for names outside the cluster to the host's resolvers, trying each in order until one
- * responds.
- */
+export interface UpstreamOptions {
+  /** If undefined, queries are served and forwarded over TCP only. */
+  readonly datagrams: Datagrams | undefined;
+  /** Returns the host's current resolvers, in the order in which they are tried. */
+  readonly upstream: () => readonly Address[];
+  /** Set if pods run in the host's network, so that its loopback addresses are valid for them. */
+  readonly sharesLoopback?: boolean;
+}
+
+/** Forwards queries for names outside the cluster to the host's resolvers, and caches the responses. */
 export class Upstream {
   readonly #platform: Platform;
-  readonly #servers: readonly Address[];
-  readonly #pending = new Map<number, Pending>();
-  /** One socket for each address family among the servers, by its wildcard address. */
-  readonly #sockets = new Map<string, DatagramSocket>();
+  readonly #options: UpstreamOptions;
+  /** Equal queries share one lookup, so that a forged response has only one chance to enter the cache. */
+  readonly #lookups = new Map<string, Promise<Uint8Array | undefined>>();
+  #servers: readonly UpstreamServer[] = [];
+  #cache: ResponseCache;
+  /** Runs while `#servers` is current. */
+  #expiry: Timer | undefined;
+  #pending = 0;
+  #isClosed = false;
 
-  static async open(
-    platform: Platform,
-    datagrams: Datagrams | undefined,
-    servers: readonly Address[],
-  ): Promise<Upstream> {
-    const upstream = new Upstream(platform, servers);
-    if (datagrams === undefined) return upstream;
-    for (const host of new Set(servers.map(wildcardOf))) {
-      try {
-        const socket = await datagrams.open({ host, port: 0 }, (bytes, from) =>
-          upstream.#receive(bytes, from),
-        );
-        upstream.#sockets.set(host, socket);
-      } catch (error) {
-        // resolv.conf can name IPv6 servers on a host that has IPv6 disabled.
-        if (!(error instanceof NetworkError)) throw error;
-        platform.logger.warn('failed to open a socket for upstream DNS servers', { problem: error.message });
-      }
-    }
-    return upstream;
-  }
-
-  private constructor(platform: Platform, servers: readonly Address[]) {
+  constructor(platform: Platform, options: UpstreamOptions) {
     this.#platform = platform;
-    this.#servers = servers;
+    this.#options = options;
+    this.#cache = new ResponseCache(platform.clock);
   }
 
   /** Forwards a query and returns the response with the query's ID, or undefined if no server responds. */
-  async forward(query: Uint8Array, transport: 'udp' | 'tcp'): Promise<Uint8Array | undefined> {
-    for (const server of this.#servers) {
-      const response = await (transport === 'udp'
-        ? this.#queryUdp(query, server)
-        : this.#queryTcp(query, server));
-      if (response !== undefined) return response;
-    }
-    return undefined;
+  async forward(message: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
+    if (this.#expiry === undefined && !this.#isClosed) this.#refresh();
+    const query = withoutCookie(message);
+    // The key has all bytes after the ID, so that no client's flags or options affect another's response.
+    const key = `${transport} ${toHex(query.subarray(2))}`;
+    const response = this.#cache.get(key) ?? (await this.#lookUp(key, query, transport));
+    return response && withId(response, readHeader(query).id);
   }
 
-  async close(): Promise<void> {
-    for (const pending of this.#pending.values()) pending.done(undefined);
-    for (const socket of this.#sockets.values()) await socket.close();
+  close(): void {
+    this.#isClosed = true;
+    this.#expiry?.cancel();
+    for (const server of this.#servers) server.close();
   }
 
-  #queryUdp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
-    const socket = this.#sockets.get(wildcardOf(server));
-    if (socket === undefined || this.#pending.size >= pendingMax) return Promise.resolve(undefined);
-    // The ID is random, so that responses are hard to spoof.
-    let id = this.#platform.random.integer(65_536);
-    while (this.#pending.has(id)) id = (id + 1) & 0xffff;
-    return new Promise((resolve) => {
-      const done = (response: Uint8Array | undefined): void => {
-        timer.cancel();
-        this.#pending.delete(id);
-        resolve(response === undefined ? undefined : withId(response, query));
-      };
-      const timer: Timer = this.#platform.clock.setTimer(timeoutMillis, () => done(undefined));
-      this.#pending.set(id, { server, done });
-      socket.send(withId(query, Uint8Array.of(id >> 8, id & 0xff)), server);
+  #refresh(): void {
+    const { upstream, datagrams } = this.#options;
+    const addresses = upstream();
+    this.#expiry = this.#platform.clock.setTimer(refreshMillis, () => {
+      this.#expiry = undefined;
+      // The health checks of a removed server must end even if no further query arrives.
+      const isChecking = this.#servers.some((server) => server.isSilent('udp') || server.isSilent('tcp'));
+      if (isChecking || this.#pending > 0) this.#refresh();
     });
+    if (JSON.stringify(addresses) === JSON.stringify(this.#servers.map(({ address }) => address))) return;
+    for (const server of this.#servers) server.close();
+    this.#servers = addresses.map((address) => new UpstreamServer(this.#platform, datagrams, address));
+    this.#cache = new ResponseCache(this.#platform.clock);
   }
 
-  #receive(bytes: Uint8Array, from: Address): void {
-    const pending = bytes.length < 12 ? undefined : this.#pending.get((bytes[0]! << 8) | bytes[1]!);
-    if (pending?.server.host === from.host && pending.server.port === from.port) pending.done(bytes);
-  }
-
-  async #queryTcp(query: Uint8Array, server: Address): Promise<Uint8Array | undefined> {
-    const reader = new FrameReader();
-    let done: (response: Uint8Array | undefined) => void = () => {};
-    const response = new Promise<Uint8Array | undefined>((resolve) => {
-      done = resolve;
-    });
-    try {
-      const stream = await this.#platform.network.streams.connect(
-        server,
-        {
-          data: (bytes) => {
-            const [first] = reader.push(bytes);
-            if (first !== undefined) done(first);
-          },
-          drained() {},
-          ended: () => done(undefined),
-          closed: () => done(undefined),
-        },
-        { timeoutMillis },
-      );
-      const timer = this.#platform.clock.setTimer(timeoutMillis, () => done(undefined));
-      stream.write(framed(query));
-      const received = await response;
-      timer.cancel();
-      stream.destroy();
-      return received;
-    } catch (error) {
-      if (!(error instanceof NetworkError)) throw error;
-      return undefined;
+  async #lookUp(key: string, query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
+    if (this.#pending >= pendingMax) return undefined;
+    let lookup = this.#lookups.get(key);
+    if (lookup === undefined) {
+      // A late response of a replaced server must not enter the new cache.
+      const cache = this.#cache;
+      lookup = this.#queryServers(query, transport)
+        .then((response) => {
+          if (response !== undefined) cache.set(key, response);
+          return response;
+        })
+        .finally(() => this.#lookups.delete(key));
+      this.#lookups.set(key, lookup);
     }
+    this.#pending++;
+    return await lookup.finally(() => this.#pending--);
+  }
+
+  /** Tries the servers in order, with the silent ones last. As in glibc, an error moves on to the next. */
+  async #queryServers(query: Uint8Array, transport: Transport): Promise<Uint8Array | undefined> {
+    const rankOf = (server: UpstreamServer): number => Number(server.isSilent(transport));
+    const servers = this.#servers.toSorted((a, b) => rankOf(a) - rankOf(b));
+    let failure: Uint8Array | undefined;
+    let withheld = 0;
+    for (const server of servers) {
+      if (this.#isClosed || (failure !== undefined && server.isSilent(transport))) break;
+      const response = await server.query(query, transport);
+      if (response === undefined) continue;
+      if (readHeader(response).isFailure) failure ??= response;
+      else if (this.#options.sharesLoopback !== true && isOnlyForHost(server.address, response)) withheld++;
+      else return response;
+    }
+    if (withheld === 0 || withheld < servers.length) return failure;
+    return writeResponse(must(readQuery(query)), { code: 'NOERROR', answers: [] }, 0);
   }
 }
 
-interface Pending {
-  readonly server: Address;
-  readonly done: (response: Uint8Array | undefined) => void;
-}
-
-function wildcardOf({ host }: Address): string {
-  return host.includes(':') ? '::' : '0.0.0.0';
-}
-
-/** Returns `message` with its ID replaced by the first two bytes of `idOf`. */
-function withId(message: Uint8Array, idOf: Uint8Array): Uint8Array {
-  return concatBytes([idOf.subarray(0, 2), message.subarray(2)]);
+/**
+ * Reports whether a resolver on the host may have taken a loopback address from /etc/hosts, with which a pod would
+ * connect to itself. dnsmasq marks such responses as authoritative. Those that it forwards must pass, because block
+ * lists for mail respond with loopback addresses, and no other server may be known.
+ */
+function isOnlyForHost({ host }: Address, response: Uint8Array): boolean {
+  if (host !== resolvedStub && !(isLoopback(host) && readHeader(response).isAuthoritative)) return false;
+  return (readAddresses(response) ?? []).some(
+    (record) =>
+      ((record.type === 'A' && isLoopback(record.data)) ||
+        (record.type === 'AAAA' && record.data === '0:0:0:0:0:0:0:1')) &&
+      !/(^|\.)localhost$/i.test(record.name),
+  );
 }

@@ -22,7 +22,7 @@ const program = `
     datagrams: new OsDatagrams(),
     zone: new ClusterZone({ domain: 'cluster.local', services, slices }),
     isReady: () => true,
-    upstream: [],
+    upstream: () => [],
   });
   console.log('listens');`;
 

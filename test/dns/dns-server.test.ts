@@ -38,7 +38,7 @@ describe('cluster DNS', () => {
       datagrams: new OsDatagrams(),
       zone: new ClusterZone({ domain, services: serviceStore, slices: sliceStore }),
       isReady: () => isReady,
-      upstream: upstream.map(({ address }) => address),
+      upstream: () => upstream.map(({ address }) => address),
     });
     servers.push(server);
     return server;
@@ -142,7 +142,7 @@ describe('a DNS server', () => {
         datagrams: new OsDatagrams(),
         zone,
         isReady: () => true,
-        upstream,
+        upstream: () => upstream,
         ...more,
       },
     );
@@ -217,7 +217,7 @@ it('chooses another port if the free UDP port is taken for TCP', async () => {
     datagrams: new OsDatagrams(),
     zone: new ClusterZone({ domain: 'test', services: new ObjectStore(), slices: new ObjectStore() }),
     isReady: () => true,
-    upstream: [],
+    upstream: () => [],
   });
   onTestFinished(() => server.close());
   expect(listen).toHaveBeenCalledTimes(2);

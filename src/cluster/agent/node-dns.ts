@@ -36,7 +36,7 @@ const nodeLocalAddress = must(parseIpAddress('169.254.20.10'));
 export interface DnsAdapters {
   /** If undefined, cluster DNS and the userspace proxy serve only TCP. */
   readonly datagrams: Datagrams | undefined;
-  /** Returns the host's DNS servers, except for `ownAddress`, on which the cluster DNS listens. */
+  /** Returns the host's current DNS servers, except for `ownAddress`, on which the cluster DNS listens. */
   readonly upstreamDnsServers: (ownAddress: string) => readonly string[];
   /** Required on a node with nftables. */
   readonly socketsIn?: NamespaceServerOptions['socketsIn'];
@@ -97,7 +97,7 @@ export async function openPodNetworkDns(
     domain,
     serverAddress: nameserver,
     serviceAddress: (clusterIP) => clusterIP,
-    upstream: upstreamDnsServers(nameserver),
+    upstream: () => upstreamDnsServers(nameserver),
   });
   const health = new DnsHealth(platform.logger);
   const server = new NamespaceServer(platform, {
@@ -144,21 +144,23 @@ export async function openLoopbackDns(
   };
   if (usesContainerd) return unsupported('the pods of containerd cannot reach the userspace proxy');
   if (network?.disableCoredns === true) return { dns, tasks: [] };
-  const upstream = upstreamDnsServers(host);
   const records = createDnsRecords(platform, {
     informers,
     domain,
     serverAddress: host,
     serviceAddress,
-    upstream,
+    upstream: () => upstreamDnsServers(host),
   });
   const listen = (): Promise<DnsServer | NetworkError> =>
-    DnsServer.open(platform, { ...records, listen: { host, port: dnsPort }, datagrams }).catch(
-      (error: unknown) => {
-        if (error instanceof NetworkError) return error;
-        throw error;
-      },
-    );
+    DnsServer.open(platform, {
+      ...records,
+      listen: { host, port: dnsPort },
+      datagrams,
+      sharesLoopback: true,
+    }).catch((error: unknown) => {
+      if (error instanceof NetworkError) return error;
+      throw error;
+    });
   let server = await listen();
   if (server instanceof NetworkError && server.code === 'EACCES')
     return unsupported(`only root may bind port ${dnsPort}`);

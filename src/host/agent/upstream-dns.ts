@@ -1,11 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 
 import { isLoopback, parseIp } from '../../base/ip.ts';
+import { resolvedStub } from '../../dns/upstream.ts';
 import { parseResolverFile, resolverLinesOf } from '../../kubelet/pod/sandbox-config.ts';
 import { readTextFile } from '../files/input-file.ts';
 import { usageError } from '../options.ts';
 
-const resolvedStub = '127.0.0.53';
 const keywords = ['nameserver', 'search', 'options', 'domain', 'sortlist'];
 
 /**
@@ -47,5 +47,10 @@ export function checkResolverFile(path: string, warn: (warning: string) => void)
 }
 
 function readNameServers(path: string): readonly string[] {
-  return existsSync(path) ? parseResolverFile(readFileSync(path, 'utf8')).servers : [];
+  try {
+    return parseResolverFile(readFileSync(path, 'utf8')).servers;
+  } catch {
+    // A DHCP client may be replacing the file. The caller reads it again.
+    return [];
+  }
 }

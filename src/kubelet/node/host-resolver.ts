@@ -22,9 +22,17 @@ export async function readHostResolver(disk: Disk, file?: string): Promise<HostR
       throw new RuntimeError('StartFailed', `the resolver file ${file} does not exist`);
     return parseResolverFile(bytes === undefined ? '' : decodeUtf8(bytes));
   };
-  if (file !== undefined) return { hostDns: await read(file), isConfigured: true };
-  const hostDns = await read(hostFile);
-  if (hostDns.servers.length === 0 || !hostDns.servers.every(isLoopback)) return { hostDns };
-  const upstreamDns = await read(upstreamFile);
-  return upstreamDns.servers.every(isLoopback) ? { hostDns } : { hostDns, upstreamDns };
+  const written = await read(file ?? hostFile);
+  const hostDns = withoutRootSearch(written);
+  if (file !== undefined) return { hostDns, differsFromFile: true };
+  const host = { hostDns, differsFromFile: written.searches.includes('.') };
+  if (hostDns.servers.length === 0 || !hostDns.servers.every(isLoopback)) return host;
+  const upstreamDns = withoutRootSearch(await read(upstreamFile));
+  return upstreamDns.servers.every(isLoopback) ? host : { ...host, upstreamDns };
+}
+
+/** Removes systemd-resolved's `search .` and trailing dots, as Kubernetes does, because musl's lookups fail on them. */
+function withoutRootSearch(dns: HostResolver['hostDns']): HostResolver['hostDns'] {
+  const searches = dns.searches.map((domain) => domain.replace(/\.$/, ''));
+  return { ...dns, searches: searches.filter((domain) => domain !== '') };
 }

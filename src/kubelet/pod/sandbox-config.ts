@@ -22,8 +22,8 @@ type Dns = NonNullable<PodSandboxConfig['dns']>;
 export interface HostResolver {
   /** The settings in the node's /etc/resolv.conf. */
   readonly hostDns: Dns;
-  /** Set if `hostDns` comes from another file, which the runtime does not read. */
-  readonly isConfigured?: boolean;
+  /** Set if `hostDns` differs from that file, which the runtime would copy. */
+  readonly differsFromFile?: boolean;
   /**
    * The settings for pods with their own network. Present only if they cannot reach the servers in `hostDns`.
    */
@@ -108,7 +108,7 @@ function dnsOf({ spec, metadata }: Pod, { clusterDns, ...host }: DnsOptions): Dn
   const { dnsPolicy, dnsConfig, hostNetwork = false } = spec;
   const none: Dns = { servers: [], searches: [], options: [] };
   let base = hostNetwork ? undefined : host.upstreamDns;
-  if (host.isConfigured === true) base = host.hostDns;
+  if (host.differsFromFile === true) base ??= host.hostDns;
   const hostDns = base ?? host.hostDns;
   if (dnsPolicy === 'None') {
     base = none;

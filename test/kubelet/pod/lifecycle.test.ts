@@ -379,11 +379,18 @@ describe('the DNS settings of a host with a local resolver', () => {
     ],
     [stub, { dnsPolicy: 'Default', hostNetwork: true }, undefined],
     ['nameserver 192.0.2.2\n', { dnsPolicy: 'Default' }, undefined],
+    ['nameserver 192.0.2.53\nsearch lan. .\n', { dnsPolicy: 'Default' }, upstream],
+    ['nameserver 127.0.0.53\nsearch .\n', { dnsPolicy: 'Default' }, upstream],
+    [
+      'nameserver 127.0.0.53\nsearch .\n',
+      { hostNetwork: true },
+      { servers: ['127.0.0.53'], searches: [], options: [] },
+    ],
   ])('with %j give a pod with %j: %j', (hostFile, spec, dns) =>
     withSimulatedKubelet(async ({ world: { platform }, apply, until }) => {
       for (const [directory, text] of [
         ['/etc', hostFile],
-        ['/run/systemd/resolve', 'nameserver 192.0.2.53\nsearch lan\n'],
+        ['/run/systemd/resolve', 'nameserver 192.0.2.53\nsearch lan .\n'],
       ]) {
         await platform.disk.makeDirectory(directory);
         await writeFileAtomically(platform.disk, directory, 'resolv.conf', encodeUtf8(text));

@@ -15,7 +15,7 @@ interface DnsRecordsOptions {
   readonly domain: string;
   readonly serverAddress: string;
   readonly serviceAddress: (clusterIP: string) => string;
-  readonly upstream: readonly string[];
+  readonly upstream: () => readonly string[];
 }
 
 /** The sources of a node's DNS responses. They outlive the server's sockets. */
@@ -35,7 +35,7 @@ export function createDnsRecords(
     zone: new ClusterZone({ ...zone, services: serviceInformer.lister, slices: sliceInformer.lister }),
     isReady: () => serviceInformer.synced && sliceInformer.synced,
     startup: startup.promise,
-    upstream: upstream.map((host) => ({ host, port: dnsPort })),
+    upstream: () => upstream().map((host) => ({ host, port: dnsPort })),
     async run(signal) {
       const timer = platform.clock.setTimer(startupMillisMax, () => startup.resolve());
       const isSynced =

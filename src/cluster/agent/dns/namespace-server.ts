@@ -1,12 +1,13 @@
 /** Runs a node's DNS server in its network namespace, checks that it responds, and sets it up again if it does not. */
 
 import type { Node } from '../../../api/types/node.ts';
+import { must } from '../../../base/assert.ts';
 import { exponentialDelayMillis } from '../../../base/exponential-delay.ts';
 import type { Informer } from '../../../client/informer.ts';
 import { runTogether } from '../../../client/run-together.ts';
 import { recordTypes, writeQuery } from '../../../dns/dns-message.ts';
 import { DnsServer } from '../../../dns/dns-server.ts';
-import { Upstream } from '../../../dns/upstream.ts';
+import { UdpClient } from '../../../dns/exchange.ts';
 import type { DnsHealth } from '../../../kubelet/node/dns-health.ts';
 import { RuntimeError } from '../../../kubelet/runtime/runtime.ts';
 import { NetworkCommandError, type NetworkCommands } from '../../../linux/network-commands.ts';
@@ -143,15 +144,22 @@ export class NamespaceServer {
 
   async #probe(datagrams: Datagrams | undefined, signal: AbortSignal): Promise<void> {
     const { link, domain, records, health } = this.#options;
-    const servers = Array.from({ length: probeQueriesMax }, () => ({ host: link.nameserver, port: dnsPort }));
-    const client = await Upstream.open(this.#platform, datagrams, servers);
+    // All probes share a socket, because opening one in the namespace starts a process.
+    const client = await UdpClient.open(this.#platform, must(datagrams), {
+      host: link.nameserver,
+      port: dnsPort,
+    });
     const query = writeQuery(0, `kubernetes.default.svc.${domain}`, recordTypes.A);
+    const responds = async (): Promise<boolean> => {
+      for (let i = 0; i < probeQueriesMax; i++) if ((await client.query(query)) !== undefined) return true;
+      return false;
+    };
     try {
       do {
         if (!records.isReady()) {
           if (!this.#isStarting)
             health.fail('the agent cannot list Services and EndpointSlices: see its log');
-        } else if ((await client.forward(query, 'udp')) !== undefined) {
+        } else if (await responds()) {
           this.#failures = 0;
           health.recover();
         } else if (!signal.aborted) {

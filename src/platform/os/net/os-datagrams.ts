@@ -10,7 +10,11 @@ export class OsDatagrams implements Datagrams {
   async open(address: Address, receive: (bytes: Uint8Array, from: Address) => void): Promise<DatagramSocket> {
     const socket = createSocket(isIP(address.host) === 6 ? 'udp6' : 'udp4');
     await new Promise<void>((resolve, reject) => {
-      const fail = (error: Error): void => reject(listenError(error, address));
+      const fail = (error: Error): void => {
+        // A failed bind leaves the descriptor open.
+        socket.close();
+        reject(listenError(error, address));
+      };
       socket.once('error', fail);
       socket.bind({ address: address.host, port: address.port }, () => {
         socket.off('error', fail);
