@@ -1,5 +1,6 @@
 /** The software bill of materials, in CycloneDX format. `npm audit` cannot see bundled code in an installation. */
 
+import { createHash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -52,7 +53,8 @@ export function programComponents({ node, runc }) {
 }
 
 /**
- * Writes the bill of the package in `root`. It has no time stamp or serial number, so that builds are reproducible.
+ * Writes the bill of the package in `root`. It has no time stamp, and its serial number follows from its content,
+ * so that builds are reproducible.
  *
  * @param {string} root
  * @param {readonly Component[]} components
@@ -68,5 +70,18 @@ export function writeSbom(root, components) {
     metadata: { component: { type: 'application', name, version, licenses } },
     components: [...byUrl.keys()].toSorted().map((url) => ({ 'bom-ref': url, ...byUrl.get(url) })),
   };
-  writeFileSync(join(root, sbomFile), `${JSON.stringify(bill, null, 2)}\n`);
+  const serialNumber = `urn:uuid:${uuidOf(JSON.stringify(bill))}`;
+  writeFileSync(join(root, sbomFile), `${JSON.stringify({ ...bill, serialNumber }, null, 2)}\n`);
+}
+
+/**
+ * Returns the version 5 UUID of `name` in the nil namespace (RFC 4122 §4.3).
+ *
+ * @param {string} name
+ */
+function uuidOf(name) {
+  const hash = createHash('sha1').update(Buffer.alloc(16)).update(name).digest();
+  hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x50, 6);
+  hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8);
+  return hash.toString('hex', 0, 16).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
