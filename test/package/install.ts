@@ -45,7 +45,17 @@ export async function createRepository(directory: string): Promise<string> {
 
 /** Returns the arguments of npm that install `spec` globally below `prefix`. */
 export function globalInstallArguments(prefix: string, spec: string): string[] {
-  return ['install', '--global', '--prefix', prefix, '--prefer-offline', '--no-audit', '--no-fund', spec];
+  const source = spec.startsWith('git+') ? ['--allow-git=all', spec] : [spec];
+  return [
+    'install',
+    '--global',
+    '--prefix',
+    prefix,
+    '--prefer-offline',
+    '--no-audit',
+    '--no-fund',
+    ...source,
+  ];
 }
 
 /** Packs this checkout, installs the tarball below `directory`, and returns the program's path. */
