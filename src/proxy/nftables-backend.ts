@@ -17,7 +17,10 @@ const closeWaitSeconds = 3600;
 
 export type NftablesBackendOptions = NftablesCidrs &
   NftRepairOptions &
-  Pick<NftWriterOptions, 'commands' | 'resyncMillis' | 'retryMillis'>;
+  Pick<NftWriterOptions, 'commands' | 'resyncMillis' | 'retryMillis'> & {
+    /** Serves 127.0.0.1, from where the kernel does not route to pods. */
+    readonly loopback?: ProxyBackend;
+  };
 
 /**
  * Implements Services in the kernel, with the nftables table `kube-proxy` for IPv4 and IPv6. Each change is
@@ -57,9 +60,11 @@ export class NftablesBackend implements ProxyBackend {
     await this.#deleteFlows(
       staleUdpFlows(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) }))),
     );
+    await this.#options.loopback?.apply(change);
   }
 
   async close(): Promise<void> {
+    await this.#options.loopback?.close();
     await this.#writer.close();
   }
 

@@ -1,3 +1,4 @@
+import { must } from '../base/assert.ts';
 import type { Timer } from '../platform/clock.ts';
 import type { Datagrams, DatagramSocket } from '../platform/datagrams.ts';
 import { NetworkError } from '../platform/errors.ts';
@@ -41,6 +42,10 @@ export class UdpRelay {
       if (admits(client.host)) this.#fromClient(bytes, client);
     });
     return this;
+  }
+
+  get address(): Address {
+    return must(this.#socket).address;
   }
 
   async close(): Promise<void> {

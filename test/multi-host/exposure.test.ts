@@ -57,6 +57,38 @@ describe('a cluster on two subnets', { ...requires('test-hosts', 'kubectl'), tim
     expect(await lab.kubectl('get service web')).toContain(`${h2.address},${h3.address}`);
   });
 
+  it("serves node ports and load balancers on 127.0.0.1, where the host's programs take precedence", async () => {
+    const { spec } = await lab.createService('local', 'far', 81);
+    const responders = async (port) =>
+      [await node.tcp('127.0.0.1', port, 200_000), await node.udp('127.0.0.1', port, 20_000)].map(
+        (response) => response.split(' ')[0],
+      );
+    await until(() => responders(81)).toEqual(['far', 'far']);
+    for (const { name, nodePort } of spec.ports)
+      expect(await node[name]('127.0.0.1', nodePort)).toMatch(/^far /);
+    const { stdout } = await h2.run('sh', ['-c', 'sort -u /proc/sys/net/ipv4/conf/*/route_localnet']);
+    expect(stdout).toBe('0\n');
+
+    const script = `const udp = dgram.createSocket('udp4').bind(81, '127.0.0.1');
+      udp.on('message', (body, { port }) => udp.send('host'.padEnd(body.length), port));
+      http.createServer((request, response) => request.resume().on('end', () => response.end('host'.padEnd(200000))))
+        .listen(81, () => console.log('listening'));`;
+    const program = h2.start(process.execPath, ['-e', script]);
+    await program.waitForOutput('listening');
+    expect(await responders(81)).toEqual(['host', 'host']);
+    await lab.cluster.processOf(h2).stop('SIGKILL');
+    expect(await responders(81)).toEqual(['host', 'host']);
+    expect(await node.tcp('127.0.0.1', 80)).toBe('ECONNREFUSED');
+    await lab.cluster.launchAgent(h2, false).ready;
+    await until(() => responders(80)).toEqual(['far', 'far']);
+    expect(await responders(81)).toEqual(['host', 'host']);
+    await program.stop();
+    await h2.run('nft', ['delete table ip drydock-loopback']);
+    await until(() => responders(81)).toEqual(['far', 'far']);
+    await lab.kubectl('delete service local');
+    await until(() => responders(81)).toEqual(['ECONNREFUSED', 'ECONNREFUSED']);
+  });
+
   it("keeps the client's address with externalTrafficPolicy Local, and applies source ranges", async () => {
     await lab.patchService('web', {
       externalTrafficPolicy: 'Local',

@@ -226,3 +226,22 @@ function proxySuite(name: string, createWorld: () => Promise<ProxyWorld>): void 
 
 proxySuite('os', osWorld);
 proxySuite('sim', simWorld);
+
+it('serves a node port on 127.0.0.1 once no other program has it', async () => {
+  const { platform, run } = await simWorld();
+  const options = { serviceAddress: (ip) => ip, nodePortHost: 'node-1', servesLoopback: true };
+  const backend = new UserspaceBackend(platform, options);
+  const local = { host: '127.0.0.1', port: 30_500 };
+  const rule = ruleOf([{ ip: '127.21.0.2', port: 8080 }]);
+  const externalAccess = { nodePort: local.port, ips: [], endpoints: rule.endpoints, localEndpoints: [] };
+  await run(async () => {
+    await startEcho(platform, '127.21.0.2');
+    const program = await startEcho(platform, local.host, local.port);
+    await backend.apply({ set: [{ ...rule, externalAccess }], removed: [] });
+    expect(await exchange(platform, 'one', local)).toBe('127.0.0.1: one');
+    await program.close();
+    await platform.clock.sleep(11_000);
+    expect(await exchange(platform, 'two', local)).toBe('127.21.0.2: two');
+    await backend.close();
+  });
+});

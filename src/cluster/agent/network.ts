@@ -21,6 +21,7 @@ import { tableName as policyTable } from '../../network-policy/policy-rules.ts';
 import { PolicyEnforcer } from '../../network-policy/policy-enforcer.ts';
 import { ProcessError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
+import { LoopbackPorts, loopbackTable } from '../../proxy/loopback-ports.ts';
 import { NftablesBackend } from '../../proxy/nftables-backend.ts';
 import { tableName as proxyTable } from '../../proxy/nftables-rules.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
@@ -122,7 +123,18 @@ export async function openAgentNetwork(
     ...dns,
     isRelayed: false,
     backend:
-      network.disableKubeProxy === true ? undefined : new NftablesBackend(platform, { ...host, ...cidrs }),
+      network.disableKubeProxy === true
+        ? undefined
+        : new NftablesBackend(platform, {
+            ...host,
+            ...cidrs,
+            loopback: new LoopbackPorts(platform, {
+              commands,
+              monitor,
+              nodeAddress: options.nodeAddress,
+              datagrams: adapters.datagrams,
+            }),
+          }),
     tasks: [...dns.tasks, (signal) => monitor.run(signal), ...(bridge?.tasks ?? [])],
     ...(network.disableNetworkPolicy !== true && {
       policies: new PolicyEnforcer(platform, { ...host, client, nodeName, hasRunningPods, nameserver }),
@@ -140,6 +152,7 @@ async function openRelayedNetwork(
   const backend = new UserspaceBackend(platform, {
     serviceAddress,
     nodePortHost: nodeAddress,
+    servesLoopback: true,
     datagrams: adapters.datagrams,
   });
   return { ...dns, backend, isRelayed: true };
@@ -196,7 +209,7 @@ export async function openLeftoverNetwork(
     ? undefined
     : await BridgeNetwork.open({ podCidrs: [node.podCidr], commands });
   // Kubernetes' kube-proxy, which may replace the built-in proxy, uses the same table.
-  const tables = network.disableKubeProxy === true ? [policyTable] : [proxyTable, policyTable];
+  const tables = network.disableKubeProxy === true ? [policyTable] : [proxyTable, loopbackTable, policyTable];
   const remove = async (): Promise<void> => {
     await pods?.remove();
     await commands.nft(joinScripts(tables.map(deleteTableScript)));

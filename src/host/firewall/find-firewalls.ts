@@ -14,7 +14,7 @@ import { readNftablesRules } from './nftables-rules.ts';
 import { describeBlocking, unknownCidr, type BlockingFirewall } from './remedies.ts';
 import { bridge, requiredFlows, type HostPorts } from './traffic.ts';
 
-const ownTables = new Set([bridge, 'drydock-dns', 'kube-proxy', 'network-policy']);
+const ownTables = new Set([bridge, 'drydock-dns', 'drydock-loopback', 'kube-proxy', 'network-policy']);
 const outputBytesMax = 64 * 1024 * 1024;
 
 /** What this host knows about its cluster. An agent knows only its own part of the pods' range. */
