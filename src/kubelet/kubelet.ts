@@ -28,6 +28,7 @@ import type { Platform } from '../platform/platform.ts';
 import { ImageAccess } from './credentials/image-access.ts';
 import { Evictor } from './eviction/evictor.ts';
 import { containFailure } from './failures.ts';
+import { ActivityMeter } from './node/activity.ts';
 import { NodeCgroups } from './node/cgroups.ts';
 import { ImageCollector } from './node/image-collector.ts';
 import type { KubeletOptions } from './kubelet-options.ts';
@@ -138,6 +139,7 @@ export class Kubelet {
       tls: this.#options.tls,
       runtime,
       pods: podLister,
+      activity: cgroups && new ActivityMeter(this.#platform, runtime, cgroups),
       machineUsage: this.#options.machineUsage,
       capacity: this.#options.capacity,
       directory: this.#options.dataDirectory,

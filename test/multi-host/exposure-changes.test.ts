@@ -157,6 +157,7 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
         `ip netns exec "$(ls -I drydock0-dns /run/netns)" busybox wget -qO- http://${status.podIP}/large | wc -c`,
       ),
     ).toBe('3000000\n');
+    await until(() => lab.sentBytesOf('five', h5)).toBeGreaterThan(3_000_000);
   });
 
   it('removes the device from an uninstalled node, and from the others once the last remote node is deleted', async () => {

@@ -107,6 +107,13 @@ export class ExposureCluster {
     return (status.loadBalancer.ingress ?? []).map(({ ip }) => ip);
   }
 
+  /** Returns the kubelet's count of the bytes that a pod has sent. */
+  async sentBytesOf(pod, host) {
+    const text = await this.kubectl(`get --raw /api/v1/nodes/${host.name}/proxy/metrics/cadvisor`);
+    const lines = text.match(/^container_network_transmit_bytes_total.*interface="eth0".*/gm) ?? [];
+    return Number(lines.find((line) => line.includes(`pod="${pod}"`))?.split(' ')[1]);
+  }
+
   printLogs(...hosts) {
     for (const host of hosts)
       console.log(`${host.name}:\n${this.cluster.processOf(host).output.slice(-3000)}`);

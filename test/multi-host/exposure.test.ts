@@ -38,6 +38,7 @@ describe('a cluster on two subnets', { ...requires('test-hosts', 'kubectl'), tim
     for (const bytes of [1423, 1422, 1472, 20_000])
       expect(await far.udp(near.ip, probePorts.udp, bytes)).toBe(`near ${far.ip} ${bytes}`);
     expect(await near.tcp(far.ip, probePorts.http, 5_000_000)).toBe(`far ${near.ip} 5000000`);
+    expect(await lab.sentBytesOf('near', h2)).toBeGreaterThan(5_000_000);
     expect(await node.tcp(far.ip)).toBe(`far ${gatewayOf(near)} 1`);
     // The router drops pod addresses, so traffic to a host behind it is masqueraded.
     expect(await far.tcp(h2.address)).toBe(`h2 ${h3.address} 1`);

@@ -7,6 +7,7 @@ import { Cgroups } from '../runtime/isolation/cgroups.ts';
 import type { GroupResources } from '../runtime/isolation/cgroups.ts';
 import { RuntimeError } from '../runtime/runtime.ts';
 import { allocatableOf } from './allocatable.ts';
+import { readContainerCounters, type ContainerCounters } from './container-counters.ts';
 import { sliceCgroupOf, SystemdSlices } from './systemd-slices.ts';
 
 /** How often `kubepods` and the QoS classes are written again, as in the upstream kubelet. */
@@ -148,6 +149,10 @@ export class NodeCgroups {
   async podsMemory(): Promise<{ readonly total: number; readonly available: number }> {
     const total = this.#total.memoryLimitBytes ?? Infinity;
     return { total, available: Math.max(0, total - (await this.#workingSetOf(allPods))) };
+  }
+
+  readCounters(podPath: string, containerId: string): Promise<ContainerCounters | undefined> {
+    return readContainerCounters(this.#platform.disk, this.#cgroups, this.#cgroupOf(podPath), containerId);
   }
 
   async #workingSetOf(path: string): Promise<number> {

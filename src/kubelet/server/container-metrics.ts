@@ -1,4 +1,5 @@
 import type { ResourceList } from '../../api/types/node.ts';
+import type { Pod } from '../../api/types/pod.ts';
 import { allContainers } from '../../api/pods/all-containers.ts';
 import { mustParseQuantity, quantityValue } from '../../api/formats/quantity.ts';
 import type { MetricFamily } from '../../base/metrics-text.ts';
@@ -62,34 +63,19 @@ export function containerMetrics(
   pods: readonly PodUsage[],
   nowMillis: number,
 ): readonly MetricFamily[] {
-  const labelsOf = (
-    { pod }: PodUsage,
-    container?: PodUsage['containers'][number],
-  ): Record<string, string> => {
-    const parent = cgroupParentOf(pod);
-    const spec = allContainers(pod.spec).find(({ name }) => name === container?.name);
-    return {
-      container: container?.name ?? '',
-      id: container === undefined ? parent : `${parent}/${container.containerId}`,
-      image: spec?.image ?? '',
-      name: container?.containerId ?? '',
-      namespace: pod.metadata.namespace ?? '',
-      pod: pod.metadata.name,
-    };
-  };
   type Used = Pick<PodUsage, 'cpuUsageNanos' | 'workingSetBytes' | 'atMillis'>;
   const used = (value: (usage: Used) => number, more: Readonly<Record<string, string>> = {}): Sample[] =>
     pods.flatMap((usage) => [
-      [{ ...labelsOf(usage), ...more }, value(usage), usage.atMillis] as const,
+      [{ ...cadvisorLabelsOf(usage.pod), ...more }, value(usage), usage.atMillis] as const,
       ...usage.containers.map(
-        (each) => [{ ...labelsOf(usage, each), ...more }, value(each), each.atMillis] as const,
+        (each) => [{ ...cadvisorLabelsOf(usage.pod, each), ...more }, value(each), each.atMillis] as const,
       ),
     ]);
   const ofContainers = (value: (container: ContainerUsage) => number | undefined): Sample[] =>
     pods.flatMap((usage) =>
       usage.containers.flatMap((each): Sample[] => {
         const measured = value(each);
-        return measured === undefined ? [] : [[labelsOf(usage, each), measured]];
+        return measured === undefined ? [] : [[cadvisorLabelsOf(usage.pod, each), measured]];
       }),
     );
   const limits = (value: (resources: ContainerResources) => number | undefined): Sample[] =>
@@ -97,7 +83,7 @@ export function containerMetrics(
       usage.containers.flatMap((each) => {
         const spec = allContainers(usage.pod.spec).find(({ name }) => name === each.name);
         const limit = spec && value(containerResourcesOf(usage.pod, spec, capacity));
-        return limit === undefined ? [] : [[labelsOf(usage, each), limit] as const];
+        return limit === undefined ? [] : [[cadvisorLabelsOf(usage.pod, each), limit] as const];
       }),
     );
   const sizeOf = (resource: string): Sample[] => [
@@ -156,4 +142,20 @@ export function containerMetrics(
     ['machine_cpu_cores', 'gauge', 'Number of logical CPU cores.', sizeOf('cpu')],
     ['machine_memory_bytes', 'gauge', 'Amount of memory installed on the machine.', sizeOf('memory')],
   ]);
+}
+
+export function cadvisorLabelsOf(
+  pod: Pod,
+  container?: Pick<ContainerUsage, 'name' | 'containerId'>,
+): Record<string, string> {
+  const parent = cgroupParentOf(pod);
+  const spec = allContainers(pod.spec).find(({ name }) => name === container?.name);
+  return {
+    container: container?.name ?? '',
+    id: container === undefined ? parent : `${parent}/${container.containerId}`,
+    image: spec?.image ?? '',
+    name: container?.containerId ?? '',
+    namespace: pod.metadata.namespace ?? '',
+    pod: pod.metadata.name,
+  };
 }

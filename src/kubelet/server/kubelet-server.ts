@@ -12,6 +12,7 @@ import type { Address, Listener } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { runInContainer } from '../container/command.ts';
 import { containFailure } from '../failures.ts';
+import type { ActivityMeter } from '../node/activity.ts';
 import { podUsages } from '../node/usage.ts';
 import type { MachineUsage } from '../node/usage.ts';
 import { measureEmptyDirs } from '../pod/storage.ts';
@@ -20,6 +21,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { KubeletAccess, type KubeletRevocations } from './access.ts';
 import { jsonResponse, textResponse } from './responses.ts';
 import { containerLogs } from './container-logs.ts';
+import { activityMetrics } from './activity-metrics.ts';
 import { containerMetrics } from './container-metrics.ts';
 import { serveNodeLogs } from './node-logs.ts';
 import { probeMetrics, type ProbedPod } from './probe-metrics.ts';
@@ -35,6 +37,8 @@ export interface KubeletServerOptions {
   readonly tls: 'mutual' | 'none';
   readonly runtime: Runtime;
   readonly pods: Lister<Pod>;
+  /** Absent if the runtime uses no cgroups. */
+  readonly activity?: ActivityMeter | undefined;
   readonly machineUsage: (() => MachineUsage) | undefined;
   /** The node's capacity. */
   readonly capacity: ResourceList;
@@ -180,7 +184,11 @@ export class KubeletServer {
     }
     if (which === 'cadvisor') {
       const usages = await podUsages(runtime, pods);
-      return metricsResponse(containerMetrics(capacity, usages, this.#platform.clock.wallMillis()));
+      const { activity } = this.#options;
+      return metricsResponse([
+        ...containerMetrics(capacity, usages, this.#platform.clock.wallMillis()),
+        ...(activity === undefined ? [] : activityMetrics(await activity.measure(pods.list()))),
+      ]);
     }
     if (which === 'probes') return metricsResponse(probeMetrics(this.workers()));
     if (which !== undefined) return notFound;

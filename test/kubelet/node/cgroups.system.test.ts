@@ -6,6 +6,8 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { cgroupParentOf } from '../../../src/kubelet/container/resources.ts';
 import { fastKubeletTiming } from '../../../src/kubelet/kubelet-options.ts';
 import { Kubelet } from '../../../src/kubelet/kubelet.ts';
+import { ActivityMeter } from '../../../src/kubelet/node/activity.ts';
+import { NodeCgroups } from '../../../src/kubelet/node/cgroups.ts';
 import { sliceCgroupOf } from '../../../src/kubelet/node/systemd-slices.ts';
 import { FakeApiClient } from '../fake-api-client.ts';
 import { podOf } from '../objects.ts';
@@ -201,6 +203,28 @@ describeRuntimes(
         );
       }
       expect(statusOf(name)).toMatchObject({ restartCount, state: { running: {} } });
+    });
+
+    it('counts OOM kills of a child and of the main process', async () => {
+      const hog = 'dd if=/dev/zero of=/dev/null bs=64M count=1';
+      const limits = guaranteed('1', '32Mi');
+      await start('counted', {
+        containers: [
+          container('a', limits, `${hog}; exec sleep 600`),
+          container('b', limits, `sleep 1; exec ${hog}`),
+          container('c', limits),
+        ],
+      });
+      const renamed = { ...platform, disk: renaming(platform.disk), files: renaming(platform.files) };
+      const cgroups = await NodeCgroups.open(renamed, {
+        cgroupDriver: driver(),
+        capacity: { cpu: '4', memory: '1Gi' },
+      });
+      const meter = new ActivityMeter(renamed, host.runtime, cgroups);
+      await eventually(async () => {
+        const [{ oomKills }] = await meter.measure([podNamed('counted')]);
+        return ['a', 'b', 'c'].map((name) => Math.sign(oomKills.get(name)?.total));
+      }).toEqual([1, 1, 0]);
     });
 
     if (isUnified) {

@@ -143,8 +143,10 @@ describe('cgroup v2', () => {
     expect(cgroups.delegation('/a/b').map(({ file, value }) => `${file} ${value}`)).toEqual([
       '/sys/fs/cgroup/cgroup.subtree_control +cpu',
       '/sys/fs/cgroup/cgroup.subtree_control +pids',
+      '/sys/fs/cgroup/cgroup.subtree_control +io',
       '/sys/fs/cgroup/a/cgroup.subtree_control +cpu',
       '/sys/fs/cgroup/a/cgroup.subtree_control +pids',
+      '/sys/fs/cgroup/a/cgroup.subtree_control +io',
     ]);
     expect(cgroups.limits('/a/b', resources)).toEqual([
       { file: '/sys/fs/cgroup/a/b/cpu.weight', value: '39' },

@@ -78,7 +78,8 @@ export class Cgroups {
     this.isUnified = hierarchies === undefined;
     this.#hierarchies = hierarchies ?? [];
     const required = this.isUnified ? controllersV2 : controllersV1;
-    this.#controllers = required.filter((name) => available.includes(name));
+    // The controller `io` of version 2 only supplies metrics, so it may be missing.
+    this.#controllers = [...required, 'io'].filter((name) => available.includes(name));
     this.missingControllers = required.filter((name) => !available.includes(name));
   }
 
@@ -221,15 +222,15 @@ export class Cgroups {
    * the working set is 0.
    */
   async usage(path: string): Promise<Omit<ContainerStats, 'containerId' | 'atMillis'> | undefined> {
-    const time = await this.#read(path, this.isUnified ? 'cpu.stat' : 'cpuacct.usage');
+    const time = await this.read(path, this.isUnified ? 'cpu.stat' : 'cpuacct.usage');
     const used = this.#controllers.includes('memory')
-      ? await this.#read(path, this.isUnified ? 'memory.current' : 'memory.usage_in_bytes')
+      ? await this.read(path, this.isUnified ? 'memory.current' : 'memory.usage_in_bytes')
       : '0';
     if (time === undefined || used === undefined) return undefined;
-    const details = (await this.#read(path, 'memory.stat')) ?? '';
+    const details = (await this.read(path, 'memory.stat')) ?? '';
     const inactiveBytes = valueOf(details, this.isUnified ? 'inactive_file' : 'total_inactive_file');
-    const count = await this.#read(path, 'pids.current');
-    const cpu = this.isUnified ? time : ((await this.#read(path, 'cpu.stat')) ?? '');
+    const count = await this.read(path, 'pids.current');
+    const cpu = this.isUnified ? time : ((await this.read(path, 'cpu.stat')) ?? '');
     const throttling = {
       periods: valueOf(cpu, 'nr_periods'),
       throttledPeriods: valueOf(cpu, 'nr_throttled'),
@@ -251,8 +252,12 @@ export class Cgroups {
 
   /** Returns whether the OOM killer has killed a process of the cgroup. */
   async isOutOfMemory(path: string): Promise<boolean> {
-    const text = await this.#read(path, this.isUnified ? 'memory.events' : 'memory.oom_control');
-    return valueOf(text ?? '', 'oom_kill') > 0;
+    return (await this.countOomKills(path)) > 0;
+  }
+
+  async countOomKills(path: string): Promise<number> {
+    const text = await this.read(path, this.isUnified ? 'memory.events' : 'memory.oom_control');
+    return valueOf(text ?? '', 'oom_kill');
   }
 
   /** Removes an empty cgroup. One that stays busy is left behind, which is harmless. */
@@ -289,7 +294,7 @@ export class Cgroups {
     return `${cgroupRoot}/${hierarchy?.name ?? controller}${path}/${name}`;
   }
 
-  #read(path: string, name: string): Promise<string | undefined> {
+  read(path: string, name: string): Promise<string | undefined> {
     return readKernelFile(this.#platform.disk, this.#file(path, name));
   }
 }

@@ -1,0 +1,54 @@
+import type { MetricFamily } from '../../base/metrics-text.ts';
+import type { PodActivity } from '../node/activity.ts';
+import { cadvisorLabelsOf } from './container-metrics.ts';
+import { familiesOf, type Family, type Sample } from './metric-families.ts';
+
+const networkCounters = [
+  ['bytes', 'bytes', 'Bytes'],
+  ['packets', 'packets', 'Packets'],
+  ['errors', 'errors', 'Errors'],
+  ['packets_dropped', 'dropped', 'Dropped packets'],
+] as const;
+
+const diskCounters = [
+  ['container_fs_reads_total', 'reads', 'Read operations on a block device.'],
+  ['container_fs_writes_total', 'writes', 'Write operations on a block device.'],
+  ['container_fs_reads_bytes_total', 'readBytes', 'Bytes read from a block device.'],
+  ['container_fs_writes_bytes_total', 'writtenBytes', 'Bytes written to a block device.'],
+] as const;
+
+/** Returns the metrics of `/metrics/cadvisor` for network traffic, disk I/O and OOM kills. */
+export function activityMetrics(pods: readonly PodActivity[]): readonly MetricFamily[] {
+  const interfaces = pods.flatMap(({ pod, interfaces: own }) => {
+    // cAdvisor attributes traffic to the pause container, and some dashboards require its image and name.
+    const labels = { ...cadvisorLabelsOf(pod), image: 'pause', name: pod.metadata.uid };
+    return own.map((traffic) => ({ traffic, labels: { ...labels, interface: traffic.name } }));
+  });
+  const disks = pods.flatMap(({ pod, disks: own }) =>
+    own.map((io) => ({ io, labels: { ...cadvisorLabelsOf(pod, io), device: io.device } })),
+  );
+  // The name replaces the ID, so that the series continues after a restart, and `increase` shows the kill.
+  const kills = pods.flatMap(({ pod, oomKills }) =>
+    [...oomKills].map(([name, { total }]): Sample => [
+      cadvisorLabelsOf(pod, { name, containerId: name }),
+      total,
+    ]),
+  );
+  return familiesOf([
+    ...(['receive', 'transmit'] as const).flatMap((direction) =>
+      networkCounters.map(([name, field, subject]): Family => [
+        `container_network_${direction}_${name}_total`,
+        'counter',
+        `${subject} in the ${direction} direction of a pod's interface.`,
+        interfaces.map(({ labels, traffic }) => [labels, traffic[direction][field]]),
+      ]),
+    ),
+    ...diskCounters.map(([name, field, help]): Family => [
+      name,
+      'counter',
+      help,
+      disks.map(({ labels, io }) => [labels, io[field]]),
+    ]),
+    ['container_oom_events_total', 'counter', 'OOM kills in the container, across its restarts.', kills],
+  ]);
+}
