@@ -53,6 +53,7 @@ import { createPlugins } from './plugins/node-plugins.ts';
 import { PodLayout } from './volumes/pod-layout.ts';
 import { removePodDirectory } from './volumes/removal.ts';
 import { listVolumeImages } from './volumes/volume-images.ts';
+import { UsedDirectories } from './volumes/used-directories.ts';
 
 const defaultProgramPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 /** While this many pods are starting, Normal events wait. */
@@ -217,6 +218,7 @@ export class Kubelet {
       resolvConf: this.#options.resolvConf,
       serviceAddress: this.#options.serviceAddress,
       directories: this.#directories,
+      usedDirectories: new UsedDirectories(this.#platform, `${dataDirectory}/used-volumes`),
       timing,
     };
     const workers = new PodWorkers(context, scope);

@@ -15,6 +15,7 @@ import type {
 } from '../../../src/api/types/pod.ts';
 import type { PersistentVolume } from '../../../src/api/types/storage.ts';
 import { probeKinds, type ProbeKind } from './behaviour.ts';
+import { usedAnnotation } from '../../../src/api/storage/binding.ts';
 
 /**
  * Carries `KIND CONTAINER` in the request of a probe. Probes of different kinds often send identical requests,
@@ -57,6 +58,11 @@ export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean
 
 /** Turns a volume of any driver into a directory that is created on first use. */
 export function adaptPersistentVolume(volume: PersistentVolume): PersistentVolume {
+  const { metadata } = volume;
+  if (metadata.annotations?.[usedAnnotation] !== undefined) {
+    const annotations = without(metadata.annotations, usedAnnotation);
+    return adaptPersistentVolume({ ...volume, metadata: { ...metadata, annotations } });
+  }
   if (volume.spec.hostPath?.type === 'DirectoryOrCreate') return volume;
   const hostPath = { path: `/mnt/${volume.metadata.name}`, type: 'DirectoryOrCreate' };
   return { ...volume, spec: { ...without(volume.spec, 'local', 'nfs', 'csi'), hostPath } };

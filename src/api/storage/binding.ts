@@ -23,6 +23,8 @@ export const noProvisioner = 'kubernetes.io/no-provisioner';
 export const provisionedByAnnotation = 'pv.kubernetes.io/provisioned-by';
 /** The provisioner for volumes that are directories on nodes. */
 export const localPathProvisioner = 'drydock.dev/local-path';
+/** Is `true` once a pod has used a local-path volume. The kubelet then never creates its directory again. */
+export const usedAnnotation = 'drydock.dev/used';
 
 /** Returns the path of a `local` or `hostPath` volume on its node, or undefined for any other volume. */
 export function nodePathOf({ spec }: PersistentVolume): string | undefined {

@@ -1,10 +1,14 @@
 import {
+  claimsOf,
   localPathProvisioner,
   nodePathOf,
   provisionedByAnnotation,
   selectedNodeAnnotation,
+  usedAnnotation,
 } from '../../api/storage/binding.ts';
+import { allContainers } from '../../api/pods/all-containers.ts';
 import { hostImage } from '../../api/pods/host-image.ts';
+import { isPodTerminal } from '../../api/pods/state.ts';
 import { cleanerCommand, cleanerNamespace } from '../../api/storage/cleaner-pod.ts';
 import type { NewObject } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
@@ -70,6 +74,7 @@ export function volumeFor(
       annotations: {
         [provisionedByAnnotation]: localPathProvisioner,
         [selectedNodeAnnotation]: node.metadata.name,
+        [usedAnnotation]: 'false',
         ...(parameters['cleanerImage'] !== undefined && {
           [cleanerImageAnnotation]: parameters['cleanerImage'],
         }),
@@ -88,6 +93,30 @@ export function volumeFor(
       nodeAffinity: { required: { nodeSelectorTerms: [term] } },
     },
   };
+}
+
+/** Reports whether a volume has been used, given the pods that name its claim. */
+export function hasBeenUsed(
+  { metadata: { annotations = {} }, spec }: PersistentVolume,
+  pods: readonly Pod[],
+): boolean {
+  // A pod that has terminated may have used an earlier claim of the same name.
+  const current = pods.filter((pod) => !isPodTerminal(pod));
+  // An earlier release provisioned this volume, which it did only for a pod, and that pod has ended.
+  if (current.length === 0) return annotations[usedAnnotation] === undefined;
+  return current.some((pod) => hasStarted(pod) && mountedClaimsOf(pod).includes(spec.claimRef?.name ?? ''));
+}
+
+function hasStarted({ status }: Pod): boolean {
+  const containers = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  return containers.some(({ containerID = '' }) => containerID !== '');
+}
+
+/** The kubelet does not set up a volume that no container mounts. */
+function mountedClaimsOf({ metadata, spec }: Pod): readonly string[] {
+  const mounts = allContainers(spec).flatMap(({ volumeMounts = [] }) => volumeMounts);
+  const volumes = (spec.volumes ?? []).filter(({ name }) => mounts.some((mount) => mount.name === name));
+  return claimsOf({ metadata, spec: { ...spec, volumes } });
 }
 
 /**

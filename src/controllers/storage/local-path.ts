@@ -6,11 +6,12 @@ import {
   nodePathOf,
   provisionedByAnnotation,
   selectedNodeAnnotation,
+  usedAnnotation,
 } from '../../api/storage/binding.ts';
 import { cleanerNamespace } from '../../api/storage/cleaner-pod.ts';
 import { parseTime } from '../../api/formats/time.ts';
 import { isApiError } from '../../api/meta/status.ts';
-import { isPodActive } from '../../api/pods/state.ts';
+import { isPodActive, isPodTerminal } from '../../api/pods/state.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { PersistentVolume, PersistentVolumeClaim, StorageClass } from '../../api/types/storage.ts';
@@ -27,7 +28,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { byClaim, byNode } from '../indexes.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom, recheckCreation } from '../triggers.ts';
-import { cleanerFor, validateLocalClaim, volumeFor } from './local-path-decision.ts';
+import { cleanerFor, hasBeenUsed, validateLocalClaim, volumeFor } from './local-path-decision.ts';
 
 const workers = 5;
 /** Retry delay after a cleaner pod fails, which may need an operator's attention. */
@@ -43,7 +44,7 @@ export const localPath: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const provisioner = new LocalPathProvisioner(context, queue);
-    return (key) => (key.includes('/') ? provisioner.provision(key) : provisioner.reclaim(key));
+    return (key) => (key.includes('/') ? provisioner.provision(key) : provisioner.syncVolume(key));
   },
   'persistent-volume-binder',
 );
@@ -61,11 +62,15 @@ class LocalPathProvisioner {
     const { informers } = context;
     this.#context = context;
     this.#queue = queue;
-    this.#claims = enqueueFrom(informers.get(persistentVolumeClaims), queue);
+    this.#claims = enqueueFrom(informers.get(persistentVolumeClaims), queue, (claim) => [
+      keyOf(claim),
+      ...(claim.spec.volumeName ? [claim.spec.volumeName] : []),
+    ]);
     this.#volumes = enqueueFrom(informers.get(persistentVolumes), queue);
     this.#pods = enqueueFrom(informers.get(podResource), queue, (pod) => [
       ...volumesCleanedBy(pod),
       ...claimsAwaitedBy(pod),
+      ...this.#unusedVolumesOf(pod),
     ]);
     this.#classes = enqueueFrom(informers.get(storageClasses), queue, ({ metadata }) =>
       this.#claims
@@ -135,10 +140,41 @@ class LocalPathProvisioner {
     await client.resource(persistentVolumeClaims).update({ ...claim, metadata });
   }
 
-  async reclaim(name: ObjectKey): Promise<void> {
+  #unusedVolumesOf(pod: Pod): readonly ObjectKey[] {
+    return claimsOf(pod)
+      .flatMap((name) => this.#claims.get(`${pod.metadata.namespace ?? ''}/${name}`)?.spec.volumeName ?? [])
+      .filter((name) => isUnused(this.#volumes.get(name)));
+  }
+
+  /** Records the first use in the volume, so that the record outlives the disks of its node. */
+  async #recordUse(volume: PersistentVolume): Promise<void> {
+    const { namespace = '', name = '' } = volume.spec.claimRef ?? {};
+    const cached = this.#pods.byIndex(byClaim, `${namespace}/${name}`);
+    if (!hasBeenUsed(volume, cached)) return;
+    const { client } = this.#context;
+    // A cached pod may be a deleted one that used an earlier claim of the same name.
+    const witness = cached.find((pod) => !isPodTerminal(pod) && hasBeenUsed(volume, [pod]));
+    const { items } = await client
+      .resource(podResource)
+      .list({ namespace, ...(witness && { fieldSelector: `metadata.name=${witness.metadata.name}` }) });
+    if (
+      !hasBeenUsed(
+        volume,
+        items.filter((pod) => claimsOf(pod).includes(name)),
+      )
+    )
+      return;
+    const annotations = { ...volume.metadata.annotations, [usedAnnotation]: 'true' };
+    await client
+      .resource(persistentVolumes)
+      .update({ ...volume, metadata: { ...volume.metadata, annotations } });
+  }
+
+  async syncVolume(name: ObjectKey): Promise<void> {
     const volume = this.#volumes.get(name);
     const { annotations = {}, uid } = volume?.metadata ?? {};
     if (volume === undefined || annotations[provisionedByAnnotation] !== localPathProvisioner) return;
+    if (isUnused(volume) && volume.status?.phase === 'Bound') return this.#recordUse(volume);
     // The binder sets Released only after the server has confirmed that the claim is gone.
     if (volume.status?.phase !== 'Released' || volume.spec.persistentVolumeReclaimPolicy !== 'Delete') return;
     const { client, recorder } = this.#context;
@@ -187,6 +223,13 @@ class LocalPathProvisioner {
     const fieldSelector = `metadata.name=${name}`;
     return (await this.#context.client.resource(nodeResource).list({ fieldSelector })).items[0];
   }
+}
+
+function isUnused(volume: PersistentVolume | undefined): boolean {
+  const { annotations = {} } = volume?.metadata ?? {};
+  return (
+    annotations[provisionedByAnnotation] === localPathProvisioner && annotations[usedAnnotation] !== 'true'
+  );
 }
 
 /** Returns the keys of the claims of a pod that is bound to a node and has not started. */

@@ -17,6 +17,7 @@ import type { NodeObjects } from './objects.ts';
 import type { DnsHealth } from '../node/dns-health.ts';
 import type { ClusterDns } from './sandbox-config.ts';
 import type { UserNamespaces } from './user-namespaces.ts';
+import type { UsedDirectories } from '../volumes/used-directories.ts';
 
 /** The dependencies that all pod workers of a node share. */
 export interface PodWorkerContext {
@@ -53,5 +54,6 @@ export interface PodWorkerContext {
    * disk.
    */
   readonly directories: { readonly disk: string; readonly memory: string };
+  readonly usedDirectories: UsedDirectories;
   readonly timing: KubeletTiming;
 }

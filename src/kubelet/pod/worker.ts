@@ -121,6 +121,7 @@ export class PodWorker {
       directory,
       memoryDirectory: `${directories.memory}/${uid}`,
       objects,
+      usedDirectories: context.usedDirectories,
       capacity: context.capacity,
       csi: context.csi?.of({ pod, tokens: objects.tokens, changed }),
     });
@@ -404,6 +405,7 @@ export class PodWorker {
     const target = cleanerTargetOf(this.#pod);
     const message = target === undefined ? undefined : await checkRemovable(this.#context.platform, target);
     if (message !== undefined) return this.fail({ reason: 'VolumeFailedDelete', message }, 0);
+    if (target !== undefined) await this.#context.usedDirectories.forget(target);
     const released = this.#isEmbedded ? undefined : directoryCleanedBy(this.#pod);
     if (released !== undefined) return await this.#runCleaner(released);
     if (sandbox !== undefined) return admission.readmit(this);

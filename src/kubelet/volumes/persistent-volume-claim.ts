@@ -1,5 +1,6 @@
 import { allContainers } from '../../api/pods/all-containers.ts';
-import { localPathProvisioner, provisionedByAnnotation } from '../../api/storage/binding.ts';
+import { localPathProvisioner, provisionedByAnnotation, usedAnnotation } from '../../api/storage/binding.ts';
+import type { PersistentVolume } from '../../api/types/storage.ts';
 import type { Volume } from '../../api/types/volumes.ts';
 import { prepareHostPath } from './host-path.ts';
 import { createLocalPath } from './local-path.ts';
@@ -31,7 +32,7 @@ export async function resolveClaim(
     throw new VolumeError(`PVC ${claim.metadata.namespace ?? ''}/${claimName} is not bound`);
   const volume = await objects.persistentVolume(volumeName);
   if (volume === undefined) throw new VolumeError(`persistentvolume "${volumeName}" not found`);
-  const { claimRef, csi, local, hostPath, nfs, mountOptions = [] } = volume.spec;
+  const { claimRef, csi, local, nfs, mountOptions = [] } = volume.spec;
   if (claimRef?.uid !== claim.metadata.uid)
     throw new VolumeError(`persistentvolume "${volumeName}" belongs to another claim`);
   checkVolumeMode(context, volumeMode);
@@ -55,19 +56,36 @@ export async function resolveClaim(
     const share = { ...nfs, readOnly: readOnly || nfs.readOnly === true };
     return { ...(await nfsMounts.mount(share, mountOptions, directory)), volumeName };
   }
-  const isProvisioned = volume.metadata.annotations?.[provisionedByAnnotation] === localPathProvisioner;
-  // The directory of any other local volume is never created, because an empty directory in place of a missing
-  // disk would lose data.
+  return await prepareOnNode(volume, readOnly, context);
+}
+
+/** Prepares a `local` or `hostPath` volume. Its directory is created at most once. */
+async function prepareOnNode(
+  { metadata, spec: { local, hostPath } }: PersistentVolume,
+  readOnly: boolean,
+  { platform, usedDirectories }: VolumeContext,
+): Promise<VolumeContent> {
+  const { name: volumeName, uid = '', annotations = {} } = metadata;
+  const isProvisioned = annotations[provisionedByAnnotation] === localPathProvisioner;
   const type = isProvisioned ? 'DirectoryOrCreate' : 'Directory';
   const source = local === undefined ? hostPath : { path: local.path, type };
   if (source === undefined)
     throw new VolumeError(
       `persistentvolume "${volumeName}" has an unsupported type: use csi, nfs, local or hostPath`,
     );
-  if (isProvisioned && source.type === 'DirectoryOrCreate') await createLocalPath(platform, source.path);
+  const { path } = source;
+  const recorded = { path, owner: uid };
+  await usedDirectories.check(recorded, annotations[usedAnnotation] === 'true');
+  if (isProvisioned && source.type === 'DirectoryOrCreate') {
+    if (!(await platform.disk.exists(path))) await usedDirectories.checkParent(path);
+    await createLocalPath(platform, path);
+    await usedDirectories.recordParent(path);
+  }
+  await prepareHostPath(platform, source);
+  await usedDirectories.record(recorded);
   // Any other hostPath volume holds the node's own files, whose owners a pod must not change.
   const appliesFsGroup = isProvisioned || local !== undefined;
-  return { path: await prepareHostPath(platform, source), readOnly, appliesFsGroup, volumeName };
+  return { path, readOnly, appliesFsGroup, volumeName, recorded };
 }
 
 function checkVolumeMode({ pod, name }: VolumeContext, mode = 'Filesystem'): void {

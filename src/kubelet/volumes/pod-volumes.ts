@@ -17,8 +17,9 @@ import { volumeKinds } from './registry.ts';
 import { removePodDirectory } from './removal.ts';
 import { expandSubPath, resolveSubPath } from './sub-path.ts';
 import { SubPathPins } from './sub-path-pins.ts';
+import type { UsedDirectories } from './used-directories.ts';
 import { csiPlugin, VolumeError } from './volume.ts';
-import type { VolumeState, ImageSource, Payload, PodCsi, VolumeObjects } from './volume.ts';
+import type { VolumeState, ImageSource, Payload, PodCsi, VolumeDirectory, VolumeObjects } from './volume.ts';
 
 export interface PodVolumesOptions {
   /** The pod's own directory, which is created on demand. */
@@ -26,6 +27,7 @@ export interface PodVolumesOptions {
   /** The pod's own directory on tmpfs, which is created on demand. */
   readonly memoryDirectory: string;
   readonly objects: VolumeObjects;
+  readonly usedDirectories: UsedDirectories;
   /** The node's capacity. */
   readonly capacity: ResourceList;
   readonly csi?: PodCsi | undefined;
@@ -48,6 +50,7 @@ interface ReadyVolume extends Pick<VolumeState, 'driverStats' | 'volumeName'> {
   readonly path: string;
   readonly readOnly: boolean;
   readonly needsProbe?: boolean;
+  readonly recorded?: VolumeDirectory;
   readonly payload?: Payload;
   /** Set for an image volume, whose `path` is empty. */
   readonly image?: ImageSource;
@@ -140,6 +143,7 @@ export class PodVolumes {
       const volume = this.#require(mount.name);
       if (this.#nfsMounts.has(volume.path)) await this.#nfsMounts.checkServer(volume.path);
       if (volume.needsProbe === true) await this.#probes.check(volume.path);
+      if (volume.recorded !== undefined) await this.#requireData(mount.name, volume.recorded);
       const subPath = expandSubPath(mount, environment);
       const containerPath = normalizeContainerPath(mount.mountPath);
       if (volume.image !== undefined) {
@@ -166,6 +170,16 @@ export class PodVolumes {
     for (const [i, { name }] of volumeMounts.entries())
       if (this.#require(name).payload !== undefined) await this.#createMountPoints(mounts[i]!, mounts);
     return mounts;
+  }
+
+  /** A volume whose data has gone missing must be set up again, so that the pod waits as it would at its start. */
+  async #requireData(name: string, directory: VolumeDirectory): Promise<void> {
+    try {
+      await this.#options.usedDirectories.check(directory, true);
+    } catch (error) {
+      this.#ready.delete(name);
+      throw error;
+    }
   }
 
   /** Creates the directories for the mounts below `outer`. The runtime cannot, because `outer` is read-only. */
@@ -261,7 +275,7 @@ export class PodVolumes {
     const before = this.#ready.get(volume.name);
     // Only payload volumes can change after setup.
     if (before !== undefined && before.payload === undefined) return;
-    const { objects, capacity, csi } = this.#options;
+    const { objects, usedDirectories, capacity, csi } = this.#options;
     const [directory, memoryDirectory] = [this.#options.directory, this.#options.memoryDirectory].map(
       (each) => `${each}/${volume.name}`,
     ) as [string, string];
@@ -274,6 +288,7 @@ export class PodVolumes {
       directory,
       memoryDirectory,
       objects,
+      usedDirectories,
       capacity,
       csi,
     });

@@ -18,6 +18,7 @@ import type { Platform } from '../../platform/platform.ts';
  * - V3: Data that the pod does not own (hostPath, NFS and persistent volumes) is never removed.
  * - V4: Neither a subPath nor fsGroup reaches outside its volume, even while a container changes the volume.
  * - V5: A type that is not in the registry is rejected by name.
+ * - V6: No container starts on a persistent volume whose directory has been used and is missing.
  */
 export interface VolumeKind {
   /** The field of `Volume` that selects this type. */
@@ -42,9 +43,21 @@ export interface VolumeContext {
   /** Like `directory`, but on tmpfs. */
   readonly memoryDirectory: string;
   readonly objects: VolumeObjects;
+  readonly usedDirectories: {
+    check(volume: VolumeDirectory, isUsed: boolean): Promise<void>;
+    checkParent(path: string): Promise<void>;
+    record(volume: VolumeDirectory): Promise<void>;
+    recordParent(path: string): Promise<void>;
+  };
   /** The node's capacity. */
   readonly capacity: ResourceList;
   readonly csi: PodCsi | undefined;
+}
+
+export interface VolumeDirectory {
+  readonly path: string;
+  /** The UID of the PersistentVolume. A record does not apply to a later volume with the same path. */
+  readonly owner: string;
 }
 
 /** The CSI volumes of one pod. Neither method waits for a driver: the pod is synced again after a change. */
@@ -98,6 +111,8 @@ export type VolumeContent =
       readonly appliesFsGroup?: boolean;
       /** Whether the kubelet checks that the mount responds before it accesses it. */
       readonly needsProbe?: boolean;
+      /** Set for a directory that must still be there whenever a container starts. */
+      readonly recorded?: VolumeDirectory;
       readonly driverStats?: VolumeState['driverStats'];
       readonly volumeName?: VolumeState['volumeName'];
     }

@@ -236,3 +236,41 @@ it('creates a cleaner again that was deleted before the cache showed it', async 
   await lab.advanceSeconds(12);
   expect(cleaners()).toHaveLength(1);
 });
+
+const used = 'drydock.dev/used';
+
+it.each([
+  ['Running', 'id', ['v'], 'true'],
+  ['Pending', undefined, ['v'], 'false'],
+  ['Running', 'id', [], 'false'],
+  ['Succeeded', 'id', ['v'], 'false'],
+])(
+  'for a %s pod with the container %s and the mounts %j, records the use as %s',
+  async (phase, containerID, mounts, expected) => {
+    createClaim('n1');
+    await lab.advanceSeconds(3);
+    lab.server.put('/api/v1/pods', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: meta('db'),
+      spec: {
+        nodeName: 'n1',
+        volumes: [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }],
+        containers: [{ name: 'c', volumeMounts: mounts.map((name) => ({ name, mountPath: '/v' })) }],
+      },
+      status: { phase, containerStatuses: [{ name: 'c', containerID }] },
+    });
+    await lab.advanceSeconds(2);
+    expect(volumes()[0].metadata.annotations[used]).toBe(expected);
+  },
+);
+
+it('records an idle volume of an earlier release as used', async () => {
+  createClaim('n1');
+  await lab.advanceSeconds(3);
+  const volume = structuredClone(volumes()[0]);
+  delete volume.metadata.annotations[used];
+  lab.server.put('/api/v1/persistentvolumes', volume);
+  await lab.advanceSeconds(2);
+  expect(volumes()[0].metadata.annotations[used]).toBe('true');
+});

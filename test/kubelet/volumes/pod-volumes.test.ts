@@ -1,4 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { describe, expect, it, onTestFinished } from 'vitest';
 
 import type { ConfigMap, Secret } from '../../../src/api/types/core.ts';
 import type { Pod, PodSpec } from '../../../src/api/types/pod.ts';
@@ -8,7 +10,9 @@ import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import { readFileIfExists } from '../../../src/kubelet/runtime/files.ts';
 import { applyFsGroup } from '../../../src/kubelet/volumes/ownership.ts';
 import { PodVolumes } from '../../../src/kubelet/volumes/pod-volumes.ts';
+import { UsedDirectories } from '../../../src/kubelet/volumes/used-directories.ts';
 import type { VolumeObjects } from '../../../src/kubelet/volumes/volume.ts';
+import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
 import { podOf } from '../objects.ts';
 
 import { osWorld, simWorld, type RuntimeWorld } from '../worlds.ts';
@@ -61,6 +65,7 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         directory: `${directory}/volumes/u1`,
         memoryDirectory: `${directory}/memory/u1`,
         objects: objectsOf(objects),
+        usedDirectories: new UsedDirectories(platform, `${directory}/used`),
         capacity: { cpu: '4', memory: '8Gi' },
       });
       const fixture: Fixture = {
@@ -306,6 +311,30 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
         }),
     );
 
+    it.each([provisioned, {}])(
+      'waits for the missing directory of a used volume with annotations %j',
+      (annotations) =>
+        inWorld(async ({ world, objects, volumes, pod, hostPathOf }) => {
+          const { disk } = world.platform;
+          const path = `${world.directory}/claims/disk`;
+          const web = pod(bind(objects, { hostPath: { path, type: 'DirectoryOrCreate' } }, annotations));
+          await hostPathOf(web);
+          await disk.removeTree(`${world.directory}/claims`);
+          await expect(volumes.mountsOf(web.spec.containers[0], {})).rejects.toThrow(`${path} is missing`);
+          expect(await volumes.setUp(web)).toContain(`${path} is missing`);
+          expect(await disk.exists(`${world.directory}/claims`)).toBe(false);
+          await disk.makeDirectory(`${path}/restored`);
+          expect(await hostPathOf(web)).toBe(path);
+        }),
+    );
+
+    it('waits for a used volume on a node that has lost its records too', () =>
+      inWorld(async ({ world, objects, volumes, pod }) => {
+        const source = { local: { path: `${world.directory}/disk` } };
+        const web = pod(bind(objects, source, { ...provisioned, 'drydock.dev/used': 'true' }));
+        expect(await volumes.setUp(web)).toContain('the directory does not exist');
+      }));
+
     it.each(['iscsi', 'fc'])('rejects a claim on a %s volume', (type) =>
       inWorld(async ({ objects, volumes, pod }) => {
         expect(await volumes.setUp(pod(bind(objects, { [type]: {} })))).toContain('has an unsupported type');
@@ -421,3 +450,20 @@ function volumesSuite(name: string, createWorld: () => Promise<RuntimeWorld>): v
 
 volumesSuite('os', osWorld);
 volumesSuite('sim', simWorld);
+
+it('rejects an empty directory in place of a used one, until its record is removed', async () => {
+  const root = mkdtempSync(`${tmpdir()}/used-`);
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const used = new UsedDirectories(createOsPlatform({ hostname: 'node' }), `${root}/used`);
+  const volume = { path: `${root}/disk`, owner: 'a' };
+  mkdirSync(volume.path);
+  await used.record(volume);
+  await used.check(volume);
+  renameSync(volume.path, `${root}/unmounted`);
+  mkdirSync(volume.path);
+  const { message } = await used.check(volume).catch((error) => error);
+  expect(message).toContain('an empty directory has taken its place');
+  await used.check({ ...volume, owner: 'a later volume' });
+  rmSync(/rm -f (\S+);/.exec(message)[1]);
+  await used.check(volume, true);
+});
