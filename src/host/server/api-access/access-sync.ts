@@ -245,8 +245,8 @@ export class AccessSync {
     const names = sharedNamesOf(access);
     const usesVirtualIp = access.front !== undefined && access.front === virtualIpOf(access);
     if (names.length === 0 || usesVirtualIp || this.#isFrontShared) return access;
-    const { apiListen, pkiDirectory } = this.#config;
-    const ca = readFileSync(join(pkiDirectory, tlsFiles.ca), 'utf8');
+    const { apiListen } = this.#config;
+    const ca = this.#readCa();
     const front = await chooseFront(
       { names, ownNames: this.#own.tlsSan, serverAddresses: access.members.map(({ host }) => host) },
       (host) => probeName({ host, port: apiListen.port }, ca),
@@ -282,13 +282,17 @@ export class AccessSync {
         continue;
       }
       const stop = new AbortController();
-      const server = { client, apiListen: this.#config.apiListen };
+      const server = { client, apiListen: this.#config.apiListen, readCa: () => this.#readCa() };
       const hold = (each: AbortSignal): Promise<void> => runVirtualIp(platform, server, located, each);
       const holding = runContained(platform, 'virtual-ip', hold, stop.signal);
       while (!signal.aborted && virtualIpOf(this.#access) === address) await applied.wait(Infinity, signal);
       stop.abort();
       await holding;
     }
+  }
+
+  #readCa(): string {
+    return readFileSync(join(this.#config.pkiDirectory, tlsFiles.ca), 'utf8');
   }
 
   #locate(address: string): ReturnType<typeof locateVirtualIp> {

@@ -22,6 +22,7 @@ import { ProcessError } from '../../../platform/errors.ts';
 import type { Address } from '../../../platform/network.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { Wakeup } from '../../../platform/wakeup.ts';
+import { probeHolder, VirtualIpGuard } from './virtual-ip-guard.ts';
 
 const lease = { namespace: 'kube-system', name: 'drydock-virtual-ip' };
 /** Shorter than the timing of other leases, because clients fail until the address has moved. */
@@ -73,7 +74,11 @@ function toInteger(ipv4: string): number {
  */
 export async function runVirtualIp(
   platform: Platform,
-  { client, apiListen }: { readonly client: ApiClient; readonly apiListen: Address },
+  {
+    client,
+    apiListen,
+    readCa,
+  }: { readonly client: ApiClient; readonly apiListen: Address; readonly readCa: () => string },
   { address, device }: VirtualIp,
   signal: AbortSignal,
 ): Promise<void> {
@@ -100,8 +105,12 @@ export async function runVirtualIp(
       return false;
     }
   };
+  const guard = new VirtualIpGuard(platform, address, () =>
+    probeHolder({ host: address, port: apiListen.port }, readCa()),
+  );
   let hasFailed = false;
   const onStartedLeading = async (leading: AbortSignal): Promise<void> => {
+    if (!(await guard.mayAssign()) || leading.aborted) return;
     logger.info('assigning the virtual IP', { address, device });
     try {
       do hasFailed = !(await attempt([assign, announce]));
@@ -120,6 +129,7 @@ export async function runVirtualIp(
   };
   const compete = async (stopping: AbortSignal): Promise<void> => {
     while (!stopping.aborted) {
+      await guard.waitUntilUsable(stopping);
       // The identity need not be unique per process, so that a server that was killed resumes without waiting.
       elector = new LeaderElector(platform, client, { ...lease, identity: hostname, timing, onAttempt });
       await elector.run({ onStartedLeading }, stopping);
@@ -131,7 +141,8 @@ export async function runVirtualIp(
       await attempted.wait(Infinity, stopping);
       const member =
         isStoreFull && !stopping.aborted ? await fetchMemberStatus(platform, apiListen) : undefined;
-      const isWanted = member !== undefined && member.leader === member.memberId;
+      const isLeader = member !== undefined && member.leader === member.memberId;
+      const isWanted: boolean = isLeader && (isHeld || (await guard.mayAssign()));
       if (isWanted && !isHeld)
         logger.info('assigning the virtual IP while the store is full', { address, device });
       if (isWanted) await attempt([assign, announce]);
