@@ -1,3 +1,7 @@
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import { defineConfig } from 'vitest/config';
 
 import { cacheDirectory } from './src/host/files/cache-directory.ts';
@@ -9,6 +13,10 @@ import { SkipReporter } from './test/skip-reporter.ts';
 import { sampleNumber } from './test/thorough.ts';
 
 const root = import.meta.dirname.replace(/[^\w/]/g, '\\$&');
+
+// Servers and agents that tests start on this machine must not leave their records in /etc.
+const recordDirectory = join(tmpdir(), `drydock-records-${process.pid}`);
+process.once('exit', () => rmSync(recordDirectory, { recursive: true, force: true }));
 
 const slow = 'test/**/*.slow.test.ts';
 const system = [
@@ -64,6 +72,7 @@ export default defineConfig({
       DRYDOCK_TEST_HOST_CACHE: cacheDirectory(),
       // An exception that a real cluster would contain must fail the test that caused it.
       DRYDOCK_FAIL_ON_EXCEPTION: '1',
+      DRYDOCK_RECORD_DIR: recordDirectory,
       DRYDOCK_SAMPLE: String(sampleNumber),
     },
     // They only end a test that hangs. In CI, a worker may not have a core to itself.

@@ -56,3 +56,8 @@ export function agentDirectoryOf(serverDirectory: string): string {
 export function holds(role: HostRole, directory: string): boolean {
   return existsSync(join(directory, `${role}.json`));
 }
+
+/** Reports whether `directory` is that of a server or an agent of `drydock up`, which does not belong to the host. */
+export function isOfLocalCluster(directory: string): boolean {
+  return existsSync(join(resolve(directory), '../cluster.json'));
+}

@@ -73,15 +73,19 @@ export function syncEnabledUnits(): void {
  * Renders a unit file. Pods can run in the unit's cgroup, also in that of a server, so its KillMode is `process`:
  * stopping the service leaves them running. A start has no time limit, because a server waits for a quorum.
  * Logs and snapshots on a volume that hangs can occupy Node's default of four I/O threads, which the store needs too.
+ * The disk of the volumes is awaited but not required, because its failure must stop only the pods that use it.
  */
 export function renderUnit(role: ServiceRole, directory: string, flags: readonly string[]): string {
   const quoted = [process.execPath, scriptPath('drydock'), role, '--data-dir', directory, ...flags].map(
     (word, i) => quoteUnitWord(word, i === 0),
   );
+  // systemd also requires the mounts of all parents of this path.
+  const deepest = role === 'server' ? `${directory}/etcd/wal` : `${directory}/pods`;
   return `[Unit]
 Description=drydock ${role}
 Wants=network-online.target
-After=network-online.target containerd.service
+After=network-online.target containerd.service var-lib-drydock-agent.mount var-lib-drydock-volumes.mount
+RequiresMountsFor="${deepest.replaceAll(/["\\]/g, '\\$&').replaceAll('%', '%%')}"
 StartLimitIntervalSec=0
 
 [Service]

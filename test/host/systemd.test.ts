@@ -9,6 +9,7 @@ it('escapes what systemd would expand or split in a command line', () => {
   expect(line.slice(line.indexOf(' "agent"'))).toBe(
     String.raw` "agent" "--data-dir" "/data/50%%h \"$$HOME\" a\\b" "--name" ` + '"$${USER}"',
   );
+  expect(unit).toContain(String.raw`RequiresMountsFor="/data/50%%h \"$HOME\" a\\b/pods"`);
 });
 
 it.each(['\n', '\r', '\0'])('rejects the control character %j', (character) => {

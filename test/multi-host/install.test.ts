@@ -35,7 +35,7 @@ describe('the install script', { ...requires('systemd-hosts', 'archive', 'kubect
     await host.boot();
     await succeed(host, hideNode);
   }
-  const isUntouched = `[ -z "$(ls -d /usr/local/*/drydock* /etc/systemd/system/drydock* /var/lib/drydock/* /var/lib/kubelet /dev/shm/drydock*)" ]`;
+  const isUntouched = `[ -z "$(ls -d /usr/local/*/drydock* /etc/systemd/system/drydock* /etc/drydock-records /var/lib/drydock/* /var/lib/kubelet /dev/shm/drydock*)" ]`;
 
   beforeAll(async () => {
     const release = await currentArchive();

@@ -115,6 +115,7 @@ it.for(isThorough ? releases : oneOf(releases.slice(0, -1)))(
     if (release !== releases[0]) {
       await cluster.processOf(server).stop();
       expect(await server.run('mv', ['/var/lib/drydock', '/var/lib/lost'])).toMatchObject({ code: 0 });
+      expect((await cluster.run(server, 'server', '--check-config')).stderr).toContain('its data is missing');
       await restore('--token', token);
     }
 

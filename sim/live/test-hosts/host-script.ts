@@ -53,6 +53,8 @@ run)
     [ -d "$directory/$group/init.scope" ] && own=$group/init.scope || own=$group
     echo $$ >"$directory/$own/cgroup.procs"
   done <<<"$trees"
+  # A host without systemd shares /etc with this machine, so it keeps the records of its data directories on its disk.
+  [ "$(</proc/"$pid"/comm)" != bash ] || export DRYDOCK_RECORD_DIR=/var/lib/host-records
   exec nsenter -t "$pid" -C -m -u -i -n -p -- "$@"
   ;;
 esac

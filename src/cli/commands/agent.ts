@@ -5,6 +5,7 @@ import { openAgent, readAgentConfig } from '../../host/agent/open-agent.ts';
 import { runAgent } from '../../host/agent/run-agent.ts';
 import { runUntilSignal } from '../../host/component.ts';
 import { extendStopTimeout, installService, notifyWhenListening } from '../../host/service.ts';
+import { explainingMissingData, recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import { agentTable } from '../settings/tables.ts';
 
@@ -29,9 +30,15 @@ Examples:
   configureHostCommand(
     command,
     agentTable,
-    async (settings, { unit }) => {
+    async (settings, { given, unit }) => {
       const directory = settings.dataDir;
-      const config = await openAgent(directory, settings);
+      // A token in the configuration file is there at every boot, so it does not show the intent to join again.
+      const hasTokenFlag = ['token', 'token-file'].some((name) =>
+        given.get(name)?.some(({ location }) => location === undefined),
+      );
+      if (!hasTokenFlag && unit === undefined) rejectMissingData('agent', directory);
+      const config = await explainingMissingData('agent', directory, () => openAgent(directory, settings));
+      recordSetup('agent', directory, config.nodeName);
       if (unit !== undefined) {
         process.stdout.write(await installService(unit, directory));
         return;

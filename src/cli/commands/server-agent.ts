@@ -11,6 +11,7 @@ import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf } from '../../host/data-directory.ts';
 import { selectConfigurationFile } from '../../host/files/configuration-file.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
+import { recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
 import type { GivenValue } from '../settings/setting.ts';
 import { nodeTable } from '../settings/tables.ts';
@@ -29,9 +30,11 @@ export function addServerAgentCommand(program: Command): void {
     process.stdin.unref();
     const server = must(readServerConfig(serverDirectory), 'the server has created its directory');
     const directory = agentDirectoryOf(serverDirectory);
+    rejectMissingData('agent', directory, { canRejoin: false });
     const prepare = () => prepareServerAgent(directory, server);
     const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
     const config = await openAgent(directory, options);
+    recordSetup('agent', directory, config.nodeName);
     await runUntilSignal(async (signal, extendShutdown) => {
       extendShutdown(settings.shutdownGrace.totalMillis);
       await Promise.all([

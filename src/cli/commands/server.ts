@@ -7,6 +7,7 @@ import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
 import { recordRunsAgent, runsAgent, runWithAgent } from '../../host/server/agent-process.ts';
 import { lacksInitialTokens } from '../../host/server/join-instructions.ts';
 import {
+  checkNewClusterRanges,
   checkNewServerPorts,
   checkServerOptions,
   openServer,
@@ -15,6 +16,7 @@ import {
 } from '../../host/server/open-server.ts';
 import { runServer } from '../../host/server/run-server.ts';
 import { extendStopTimeout, notifyWhenListening } from '../../host/service.ts';
+import { explainingMissingData, forgetMissingAgent, recordSetup } from '../../host/setup-record.ts';
 import { writeLines } from '../../platform/os/standard-streams.ts';
 import { configureHostCommand } from '../settings/host-command.ts';
 import type { GivenSettings } from '../settings/setting.ts';
@@ -57,7 +59,11 @@ Examples:
       const directory = settings.dataDir;
       const hasAgent = runsAgent(directory, settings.agent);
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
-      const { config } = await openServer(directory, { ...settings, node: hasAgent ? settings : undefined });
+      const { config, isNew } = await explainingMissingData('server', directory, () =>
+        openServer(directory, { ...settings, node: hasAgent ? settings : undefined }),
+      );
+      if (isNew) forgetMissingAgent(directory);
+      recordSetup('server', directory, config.name);
       recordRunsAgent(directory, hasAgent);
       if (unit !== undefined) {
         const { installServerService } = await import('../../host/server/server-service.ts');
@@ -98,6 +104,8 @@ async function checkHost(
   const agentDirectory = agentDirectoryOf(dataDir);
   const hasAgent = runsAgent(dataDir, agent);
   checkServerOptions(dataDir, { ...settings, node: hasAgent ? settings : undefined });
+  if (!holds('server', dataDir) && settings.join === undefined)
+    await checkNewClusterRanges(dataDir, settings);
   if (hasAgent) {
     const { checkServerAgent } = await import('../../host/agent/server-agent.ts');
     await checkServerAgent(agentDirectory, readServerConfig(dataDir), settings);

@@ -6,6 +6,7 @@ import type { Restored } from '../../host/backup/restore.ts';
 import { agentDirectoryOf, holds } from '../../host/data-directory.ts';
 import { readConfigurationFile } from '../../host/files/configuration-file.ts';
 import { resolveToken, validateToken } from '../../host/pki/shared-secret.ts';
+import { forgetMissingAgent, recordSetup, setupRecordPath } from '../../host/setup-record.ts';
 import { serverIdentitySettings } from '../settings/groups/server-identity.ts';
 import { snapshotLocation } from '../settings/groups/snapshots.ts';
 import { ignoreFileForLocalCluster } from '../settings/host-command.ts';
@@ -84,6 +85,8 @@ automatically. The previous store is retained in the data directory as etcd-repl
     const restored = await withSnapshotFile(file, dataDir, location, (path, label) =>
       restoreServer(dataDir, path, { ...options, label, force }),
     );
+    forgetMissingAgent(dataDir);
+    recordSetup('server', dataDir, restored.config.name);
     process.stdout.write(restoredText(dataDir, restored));
   });
 }
@@ -97,7 +100,9 @@ function restoredText(
   const lines = [
     `${records} records restored${replaced === undefined ? '' : `; the previous data is in ${replaced}`}`,
     ...(hasReplacedCluster && holds('agent', agent)
-      ? [`This host's agent belongs to the replaced cluster: stop it, and move ${agent} away.`]
+      ? [
+          `This host's agent belongs to the replaced cluster: stop it, move ${agent} away, and remove ${setupRecordPath('agent', agent)}.`,
+        ]
       : []),
     `Start the server as usual. To add servers, run this on hosts without a server's data, with ${hasUsedToken ? 'the same token' : 'a token from `drydock token create --server`'}:`,
     `  drydock server --join ${url} --token TOKEN`,

@@ -1,10 +1,8 @@
 /** The steps that `drydock server` and `drydock agent` share: reading, validating and reporting their settings. */
 
-import { existsSync } from 'node:fs';
-import { join, resolve } from 'node:path';
-
 import type { Command } from 'commander';
 
+import { isOfLocalCluster } from '../../host/data-directory.ts';
 import {
   explicitConfigurationFile,
   readConfigurationFile,
@@ -107,6 +105,6 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
 /** The servers and agents of `drydock up` do not belong to the host, so its configuration file does not apply. */
 export function ignoreFileForLocalCluster(flags: GivenSettings): void {
   const directory = flags.get('data-dir')?.[0]?.text;
-  const isLocal = directory !== undefined && existsSync(join(resolve(directory), '../cluster.json'));
+  const isLocal = directory !== undefined && isOfLocalCluster(directory);
   if (isLocal && explicitConfigurationFile() === undefined) selectConfigurationFile(false);
 }

@@ -11,6 +11,7 @@ import { readAgentConfig } from '../agent/open-agent.ts';
 import { installDirectory, isInstalledFromArchive, scriptPath } from '../program.ts';
 import { requireStopped } from '../server/server-files.ts';
 import { systemctl } from '../service.ts';
+import { setupRecordPaths } from '../setup-record.ts';
 import { environmentPath, isSystemdRunning, unitName, unitPath } from '../systemd.ts';
 import { kubeletRootPaths, removeKubeletRoot } from '../agent/kubelet-root.ts';
 import { memoryDirectoryFor } from '../machine.ts';
@@ -43,7 +44,7 @@ const ownEntries = [
   /^(server|agent|chosen|restore)-token$/,
   /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|snapshots|restoring|snapshot\.download|decisions\.jsonl.*)$/,
   /^(agent-id|pods|images|isolation|volumes|memory|addresses|container-logs|LOCK\..+)$/,
-  /^(csi|devices|kubelet|network|image-pulls\.json)$/,
+  /^(csi|devices|kubelet|network|used-volumes|image-pulls\.json)$/,
   /^(\w+-replaced|restored)-\d/,
 ];
 
@@ -84,6 +85,7 @@ export function installedPaths({ keepProgram }: UninstallOptions): readonly stri
   return [
     ...outsidePaths(defaultDataDirectory('agent')),
     ...roles.flatMap((role) => [unitPath(role), environmentPath(role), ...dataPaths(role)]),
+    ...setupRecordPaths(),
     ...(keepProgram === true ? [] : programPaths()),
   ].filter((path) => existsSync(path));
 }

@@ -28,6 +28,7 @@ import { changedAddresses, rejoinIfExpired, rejoinIfLeftBehind } from './reopen-
 import { removeTreeSync } from '../../platform/os/disk/remove-tree.ts';
 import { hasExternalCni } from '../../cluster/cluster-network.ts';
 import { checkNodeNetwork, type NodeNetworkOptions } from './node-network-check.ts';
+import { checkJoinedRanges } from '../range-overlap.ts';
 
 /** File name in the agent's data directory. */
 export const agentConfigFile = 'agent.json';
@@ -75,6 +76,8 @@ export interface AgentOptions extends NodeNetworkOptions {
   /** Takes precedence over `port`. */
   readonly kubeletPort?: number;
   readonly nodeMetadata?: NodeMetadata;
+  /** Set for the agent of `drydock server --agent`, whose host is already part of the cluster. */
+  readonly isOfServer?: boolean;
 }
 
 /** Pod CIDR of a non-root agent. It is on the loopback, because the agent cannot assign cluster addresses. */
@@ -128,6 +131,8 @@ export async function openAgent(directory: string, options: AgentOptions): Promi
       async chooseAddress(servers, client) {
         const host = await chooseAgentAddress(cluster, servers, options.advertiseAddress);
         rejectTakenAddress((await client.resource(nodes).list()).items, nodeName, { host, port });
+        if (podNetwork === 'cluster' && options.isOfServer !== true)
+          await checkJoinedRanges(platform, cluster, host, servers);
         return host;
       },
       discardCertificates: () => removeTreeSync(pkiDirectory),

@@ -17,6 +17,7 @@ import type { Reserved } from '../../kubelet/node/allocatable.ts';
 import { proxyComponent } from '../../cluster/settings.ts';
 import type { PodNetworkBackend } from '../../kubelet/network/backend.ts';
 import { searchPath } from '../../linux/network-commands.ts';
+import { runContained } from '../../platform/containment.ts';
 import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
@@ -40,7 +41,7 @@ import { cleanUpNode, stopPods } from '../runtime/node-cleanup.ts';
 import { containerdNode, openNodeRuntime, reportIsolation } from '../runtime/node-runtime.ts';
 import type { AgentConfig } from '../supervisor/cluster-plan.ts';
 import { ensureAgentId, readAgentConfig, updateAgentConfig } from './open-agent.ts';
-import { excludeClusterFromProxy } from './proxy-exclusions.ts';
+import { followClusterRanges } from './cluster-ranges.ts';
 import { ensureValidClient, rejoinWithToken } from './reopen-agent.ts';
 import { upstreamServers } from './upstream-dns.ts';
 import { withDirectoryLocked } from '../../platform/locked-directory.ts';
@@ -178,7 +179,12 @@ export async function runAgent(
   }
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, () => {
-    void excludeClusterFromProxy(platform, first, servers, signal);
+    void runContained(
+      platform,
+      'address-ranges',
+      (each) => followClusterRanges(platform, first, servers, each),
+      signal,
+    );
     return followNodeAddress(platform, first.kubeletListen.host, addresses, runAt, signal);
   });
 }

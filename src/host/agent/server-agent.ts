@@ -29,6 +29,7 @@ import { readRootKeys } from '../pki/root-key-files.ts';
 import { nodeTrustFiles } from '../pki/node-trust-files.ts';
 import { must } from '../../base/assert.ts';
 import { certificateBlocks } from '../../base/pem.ts';
+import { setupRecordPath } from '../setup-record.ts';
 
 const controlPlaneLabel = 'node-role.kubernetes.io/control-plane';
 const retryMillis = 2000;
@@ -60,7 +61,7 @@ export async function checkServerAgent(
   }
   if (pins.includes(agentPin)) return;
   throw new UserError(
-    `cannot use --agent: ${directory} holds an agent of another cluster: ${server === undefined ? 'remove it with `drydock uninstall`' : 'move that directory away'}`,
+    `cannot use --agent: ${directory} holds an agent of another cluster: ${server === undefined ? 'remove it with `drydock uninstall`' : `move that directory away, and remove ${setupRecordPath('agent', directory)}`}`,
   );
 }
 
@@ -96,6 +97,7 @@ export async function prepareServerAgent(directory: string, server: ServerConfig
   const isOwnAddress = (await tryBind({ host, port: 0 })) === undefined;
   return {
     name,
+    isOfServer: true,
     server: httpsUrl(server.apiListen),
     // An agent that has a client certificate uses only the token's pin.
     token: formatJoinToken(newJoinToken(ca)),

@@ -15,6 +15,16 @@ import { UserError } from '../../base/user-error.ts';
  */
 export async function ensureTokenKey(path: string): Promise<string> {
   if (!existsSync(path)) writeFileAtomically(path, await generateRsaKey());
+  return requireTokenKey(path);
+}
+
+/** Returns the key of an existing cluster. A new one would invalidate the tokens of all pods. @throws UserError, DiskError */
+export function requireTokenKey(path: string): string {
+  if (!existsSync(path)) {
+    throw new UserError(
+      `${path}, which signs service account tokens, is missing: copy it from another server, or use \`drydock snapshot restore\` with the server token`,
+    );
+  }
   try {
     return readFileSync(path, 'utf8');
   } catch (error) {

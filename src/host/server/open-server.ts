@@ -36,6 +36,8 @@ import {
   rejectOtherClusterSettings,
   type FixedOptions,
 } from './fixed-settings.ts';
+import { createOsPlatform } from '../../platform/os/os-platform.ts';
+import { checkJoinedRanges, checkNewRanges } from '../range-overlap.ts';
 
 /**
  * Reads the configuration of the server in `directory`. Returns undefined if there is none.
@@ -143,6 +145,16 @@ export async function checkNewServerPorts(directory: string, options: ServerOpti
   await checkPortsFree([{ host, port: self.peerAddress.port }], 'change --peer-port');
 }
 
+/** Checks the pod and Service ranges that a new cluster would get, because they cannot change. @throws UserError */
+export async function checkNewClusterRanges(directory: string, options: ServerOptions): Promise<void> {
+  const { name, peerAddress } = (await localIdentity(directory, options)).self;
+  await checkNewRanges(
+    createOsPlatform({ hostname: name }),
+    cidrsOf(options, peerAddress.host),
+    peerAddress.host,
+  );
+}
+
 type LocalConfig = Pick<
   ServerConfig,
   'name' | 'mode' | 'apiListen' | 'apiServers' | 'bindHost' | 'pkiDirectory'
@@ -190,6 +202,7 @@ async function joinCluster(directory: string, options: ServerOptions): Promise<S
   if (peers === undefined)
     logger.warn('cannot test the peer ports, because the server has an earlier release');
   const address = await chooseServerAddress(peers ?? [server], await configuredAddress(options));
+  await checkJoinedRanges(discovered.platform, discovered, address, peers ?? [server]);
   const { self, local } = await localIdentity(directory, { ...options, advertiseAddress: address });
   logger.info('joining cluster', { server: httpsUrl(server), name: self.name, address });
   const probe = { nonce: randomBytes(16).toString('hex'), apiPort: local.apiListen.port };

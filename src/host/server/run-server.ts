@@ -33,8 +33,9 @@ import { readClusterCa } from '../pki/derived-cas.ts';
 import { requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { frontProxyDirectoryOf } from '../pki/front-proxy.ts';
 import { hasUntimelyCertificate, isDue } from '../pki/node-certificate-files.ts';
-import { ensureTokenKey, openTokenKeyRing } from '../pki/token-key.ts';
+import { openTokenKeyRing, requireTokenKey } from '../pki/token-key.ts';
 import { checkPortsFree } from '../ports.ts';
+import { reportOverlaps } from '../range-overlap.ts';
 import { revocationFileAdapters } from '../revocation/server-adapters.ts';
 import { recordIfReplaced, rejectReplacedStore } from '../store/replaced-store.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
@@ -123,6 +124,10 @@ export async function runServer(
       ),
     ),
   ];
+  if (config.mode === 'multi-host')
+    tasks.push(
+      contained('address-ranges', (each) => reportOverlaps(platform, config, config.apiListen.host, each)),
+    );
   if (options.disablesLocalStorage)
     tasks.push(contained('local-storage', (each) => removeLocalPathClass(platform, client, each)));
   if (printInstructions !== undefined) {
@@ -168,7 +173,7 @@ async function prepareServer(
   const tokenKeyPath = join(pkiDirectory, tokenKeyFile);
   const credentials = {
     identities: { 'kube-scheduler': scheduler, 'kube-controller-manager': controllerManager },
-    tokenKeys: await openTokenKeyRing(tokenKeyPath, await ensureTokenKey(tokenKeyPath)),
+    tokenKeys: await openTokenKeyRing(tokenKeyPath, requireTokenKey(tokenKeyPath)),
     clusterCa: readClusterCa(pkiDirectory),
   };
   rejectLostLog(directory, name);

@@ -20,12 +20,12 @@ import { adminUser, proxyComponent, serverComponents, serverUser } from '../../c
 import { savedPlanSchema } from '../files/config-schemas.ts';
 import { writeConfig } from '../files/config-file.ts';
 import { readConfig } from '../files/read-config.ts';
-import { writeFileAtomically } from '../files/atomic-file.ts';
+import { makeDirectory, writeFileAtomically } from '../files/atomic-file.ts';
 import { deriveCa, derivedCas, ensureCaCertificate } from '../pki/derived-cas.ts';
 import { ensureFrontProxyCertificate } from '../pki/front-proxy.ts';
 import { needsKeyOfStore, requireKeyOfStore } from '../pki/key-encryption-key.ts';
 import { saveNodeCertificate } from '../pki/node-certificate-files.ts';
-import { ensureTokenKey } from '../pki/token-key.ts';
+import { ensureTokenKey, requireTokenKey } from '../pki/token-key.ts';
 import { isValidNow } from '../pki/validity.ts';
 import { integerOption } from '../options.ts';
 
@@ -68,7 +68,18 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   }
   const token = saved?.token ?? randomBytes(16).toString('hex');
   const policy = options.policy ?? saved?.policy;
-  return planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents, policy });
+  const plan = planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents, policy });
+  if (saved !== undefined) rejectMissingServers(dataDirectory, plan);
+  return plan;
+}
+
+/** Rejects a saved cluster that has lost a server's directory, because that server would start with an empty store. */
+function rejectMissingServers(dataDirectory: string, { servers }: ClusterPlan): void {
+  const missing = servers.map(({ name }) => join(dataDirectory, name)).find((path) => !existsSync(path));
+  if (missing === undefined) return;
+  throw new UserError(
+    `${missing} is missing: put it back, or remove ${dataDirectory} to create a new cluster`,
+  );
 }
 
 /**
@@ -88,6 +99,8 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
       loopbackBlock,
       ...(policy !== undefined && { policy }),
     };
+    // Once the plan is saved, a missing directory is an error.
+    for (const { name } of servers) makeDirectory(join(dataDirectory, name));
     writeConfig(join(dataDirectory, 'cluster.json'), saved);
   }
   for (const server of plan.servers) writeConfig(join(dataDirectory, server.name, 'server.json'), server);
@@ -195,9 +208,11 @@ export async function prepareCertificates(dataDirectory: string, plan: ClusterPl
     for (const agent of plan.agents) await prepareAgent(agent);
     return ensure(join(dataDirectory, 'pki/admin'), adminUser, 'system:masters');
   };
+  const tokenKeyPath = join(dataDirectory, 'pki', tokenKeyFile);
+  const hasTokenKey = plan.servers.some(({ pkiDirectory }) => existsSync(join(pkiDirectory, tokenKeyFile)));
   // Generating the RSA key takes about as long as all certificates, and runs on another thread.
   const [tokenKey, admin] = await Promise.all([
-    ensureTokenKey(join(dataDirectory, 'pki', tokenKeyFile)),
+    hasTokenKey ? requireTokenKey(tokenKeyPath) : ensureTokenKey(tokenKeyPath),
     prepareHosts(),
   ]);
   for (const { pkiDirectory } of plan.servers)

@@ -11,7 +11,7 @@ import { bridgeTable } from './bridge-table.ts';
 import { applyVxlan, nextHopOf, removeVxlan, vxlanDeviceOf } from './vxlan.ts';
 
 /** The protocol number that distinguishes routes to other nodes from the host's other routes. */
-const routeProtocol = 220;
+export const routeProtocol = 220;
 
 /** The pod CIDR of another node, and that node's address. */
 export interface NodeRoute {

@@ -3,6 +3,7 @@ import { parseServerUrl } from '../../../cluster/join/discovery.ts';
 import { holds } from '../../../host/data-directory.ts';
 import { isPrimaryAddress, isRoutable, machineAddress } from '../../../host/machine-address.ts';
 import { usageError } from '../../../host/options.ts';
+import { rejectMissingData } from '../../../host/setup-record.ts';
 import { hostAddress, loadIdentity, serverUrl, tokenFile } from '../identity.ts';
 import { group, optional, optionalToggle, toggle } from '../setting.ts';
 import { choice, path, port, secret, text, type ValueType } from '../value-types.ts';
@@ -82,6 +83,7 @@ export const serverIdentity = group('Cluster', serverIdentitySettings, async (va
   const identity = loadIdentity('server', values, context);
   const joins = url !== undefined && !isNamed;
   if (!holds('server', identity.dataDir)) {
+    if (!joins || identity.token === undefined) rejectMissingData('server', identity.dataDir);
     const named = isNamed ? parseServerUrl('--join', url).host : 'localhost';
     // The other hosts will use this address, which need not be that of the default route.
     if (named !== 'localhost' && isRoutable(named))
