@@ -109,7 +109,7 @@ export class Router {
       version,
       otherPaths: [...health.paths, ...this.#issuer.paths, '/metrics', '/metrics/slis'],
     });
-    this.#debug = new DebugHandler(registries, kubelets, options);
+    this.#debug = new DebugHandler(platform, registries, kubelets, options);
   }
 
   /** The resources that are served without storage, such as TokenReview. */

@@ -1,8 +1,9 @@
 import type { CounterFamily, Metrics } from '../base/metrics.ts';
+import { retriedRemedy, transientMillisMax } from '../platform/lasting-errors.ts';
 import type { Platform } from '../platform/platform.ts';
 
-/** Failures are usual for this long while a server starts or the store elects a leader. */
-const transientMillisMax = 15_000;
+/** A poll can end without a success, as when its server is removed. */
+const reportedMillis = 90_000;
 const warningIntervalMillis = 5 * 60_000;
 
 class PollMetrics {
@@ -17,7 +18,7 @@ class PollMetrics {
   }
 }
 
-type Reporting = Pick<Platform, 'clock' | 'logger' | 'metrics'>;
+type Reporting = Pick<Platform, 'clock' | 'logger' | 'metrics' | 'lastingErrors'>;
 
 /** Counts every failure of a repeated background request, and logs them without filling the log. */
 export class PollFailures {
@@ -42,6 +43,13 @@ export class PollFailures {
     const nowMillis = clock.monotonicMillis();
     countPollFailures(this.#platform.metrics, this.#poll, 1);
     this.#failingSinceMillis ??= nowMillis;
+    this.#platform.lastingErrors?.publish({
+      component: 'poll',
+      object: this.#poll,
+      cause: problem,
+      remedy: retriedRemedy,
+      lifetimeMillis: reportedMillis,
+    });
     const isLasting = !mayBeTransient || nowMillis - this.#failingSinceMillis >= transientMillisMax;
     if (isLasting && nowMillis - (this.#warnedMillis ?? -Infinity) >= warningIntervalMillis) {
       this.#warnedMillis = nowMillis;
@@ -52,6 +60,7 @@ export class PollFailures {
   }
 
   succeeded(): void {
+    this.#platform.lastingErrors?.clear('poll', this.#poll);
     if (this.#warnedMillis !== undefined)
       this.#platform.logger.info('a failing poll has recovered', { poll: this.#poll });
     this.#failingSinceMillis = undefined;

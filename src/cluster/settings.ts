@@ -65,17 +65,26 @@ export interface ServerSettings {
   readonly network?: ClusterNetwork | undefined;
   /** Absent if no plugin is configured. */
   readonly admission?: AdmissionConfiguration | undefined;
+  /** Absent in a cluster from before this setting, whose subdirectories may hold files that were put aside. */
+  readonly appliesManifestSubdirectories?: boolean | undefined;
 }
 
 /** The settings that a server passes to one that joins, or that is restored from its snapshot. */
 export type SharedSettings = Pick<
   ServerSettings,
-  'serviceCidr' | 'clusterCidr' | 'failover' | 'network' | 'admission'
+  'serviceCidr' | 'clusterCidr' | 'failover' | 'network' | 'admission' | 'appliesManifestSubdirectories'
 >;
 
 export function sharedSettingsOf(settings: SharedSettings): SharedSettings {
-  const { serviceCidr, clusterCidr, failover, network, admission } = settings;
-  return { serviceCidr, ...(clusterCidr !== undefined && { clusterCidr }), failover, network, admission };
+  const { serviceCidr, clusterCidr, failover, network, admission, appliesManifestSubdirectories } = settings;
+  return {
+    serviceCidr,
+    ...(clusterCidr !== undefined && { clusterCidr }),
+    failover,
+    network,
+    admission,
+    appliesManifestSubdirectories,
+  };
 }
 
 /** Reports whether a server of an earlier release would ignore some of the settings. */

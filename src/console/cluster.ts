@@ -1,3 +1,4 @@
+import { clusterErrorsPath, type HostErrors } from '../api/meta/host-errors.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { isApiError } from '../api/meta/status.ts';
 import type { PodMetrics } from '../api/types/autoscaling.ts';
@@ -24,6 +25,8 @@ import type { NodeMetrics } from './usage.ts';
 const pollMillis = 2000;
 /** Kubelets measure usage less often than that. */
 const usagePollMillis = 5000;
+/** Each of these polls makes the server query every host. */
+const errorsPollMillis = 15_000;
 
 const nodeMetrics: ResourceRef<NodeMetrics> = {
   group: 'metrics.k8s.io',
@@ -129,6 +132,12 @@ export class Cluster {
 
   nodeUsage(): readonly NodeMetrics[] | undefined {
     return this.list(nodeMetrics, undefined, usagePollMillis);
+  }
+
+  /** Returns the lasting errors of all hosts, or undefined while they are unknown. Call it on every redraw. */
+  hostErrors(): readonly HostErrors[] | undefined {
+    const request = async () => (await this.client.read(clusterErrorsPath)) as readonly HostErrors[];
+    return this.#polled.read('errors', errorsPollMillis, () => this.#tryRequest('lasting errors', request));
   }
 
   /** Returns the events about an object, newest first. */

@@ -6,6 +6,7 @@ import { ownsPod } from './details.ts';
 import { podMatches } from './list-views.ts';
 import {
   attentionRows,
+  errorRows,
   eventRows,
   memberRows,
   renderLegend,
@@ -14,7 +15,7 @@ import {
   type Selection,
 } from './panels.ts';
 
-/** The first view: the map, the pods that need attention, events, rollouts and store members. */
+/** The first view: the map, the pods that need attention, events, rollouts, store members and lasting errors. */
 export class Overview {
   readonly element: HTMLElement;
   readonly #cluster: Cluster;
@@ -24,6 +25,7 @@ export class Overview {
   readonly #attention = element('tbody');
   readonly #rollouts = element('tbody');
   readonly #members = element('tbody');
+  readonly #errors = element('tbody');
   readonly #events = element('tbody', { className: 'events' });
 
   constructor(cluster: Cluster, select: Select) {
@@ -48,6 +50,7 @@ export class Overview {
           {},
           section('Rollouts', list('workloads', [], this.#rollouts)),
           section('Store', list('members', ['Member', '', 'Term', 'Revision', 'Lag'], this.#members)),
+          section('Lasting errors', list('lasting errors', [], this.#errors)),
         ),
       ),
     );
@@ -76,6 +79,12 @@ export class Overview {
     );
     fill(this.#rollouts, rolloutRows(rollouts.filter(matches), rollout, select), 'No workloads.');
     fill(this.#members, memberRows(members), 'No store members are visible with this token.');
+    const hosts = this.#cluster.hostErrors();
+    fill(
+      this.#errors,
+      errorRows(hosts ?? []),
+      hosts === undefined ? 'The hosts have not been asked.' : 'No host reports an error.',
+    );
     const events = recentEvents.filter(({ involvedObject }) => matches(involvedObject));
     fill(this.#events, eventRows(events, nowMillis, select), 'No recent events.');
   }

@@ -1,3 +1,4 @@
+import type { HostErrors } from '../api/meta/host-errors.ts';
 import { isNodeReady } from '../api/nodes/node-state.ts';
 import type { StoreMember } from '../api/meta/store-members.ts';
 import { humanDuration } from '../api/formats/duration.ts';
@@ -87,6 +88,24 @@ export function attentionRows(pods: readonly Pod[], select: Select): Child[] {
   return needing.length > rowsMax
     ? [...rows, row(false, element('td', { colSpan: 2 }, `and ${needing.length - rowsMax} more`))]
     : rows;
+}
+
+export function errorRows(hosts: readonly HostErrors[]): Child[] {
+  const lines = [
+    ...hosts.flatMap(({ host, errors }) =>
+      errors.map(({ component, object, cause, remedy }) => ({
+        text: `${component} (${host}): ${object}: ${cause}`,
+        note: `Remedy: ${remedy}`,
+      })),
+    ),
+    ...hosts.flatMap(({ role, host, notAsked }) =>
+      notAsked === undefined ? [] : [{ text: `The ${role} ${host} was not asked`, note: notAsked }],
+    ),
+  ];
+  const more = lines.length > rowsMax ? [{ text: `and ${lines.length - rowsMax} more`, note: '' }] : [];
+  return [...lines.slice(0, rowsMax), ...more].map(({ text, note }) =>
+    row(false, element('td', {}, text, element('div', { className: 'note' }, note))),
+  );
 }
 
 export function rolloutRows(

@@ -3,6 +3,7 @@ import { inParallel } from '../base/parallel.ts';
 import { WorkQueueMetrics } from '../client/client-metrics.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';
+import { causeOf, retriedRemedy } from '../platform/lasting-errors.ts';
 import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
 import { isRequestError } from './request-error.ts';
@@ -90,6 +91,8 @@ export async function runWorkers(
   const length = Math.min(workers, workersMax.value);
   await Promise.all(Array.from({ length }, () => runWorker(queue, paced, context)));
   signal.removeEventListener('abort', onAbort);
+  // Another server leads now.
+  context.platform.lastingErrors?.clear(context.controller);
 }
 
 /**
@@ -105,8 +108,15 @@ async function runWorker(
     try {
       await reconcile(key);
       queue.forget(key);
+      context.platform.lastingErrors?.clear(context.controller, key);
     } catch (error) {
       reportFailure(context, 'reconcile failed, retrying', error, { key });
+      context.platform.lastingErrors?.publish({
+        component: context.controller,
+        object: key,
+        cause: causeOf(error),
+        remedy: retriedRemedy,
+      });
       queue.addRateLimited(key);
     }
     queue.done(key);

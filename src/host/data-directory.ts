@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
+import { UserError } from '../base/user-error.ts';
 import {
   configurationFileDefault,
   configuredText,
@@ -29,6 +30,16 @@ export function defaultDataDirectory(role: HostRole): string {
   if (configured === undefined) return standardDataDirectory(role);
   const file = explicitConfigurationFile() ?? configurationFileDefault;
   return sharedDataDirectory(role, resolve(dirname(file), configured));
+}
+
+/** Like `defaultDataDirectory`, for diagnostics that must work even if the configuration file is invalid. */
+export function expectedDataDirectory(role: HostRole): string {
+  try {
+    return defaultDataDirectory(role);
+  } catch (error) {
+    if (!(error instanceof UserError)) throw error;
+    return standardDataDirectory(role);
+  }
 }
 
 /**

@@ -122,6 +122,8 @@ export interface KubeletOptions {
   readonly serviceAddress: (clusterIP: string) => string;
   /** The container runtime. Defaults to the embedded runtime in `dataDirectory`, with process isolation. */
   readonly runtime?: Runtime;
+  /** Returns why the data directory cannot be written, which keeps the node from being Ready. */
+  readonly diskProblem?: () => string | undefined;
   /** Checks an external runtime for the node's Ready condition. Rejects if the runtime is down. */
   readonly checkRuntime?: () => Promise<{ readonly networkProblem: string | undefined }>;
   /** The runtime's cgroup driver. If unset, pods and QoS classes get no weights and limits. */

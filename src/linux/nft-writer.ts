@@ -1,5 +1,6 @@
 import type { Timer } from '../platform/clock.ts';
 import { ProcessError } from '../platform/errors.ts';
+import { causeOf, retriedRemedy } from '../platform/lasting-errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { cmd } from './command-text.ts';
 import type { CommandText } from './command-text.ts';
@@ -116,9 +117,16 @@ export class NftWriter {
       const text = wasSynced ? script : await full();
       if (text !== '') await commands.nft(text);
       this.#isSynced = hasState;
+      this.#platform.lastingErrors?.clear('nftables', subject);
       if (!wasSynced) this.#rewriteIn(resyncMillis);
     } catch (error) {
       this.#isSynced = false;
+      this.#platform.lastingErrors?.publish({
+        component: 'nftables',
+        object: subject,
+        cause: causeOf(error),
+        remedy: retriedRemedy,
+      });
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) {
         this.#rewriteIn(retryMillis);
         throw error;

@@ -9,6 +9,7 @@
 import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import type { Metrics } from '../base/metrics.ts';
 import type { Clock } from './clock.ts';
+import { causeOf, retriedRemedy, type LastingErrors } from './lasting-errors.ts';
 import type { LogFields } from './logger.ts';
 
 /** The units of work that can fail alone. They are the values of the metric's `site` label. */
@@ -44,26 +45,38 @@ export const noContainment: Containment = {
 /** The delay before a failed task is started again. It doubles with each failure, up to the maximum. */
 const restartMillisMin = 1000;
 const restartMillisMax = 60_000;
+/** A task that has run for this long after a restart counts as recovered. */
+const recoveredMillisMin = 10_000;
+
+interface TaskHost {
+  readonly clock: Clock;
+  readonly containment: Containment;
+  readonly lastingErrors?: LastingErrors | undefined;
+}
 
 /**
  * Runs a background task until it returns or `signal` aborts. After an exception, contains it and starts the
  * task again with backoff. The task must therefore be safe to run more than once.
  */
 export async function runContained(
-  { clock, containment }: { readonly clock: Clock; readonly containment: Containment },
+  { clock, containment, lastingErrors }: TaskHost,
   task: string,
   run: (signal: AbortSignal) => Promise<void>,
   signal: AbortSignal,
 ): Promise<void> {
   for (let failures = 0; ; failures++) {
     const startedAtMillis = clock.monotonicMillis();
+    let cause: string;
     try {
       return await run(signal);
     } catch (error) {
       containment.contain('background-task', error, { task });
+      cause = causeOf(error);
     }
     if (clock.monotonicMillis() - startedAtMillis > restartMillisMax) failures = 0;
     const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, failures);
+    const lifetimeMillis = delayMillis + recoveredMillisMin;
+    lastingErrors?.publish({ component: 'task', object: task, cause, remedy: retriedRemedy, lifetimeMillis });
     if (!(await clock.sleep(delayMillis, signal))) return;
   }
 }

@@ -8,6 +8,8 @@
  * ```
  */
 
+import type { Metrics } from '../base/metrics.ts';
+import { redact } from '../base/redact.ts';
 import type { Clock } from './clock.ts';
 
 /** Failures are usual for this long while a server starts or the store elects a leader. */
@@ -15,6 +17,9 @@ export const transientMillisMax = 15_000;
 /** The bound is for each component, so that a thousand failing pods cannot hide a failing disk. */
 export const errorsPerComponentMax = 20;
 const textLengthMax = 1000;
+
+/** The remedy of a loop whose errors can have any cause. */
+export const retriedRemedy = 'remove that cause; drydock retries by itself';
 
 /** A failed attempt. No field may quote a credential or the contents of a file or an object. */
 export interface Failure {
@@ -26,6 +31,8 @@ export interface Failure {
   readonly remedy: string;
   /** Lists the error at once. Otherwise, it is listed when it is published again after `transientMillisMax`. */
   readonly isImmediate?: boolean;
+  /** For a caller that cannot observe a success: the error ends unless it is published again within this time. */
+  readonly lifetimeMillis?: number;
 }
 
 export interface LastingError extends Pick<Failure, 'component' | 'object' | 'cause' | 'remedy'> {
@@ -36,6 +43,7 @@ export interface LastingError extends Pick<Failure, 'component' | 'object' | 'ca
 interface Entry {
   readonly failure: Failure;
   readonly firstMillis: number;
+  readonly endMillis: number;
   readonly isLasting: boolean;
 }
 
@@ -51,12 +59,21 @@ export class LastingErrors {
   publish(failure: Failure): void {
     const entries = this.#components.get(failure.component) ?? new Map<string, Entry>();
     this.#components.set(failure.component, entries);
+    this.#dropEnded(entries);
     const previous = entries.get(failure.object);
     if (previous === undefined && entries.size >= errorsPerComponentMax) return;
     const nowMillis = this.#clock.monotonicMillis();
     const firstMillis = previous?.firstMillis ?? nowMillis;
     const isLasting = failure.isImmediate === true || nowMillis - firstMillis >= transientMillisMax;
-    entries.set(failure.object, { failure, firstMillis, isLasting });
+    const endMillis = nowMillis + (failure.lifetimeMillis ?? Infinity);
+    entries.set(failure.object, { failure, firstMillis, endMillis, isLasting });
+  }
+
+  /** For a loop that attempts all its objects in each pass: publishes `failures`, and clears the other objects. */
+  replace(component: string, failures: readonly Omit<Failure, 'component'>[]): void {
+    for (const object of this.#components.get(component)?.keys() ?? [])
+      if (!failures.some((failure) => failure.object === object)) this.clear(component, object);
+    for (const failure of failures) this.publish({ ...failure, component });
   }
 
   /** Call this after a success, and when the attempts end. Without `object`, it clears the whole component. */
@@ -66,15 +83,49 @@ export class LastingErrors {
   }
 
   list(): readonly LastingError[] {
+    return [...this.#components.keys()].flatMap((component) => {
+      const errors = this.#errorsOf(component);
+      if (errors.length < errorsPerComponentMax) return errors;
+      const cause = `only ${errorsPerComponentMax} errors are listed, so more may be failing`;
+      return [
+        ...errors,
+        { component, object: 'other objects', cause, remedy: "see the host's log", ageSeconds: 0 },
+      ];
+    });
+  }
+
+  addMetric(metrics: Metrics): void {
+    const help = 'Errors that a component keeps getting, which `drydock status` lists.';
+    metrics.labelled('drydock_lasting_errors', help, 'gauge', ['component'], () =>
+      [...this.#components.keys()].map(
+        (component) => [[component], this.#errorsOf(component).length] as const,
+      ),
+    );
+  }
+
+  #errorsOf(component: string): readonly LastingError[] {
     const nowMillis = this.#clock.monotonicMillis();
-    return [...this.#components.values()]
-      .flatMap((entries) => [...entries.values()].filter(({ isLasting }) => isLasting))
-      .map(({ failure: { component, object, cause, remedy }, firstMillis }) => ({
+    return [...(this.#components.get(component)?.values() ?? [])]
+      .filter(({ isLasting, endMillis }) => isLasting && nowMillis < endMillis)
+      .map(({ failure: { object, cause, remedy }, firstMillis }) => ({
         component,
         object,
-        cause: cause.slice(0, textLengthMax),
+        // Redacting a longer part keeps the cut from splitting a credential.
+        cause: redact(cause.slice(0, 2 * textLengthMax)).slice(0, textLengthMax),
         remedy,
         ageSeconds: Math.floor((nowMillis - firstMillis) / 1000),
       }));
   }
+
+  #dropEnded(entries: Map<string, Entry>): void {
+    const nowMillis = this.#clock.monotonicMillis();
+    for (const [object, { endMillis }] of entries) if (endMillis <= nowMillis) entries.delete(object);
+  }
+}
+
+/** Returns the cause of any exception. The message of a SyntaxError is withheld, because it quotes the input. */
+export function causeOf(error: unknown): string {
+  return error instanceof Error && !(error instanceof SyntaxError)
+    ? error.message
+    : "an unexpected exception, which is in the host's log";
 }

@@ -166,7 +166,9 @@ describe('a cluster', { timeout: 240_000 }, () => {
     expect(await b.token()).toBe(token);
     const tls = await loadTlsMaterial(join(a.directory, 'pki/admin'));
     const client = clientOf(tls, b);
-    expect(await b.succeed('status')).toMatch(/Snapshot of b failed .*drydock\.js/);
+    expect(await b.succeed('status')).toMatch(
+      /snapshots \(b\): local: a scheduled snapshot failed: .*drydock\.js/,
+    );
     const seen = await create(client, 'kept');
     await b.kill();
     expect((await b.run('server', 'recover')).output).toContain(

@@ -7,7 +7,6 @@ import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
 const healthy = {
   drydock_store_nospace_alarm: 0,
   drydock_store_corrupt_alarm: 0,
-  drydock_store_slow_fsync_seconds: 0,
   etcd_server_quota_backend_bytes: '4e+07',
   'drydock_certificate_expiration_seconds{file="host.crt"}': '3e+07',
 };
@@ -28,8 +27,12 @@ async function problemsOf(hosts) {
       staleSeconds = [],
       metrics,
       error,
+      lasting = [],
+      isEarlier = false,
     } = { ...hosts.all, ...hosts[path.includes('/proxy/') ? 'n1' : host] };
     if (error !== undefined) throw new NetworkError('EOTHER', error);
+    if (path.endsWith('/errors'))
+      return { status: isEarlier ? 404 : 200, headers: {}, body: Buffer.from(JSON.stringify(lasting)) };
     vi.advanceTimersByTime(slowSeconds * 1000);
     const date = new Date(Date.now() + (aheadSeconds - (staleSeconds.shift() ?? 0)) * 1000).toUTCString();
     const samples = Object.entries({ ...healthy, ...metrics }).filter(([, value]) => value !== undefined);
@@ -42,7 +45,7 @@ async function problemsOf(hosts) {
   const names = ['s1', 's2', 's3'];
   const problems = await findClusterProblems({
     platform: { ...createOsPlatform({ hostname: 'test' }), network: { http: { request } } },
-    servers: names.map((name) => ({ name, role: 'follower' })),
+    servers: names.map((name) => ({ name, role: hosts[name]?.role ?? 'follower' })),
     locations: names.map((name) => ({ name, apiListen: { host: name, port: 6443 } })),
   });
   for (const { remedy } of problems) expect(remedy).toBeTruthy();
@@ -62,11 +65,7 @@ it.each([
   expect(await problemsOf(hosts)).toEqual([]);
 });
 
-const earlierDisk = {
-  drydock_store_slow_fsync_seconds: undefined,
-  'etcd_disk_wal_fsync_duration_seconds_bucket{le="1.024"}': 7,
-  etcd_disk_wal_fsync_duration_seconds_count: 9,
-};
+const manifest = { component: 'manifests', object: 'a.yaml', cause: 'bad\u001B', remedy: 'correct it' };
 
 it.each([
   [/^failed store .*NOSPACE/, { all: { metrics: { drydock_store_nospace_alarm: 1 } } }],
@@ -76,8 +75,12 @@ it.each([
     /^lacking store .*not examined.*NOSPACE/,
     { all: { metrics: { drydock_store_nospace_alarm: undefined } } },
   ],
-  [/^lacking disk s2.*8\.0 s/, { s2: { metrics: { drydock_store_slow_fsync_seconds: 8 } } }],
-  [/^lacking disk s2.*2 of 9/, { s2: { metrics: earlierDisk } }],
+  [/^lacking manifests s2: a.yaml: bad $/, { s2: { lasting: [manifest] } }],
+  [/^lacking manifests n1/, { n1: { lasting: [manifest] } }],
+  [/^lacking server s2: not asked.*earlier release/, { s2: { isEarlier: true } }],
+  [/^lacking node n1: not asked.*earlier release/, { n1: { isEarlier: true } }],
+  [/^lacking node n1: not asked.*invalid/, { n1: { lasting: [null] } }],
+  [/^lacking server s3: it has no Node.*still a store member/, { s3: { role: 'silent' } }],
   [/^lacking clock n1.*30s behind/, { n1: { aheadSeconds: -30 } }],
   [/^failed clock s1.*120m ahead/, { s1: { aheadSeconds: 7200 } }],
   [/^failed clock s1.*120m ahead/, { all: { aheadSeconds: -7200 }, s1: { aheadSeconds: 0 } }],
@@ -92,7 +95,7 @@ it.each([
   ],
   [/^failed certificate n1/, { n1: { error: 'certificate is not yet valid' } }],
   [/^lacking server s1: not examined: refused/, { s1: { error: 'refused' } }],
-  [/^lacking node n1.*not Ready/, { n1: { error: 'refused', conditions: [] } }],
+  [/^lacking node n1.*not Ready, and was not asked/, { n1: { error: 'refused', conditions: [] } }],
   [/^failed node n1: ClusterDNSUnavailable/, dns('ClusterDNSFailed')],
 ])('reports only %s', async (expected, hosts) => {
   expect(await problemsOf(hosts)).toEqual([expect.stringMatching(expected)]);

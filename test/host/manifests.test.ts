@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { selectManifests } from '../../src/host/server/manifest-files.ts';
 import { runManifestLoop } from '../../src/host/server/manifests.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { fakeCluster } from '../cluster/fake-cluster.ts';
@@ -29,4 +30,51 @@ it('contains an exception for one manifest and applies the next', async () => {
   await running;
   expect(contained).toEqual([join(directory, 'a.yaml')]);
   expect(patched[0]).toContain('/configmaps/b');
+});
+
+function directoryWith(names, text = '') {
+  const directory = mkdtempSync(join(tmpdir(), 'drydock-manifests-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  for (const name of names) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true });
+    writeFileSync(join(directory, name), text);
+  }
+  return directory;
+}
+
+it.each([
+  [true, ['a.yaml', 'team/deep/c.yml', 'z.json'], []],
+  [undefined, ['a.yaml', 'z.json'], ['team']],
+])('honors .skip files with appliesSubdirectories %s', (appliesSubdirectories, applied, reported) => {
+  const directory = directoryWith(
+    `a.yaml b.yaml b.yaml.skip addon.yaml.skip z.json .git/e.yaml notes/todo.txt old/f.yaml old.skip
+     team/deep/c.yml team/d.yaml team/d.yaml.skip`.split(/\s+/),
+  );
+  const { paths, failures } = selectManifests(directory, {
+    addonFiles: ['/shipped/addon.yaml'],
+    appliesSubdirectories,
+  });
+  expect(paths.map((path) => relative(directory, path))).toEqual(applied);
+  expect(failures.map(({ object }) => relative(directory, object))).toEqual(reported);
+});
+
+it('does not publish the text of an invalid Secret', async () => {
+  const directory = directoryWith(['a.yaml'], 'kind: Secret\nstringData: {password: *hunter2}');
+  const { platform, client } = fakeCluster();
+  const stop = new AbortController();
+  const published = [];
+  const lastingErrors = {
+    replace(_, failures) {
+      published.push(...failures);
+      stop.abort();
+    },
+  };
+  await runManifestLoop(
+    { clock: platform.clock, logger: platform.logger, lastingErrors },
+    client,
+    directory,
+    stop.signal,
+  );
+  expect(published).toMatchObject([{ cause: expect.stringContaining('a.yaml:2 is invalid') }]);
+  expect(published[0].cause).not.toContain('hunter2');
 });

@@ -9,6 +9,7 @@ import type { ServedResource } from '../../api/meta/resource.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
+import type { Failure } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { User } from '../authentication/user.ts';
 import { ChangeSignal } from '../custom-resources/change-signal.ts';
@@ -182,8 +183,24 @@ export class Aggregator {
       .map(([groupVersion]) => splitGroupVersion(groupVersion));
     if (!equalJson([resources, stale], [this.#resources, this.#stale])) this.#resources = resources;
     this.#stale = stale;
+    this.#platform.lastingErrors?.replace(
+      'aggregation',
+      stale.map((each) => this.#failureOf(each)),
+    );
     await Promise.all(checks);
     return stale.length === 0;
+  }
+
+  #failureOf({ group, version }: GroupVersion): Omit<Failure, 'component'> {
+    const name = `${version}.${group}`;
+    const condition = this.#remotes.get(`${group}/${version}`)?.availability?.condition;
+    return {
+      object: `APIService ${name}`,
+      cause: `it is unavailable, so no namespace can be deleted: ${condition?.message ?? 'its check failed'}`,
+      remedy: `repair its Service, or run \`kubectl delete apiservice ${name}\``,
+      // Pods take time to start, but an installation creates the Service at once.
+      isImmediate: condition?.reason === 'ServiceNotFound',
+    };
   }
 
   async #checkService(groupVersion: string, object: ApiObject): Promise<void> {

@@ -2,6 +2,7 @@ import { defineLimit } from '../../base/limits.ts';
 import type { Counter } from '../../base/metrics.ts';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { postToWebhook } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
@@ -162,9 +163,16 @@ export class AuditWebhook {
     for (let attempt = 1; ; attempt++) {
       try {
         await postToWebhook(this.#platform, this.#options, list);
+        this.#platform.lastingErrors?.clear('apiserver', 'audit webhook');
         return true;
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
+        this.#platform.lastingErrors?.publish({
+          component: 'apiserver',
+          object: 'audit webhook',
+          cause: error.message,
+          remedy: retriedRemedy,
+        });
         const shouldRetry =
           attempt < attemptsMax &&
           (await clock.sleep(pause * (1 + backoffJitter * random.float()), this.#stop.signal));

@@ -1,6 +1,7 @@
 import { ApiError } from '../../api/meta/status.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation.ts';
 import { flowControlObjects } from '../flow-control/default-objects.ts';
@@ -60,7 +61,7 @@ export async function bootstrap(
 
 /** Repeats a step until it succeeds. Resolves false if `signal` aborts first. */
 export async function retryStep(
-  { clock, logger }: Platform,
+  { clock, lastingErrors, logger }: Platform,
   step: string,
   ensure: () => Promise<unknown>,
   signal: AbortSignal,
@@ -68,10 +69,17 @@ export async function retryStep(
   for (;;) {
     try {
       await ensure();
+      lastingErrors?.clear('bootstrap', step);
       return true;
     } catch (error) {
       // Store errors and admission errors may be transient. Anything else is a bug.
       if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
+      lastingErrors?.publish({
+        component: 'bootstrap',
+        object: step,
+        cause: error.message,
+        remedy: retriedRemedy,
+      });
       logger.warn('bootstrap step failed, retrying', { step, error: error.message });
     }
     if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;

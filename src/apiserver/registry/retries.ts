@@ -1,6 +1,7 @@
 import { ApiError } from '../../api/meta/status.ts';
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /** These errors are expected when there are concurrent writers or a cache is not filled yet. */
@@ -8,6 +9,8 @@ const expectedReasons: ReadonlySet<string> = new Set(['Conflict', 'NotFound', 'T
 
 /** The longest delay after repeated unexpected exceptions. */
 const delayMillisMax = 60_000;
+/** An attempt that waits for a webhook fails again within this time, unless the webhook has a longer timeout. */
+const attemptMillisMax = 12_000;
 
 /**
  * Logs the failures of one of the API server's own controllers and chooses the delay before its next attempt.
@@ -31,6 +34,14 @@ export class Retries {
     if (error instanceof ApiError || error instanceof EtcdError) {
       const isExpected = error instanceof EtcdError || expectedReasons.has(error.reason);
       logger[isExpected ? 'debug' : 'warn'](message, { error: error.message });
+      if (!isExpected)
+        this.#platform.lastingErrors?.publish({
+          component: 'apiserver',
+          object: message,
+          cause: error.message,
+          remedy: retriedRemedy,
+          lifetimeMillis: attemptMillisMax,
+        });
       return this.#delayMillis;
     }
     containment.contain('reconcile', error, { task: message });

@@ -16,6 +16,7 @@ import { prefixEnd } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { runContained } from '../../platform/containment.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CacheEvent } from './cache-event.ts';
 import { CacheListeners, type CacheListener } from './cache-listeners.ts';
@@ -231,14 +232,22 @@ export class WatchCache {
     while (!signal.aborted) {
       try {
         await this.#fill();
+        this.#platform.lastingErrors?.clear('watch cache', this.#prefix);
         await this.#follow(signal);
       } catch (error) {
         // An ApiError here means that a conversion webhook failed.
         if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
+        this.#platform.lastingErrors?.publish({
+          component: 'watch cache',
+          object: this.#prefix,
+          cause: error.message,
+          remedy: retriedRemedy,
+        });
         logger.warn('watch cache failed to list, retrying', { prefix: this.#prefix, error: error.message });
       }
       await clock.sleep(retryMillis + random.integer(retryMillis), signal);
     }
+    this.#platform.lastingErrors?.clear('watch cache', this.#prefix);
   }
 
   /** Stops watching the store and ends all listeners. */

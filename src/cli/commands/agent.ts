@@ -30,7 +30,7 @@ Examples:
   configureHostCommand(
     command,
     agentTable,
-    async (settings, { given, unit }) => {
+    async (settings, { given, unit, willListen }) => {
       const directory = settings.dataDir;
       // A token in the configuration file is there at every boot, so it does not show the intent to join again.
       const hasTokenFlag = ['token', 'token-file'].some((name) =>
@@ -43,6 +43,7 @@ Examples:
         process.stdout.write(await installService(unit, directory));
         return;
       }
+      willListen(config.kubeletListen);
       await runUntilSignal(async (signal, extendShutdown) => {
         extendShutdown(settings.shutdownGrace.totalMillis);
         extendStopTimeout(settings.shutdownGrace.totalMillis, signal);

@@ -13,6 +13,7 @@ import { interruptibly } from '../interruptibly.ts';
 import { requireLinux } from '../system-support.ts';
 
 const clusterFlags = new Set(['kubeconfig', 'context', 'data-dir', 'selector', 'timeout']);
+const neverTried = 'Not tried: node ports, load balancers, Ingress, NetworkPolicies and image pulls.\n';
 
 interface CheckOptions extends ClusterLocation {
   readonly server?: string;
@@ -51,6 +52,7 @@ export function addCheckCommand(program: Command): void {
       process.stdout.write(
         options.json === true ? `${JSON.stringify(findings, null, 2)}\n` : render(findings),
       );
+      if (isCluster && options.json !== true) process.stdout.write(neverTried);
       const failed = new Set(findings.filter(({ verdict }) => verdict === 'failed').map(subjectOf));
       if (failed.size > 0)
         throw new UserError(

@@ -10,6 +10,7 @@ import { labelControlPlaneNode, prepareServerAgent } from '../../host/agent/serv
 import { runUntilSignal } from '../../host/component.ts';
 import { agentDirectoryOf } from '../../host/data-directory.ts';
 import { selectConfigurationFile } from '../../host/files/configuration-file.ts';
+import { withProcessRecord } from '../../host/process-record.ts';
 import { readServerConfig } from '../../host/server/open-server.ts';
 import { recordSetup, rejectMissingData } from '../../host/setup-record.ts';
 import { configureProcessLogging } from '../../platform/os/console-logger.ts';
@@ -30,17 +31,20 @@ export function addServerAgentCommand(program: Command): void {
     process.stdin.unref();
     const server = must(readServerConfig(serverDirectory), 'the server has created its directory');
     const directory = agentDirectoryOf(serverDirectory);
-    rejectMissingData('agent', directory, { canRejoin: false });
     const prepare = () => prepareServerAgent(directory, server);
-    const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
-    const config = await openAgent(directory, options);
-    recordSetup('agent', directory, config.nodeName);
-    await runUntilSignal(async (signal, extendShutdown) => {
-      extendShutdown(settings.shutdownGrace.totalMillis);
-      await Promise.all([
-        runAgent(directory, config, options, signal),
-        labelControlPlaneNode(server, config.nodeName, signal),
-      ]);
+    await withProcessRecord('agent', directory, async (willListen) => {
+      rejectMissingData('agent', directory, { canRejoin: false });
+      const options = { ...settings, ...(await prepare()), reissueClientCertificate: prepare };
+      const config = await openAgent(directory, options);
+      recordSetup('agent', directory, config.nodeName);
+      willListen(config.kubeletListen);
+      await runUntilSignal(async (signal, extendShutdown) => {
+        extendShutdown(settings.shutdownGrace.totalMillis);
+        await Promise.all([
+          runAgent(directory, config, options, signal),
+          labelControlPlaneNode(server, config.nodeName, signal),
+        ]);
+      });
     });
   });
 }

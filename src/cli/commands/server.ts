@@ -55,7 +55,7 @@ Examples:
   configureHostCommand(
     command,
     serverTable,
-    async (settings, { given, unit }) => {
+    async (settings, { given, unit, willListen }) => {
       const directory = settings.dataDir;
       const hasAgent = runsAgent(directory, settings.agent);
       if (!holds('server', directory)) await checkNewServerPorts(directory, settings);
@@ -78,6 +78,7 @@ Examples:
       const run = (signal: AbortSignal): Promise<void> =>
         runServer(directory, config, { ...settings, printInstructions }, signal);
       const ofAgent = JSON.stringify([...given].filter(([name]) => nodeTable.settings.has(name)));
+      willListen(listenAddressesOf(config).api);
       await runUntilSignal(async (signal, extendShutdown) => {
         const graceMillis = hasAgent ? settings.shutdownGrace.totalMillis : 0;
         extendShutdown(graceMillis);

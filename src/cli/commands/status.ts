@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { UserError } from '../../base/user-error.ts';
 import { queryBackups } from '../../host/admin/backup-status.ts';
 import { findClusterProblems } from '../../host/admin/cluster-problems.ts';
+import { findLocalProblems, throwWithLocalProblems } from '../../host/admin/local-problems.ts';
 import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
 import {
@@ -29,7 +30,10 @@ export function addStatusCommand(program: Command): void {
     .option('--json', 'print JSON')
     .action(async (options: StatusOptions) => {
       const { dataDir = '.drydock' } = options;
-      const cluster = await findServers(options);
+      const local = await findLocalProblems(options);
+      const cluster = await findServers(options).catch((error: unknown) =>
+        throwWithLocalProblems(error, local),
+      );
       const { platform, servers, locations, admin, lostQuorum } = cluster;
       const isSilent = servers.every(({ role }) => role === 'silent');
       const failure =
@@ -48,7 +52,7 @@ export function addStatusCommand(program: Command): void {
       const [work, snapshots, problems] = await Promise.all([
         isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations),
         admin && queryBackups(platform, reached),
-        findClusterProblems(cluster),
+        findClusterProblems(cluster, local),
       ]);
       // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
       if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))

@@ -8,7 +8,7 @@ highest revision:
   drydock server recover`;
 }
 
-/** Returns the time of the newest scheduled snapshot, and one line for each problem. */
+/** Returns the time of the newest scheduled snapshot, and a warning if restoring it would lack a token. */
 export function snapshotsText(statuses: readonly BackupStatus[]): string {
   const seconds = (time: string): string => time.replace(/\.\d+Z$/, 'Z');
   const newest = statuses
@@ -20,12 +20,6 @@ export function snapshotsText(statuses: readonly BackupStatus[]): string {
     isScheduled
       ? `Latest scheduled snapshot: ${seconds(newest ?? 'none yet')}`
       : 'Scheduled snapshots are disabled',
-    ...statuses.flatMap(({ server, failures }) =>
-      failures.map(
-        ({ destination, time, problem }) =>
-          `Snapshot ${destination === 's3' ? 'upload ' : ''}of ${server} failed at ${seconds(time)}: ${problem}`,
-      ),
-    ),
   ];
   if (statuses.every(({ serverTokenId }) => serverTokenId === undefined))
     lines.push(

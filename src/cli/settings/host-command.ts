@@ -1,14 +1,17 @@
 /** The steps that `drydock server` and `drydock agent` share: reading, validating and reporting their settings. */
 
+import { resolve } from 'node:path';
+
 import type { Command } from 'commander';
 
-import { isOfLocalCluster } from '../../host/data-directory.ts';
+import { expectedDataDirectory, isOfLocalCluster } from '../../host/data-directory.ts';
 import {
   explicitConfigurationFile,
   readConfigurationFile,
   selectConfigurationFile,
 } from '../../host/files/configuration-file.ts';
 import { usageError } from '../../host/options.ts';
+import { withProcessRecord } from '../../host/process-record.ts';
 import {
   checkSystemd,
   environmentPath,
@@ -17,6 +20,7 @@ import {
   type UnitRequest,
 } from '../../host/systemd.ts';
 import { readEnvironment, selectVariables, withVariables } from '../../host/unit-environment.ts';
+import type { Address } from '../../platform/network.ts';
 import { configureProcessLogging, ConsoleLogger, type Logging } from '../../platform/os/console-logger.ts';
 import { rejectUnknownKeys } from './file-settings.ts';
 import { withLocation, type SettingTable } from './setting-table.ts';
@@ -29,6 +33,8 @@ interface Invocation {
   readonly given: GivenSettings;
   /** Set with `--systemd`. */
   readonly unit: UnitRequest | undefined;
+  /** Records the address at which `drydock status` can see that the start has succeeded. */
+  readonly willListen: (address: Address) => void;
 }
 
 type HostFlags = Partial<Readonly<Record<'checkConfig' | 'systemd' | 'now', boolean>>>;
@@ -56,10 +62,13 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
   );
   command.option('--check-config', 'validate the settings and the files that they refer to, and exit');
   const parsedFlags = table.addTo(command);
-  command.action(async (options: HostFlags) => {
+  const start = async (
+    options: HostFlags,
+    flags: GivenSettings,
+    willListen: Invocation['willListen'],
+  ): Promise<void> => {
     const starts = options.now === true;
     if (starts && options.systemd !== true) throw usageError('--now requires --systemd');
-    const flags = parsedFlags();
     ignoreFileForLocalCluster(flags);
     const warnings: string[] = [];
     const warn = (warning: string): void => void warnings.push(warning);
@@ -98,7 +107,13 @@ export function configureHostCommand<Settings extends { readonly logging: Loggin
       return;
     }
     if (unit !== undefined) checkSystemd(role, starts);
-    await withLocation(given, () => run(settings, { given, unit }));
+    await withLocation(given, () => run(settings, { given, unit, willListen }));
+  };
+  command.action((options: HostFlags) => {
+    const flags = parsedFlags();
+    if (options.systemd === true || options.checkConfig === true) return start(options, flags, () => {});
+    const directory = resolve(flags.get('data-dir')?.at(-1)?.text ?? expectedDataDirectory(role));
+    return withProcessRecord(role, directory, (willListen) => start(options, flags, willListen));
   });
 }
 

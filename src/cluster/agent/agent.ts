@@ -58,6 +58,7 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
     | 'nodeInfo'
     | 'machineUsage'
     | 'isMachineStopping'
+    | 'diskProblem'
     | 'shutdownGrace'
     | 'imageCollection'
     | 'podPidsLimit'

@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
@@ -42,7 +43,7 @@ export interface MaintenanceAdapters {
 
 /** Renews an agent's certificates before they expire, follows CA rotations, and tracks the addresses of the API servers. */
 export async function runAgentMaintenance(
-  { clock, logger, metrics }: Platform,
+  { clock, lastingErrors, logger, metrics }: Platform,
   {
     clients,
     settings,
@@ -110,6 +111,15 @@ export async function runAgentMaintenance(
       }
     }
     countPollFailures(metrics, 'agent-maintenance', problems.size);
+    const object = 'certificates and list of servers';
+    if (problems.size === 0) lastingErrors?.clear('agent', object);
+    else
+      lastingErrors?.publish({
+        component: 'agent',
+        object,
+        cause: [...problems].join('; '),
+        remedy: retriedRemedy,
+      });
     for (const problem of problems)
       logger.warn('failed to renew certificates or to find the API servers, retrying', { problem });
     const idleMillis = rotation?.isBusy === true ? rotationPollMillis : pollMillis;

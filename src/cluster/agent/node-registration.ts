@@ -6,6 +6,7 @@ import type { Node } from '../../api/types/node.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import { NetworkError } from '../../platform/errors.ts';
+import { causeOf, retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -97,6 +98,7 @@ async function runUntilReassigned(
         else platform.containment.contain('background-task', error, { task: 'node-registration' });
       }
       if (assigned !== undefined && assigned !== podCidr) return abort();
+      if (isAsClaimed(informer)) platform.lastingErrors?.clear('agent', 'registration');
       await wakeup.wait(isAsClaimed(informer) ? Number.POSITIVE_INFINITY : retryMillis, stopping);
     }
   };
@@ -111,14 +113,27 @@ async function runUntilReassigned(
 
 /** Returns undefined if the API is unavailable. */
 async function tryClaim(
-  { clock, logger }: Platform,
+  { clock, lastingErrors, logger }: Platform,
   client: ApiClient,
   claim: NodeClaim,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
-    return await claimNode(clock, client.withTimeout?.(requestTimeoutMillis) ?? client, claim, signal);
+    const podCidr = await claimNode(
+      clock,
+      client.withTimeout?.(requestTimeoutMillis) ?? client,
+      claim,
+      signal,
+    );
+    lastingErrors?.clear('agent', 'registration');
+    return podCidr;
   } catch (error) {
+    lastingErrors?.publish({
+      component: 'agent',
+      object: 'registration',
+      cause: causeOf(error),
+      remedy: retriedRemedy,
+    });
     if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
     logger.warn('failed to register the node, retrying', { node: claim.nodeName, problem: error.message });
     return undefined;

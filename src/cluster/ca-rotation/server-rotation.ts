@@ -1,5 +1,6 @@
 import { UserError } from '../../base/user-error.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { retriedRemedy, transientMillisMax } from '../../platform/lasting-errors.ts';
 import { runStoreSteps } from '../store-steps.ts';
 import { publishCas } from './published-cas.ts';
 import { atStage, hasReached, stageOf, stages, withNewSet } from './root-keys.ts';
@@ -70,6 +71,13 @@ export class ServerRotation {
       if (previous?.problem !== undefined) await platform.clock.sleep(pollMillis);
       if (error.message !== previous?.problem)
         platform.logger.warn('failed to rotate the CA, retrying', { problem: error.message });
+      platform.lastingErrors?.publish({
+        component: 'rotation',
+        object: 'CA',
+        cause: error.message,
+        remedy: retriedRemedy,
+        lifetimeMillis: transientMillisMax,
+      });
       report = { ...report, problem: error.message };
     }
     if (JSON.stringify(report) !== JSON.stringify(previous)) await writeReport(etcd, serverName, report);

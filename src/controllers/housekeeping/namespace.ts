@@ -38,12 +38,30 @@ export const namespace: Controller = reconcilingController(
       if (!(await isCurrent(context, target))) return;
       const blockers = await deleteContent(context, key);
       const isBlocked = blockers.stale.length + blockers.failures.length > 0;
+      publishBlockers(context, key, blockers);
       if (blockers.remaining.length === 0 && !isBlocked) return await finalize(context, target);
       await updateConditions(context, target, blockers);
       queue.addAfter(key, isBlocked ? blockedMillis : remainingMillis);
     };
   },
 );
+
+/** Remaining objects are no error, because they may take any time to terminate. */
+function publishBlockers({ platform }: ControllerContext, name: string, blockers: DeletionBlockers): void {
+  const component = 'namespace deletion';
+  if (blockers.stale.length + blockers.failures.length === 0)
+    return platform.lastingErrors?.clear(component, name);
+  platform.lastingErrors?.publish({
+    component,
+    object: name,
+    cause: namespaceConditions(blockers)
+      .filter(({ status }) => status === 'True')
+      .map(({ message }) => message)
+      .join('; '),
+    remedy: 'repair or delete the APIService, webhook or policy that this names',
+    lifetimeMillis: 3 * blockedMillis,
+  });
+}
 
 /** Confirms with the server that the namespace has not been replaced by one with the same name (M3 in controller-manager.ts). */
 async function isCurrent({ client }: ControllerContext, { metadata }: Namespace): Promise<boolean> {

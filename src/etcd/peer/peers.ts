@@ -27,6 +27,9 @@ import {
  */
 const bufferedBytesMax = defineLimit('etcd.peer-buffer-bytes', 64 * 1024 * 1024, [16_384, 262_144]);
 const reconnectMillis = 200;
+/** An attempt to connect fails within this time. */
+const dialMillisMax = 12_000;
+const rejectedPrefix = 'rejected by peer: ';
 /** How often a member announces itself at its hints, and how long it keeps each such link open. */
 const announceMillis = 2000;
 /** How long a rejected link stays open, so that the peer can read the reason. */
@@ -315,6 +318,10 @@ class DialledPeer {
     this.#link?.close();
   }
 
+  get #subject(): string {
+    return `connection to the peer ${this.address.host} on port ${this.address.port}`;
+  }
+
   async #dialLoop(): Promise<void> {
     const { logger } = this.#platform;
     const member = this.#member;
@@ -322,7 +329,7 @@ class DialledPeer {
     while (!this.#stop.signal.aborted) {
       let reason: string;
       try {
-        reason = await this.#dial();
+        reason = await this.#dial(loggedReason.startsWith(rejectedPrefix));
       } catch (error) {
         reason = String(error);
       }
@@ -331,12 +338,19 @@ class DialledPeer {
       if (this.#stop.signal.aborted) return;
       if (reason !== loggedReason) logger.info('no connection to peer, retrying', { member, reason });
       loggedReason = reason;
+      this.#platform.lastingErrors?.publish({
+        component: 'store',
+        object: this.#subject,
+        cause: reason,
+        remedy: 'run `drydock status` on that host, and allow this port between the servers',
+        lifetimeMillis: dialMillisMax,
+      });
       await this.#wakeup.wait(reconnectMillis, this.#stop.signal);
     }
   }
 
   /** Connects, and resolves with the reason once the link has closed. */
-  async #dial(): Promise<string> {
+  async #dial(wasRejected: boolean): Promise<string> {
     const { clock, network } = this.#platform;
     let resolveClosed: (reason: string) => void = () => {};
     const end = new Promise<string>((resolve) => {
@@ -363,11 +377,13 @@ class DialledPeer {
     this.#link = link;
     this.#sinceMillis = clock.monotonicMillis();
     this.#options.reachable();
+    // A peer does not confirm a link, so a rejection ends only by not recurring.
+    if (!wasRejected) this.#platform.lastingErrors?.clear('store', this.#subject);
     const reason = await end;
     this.#metrics.disconnections.add();
     if (rejection === undefined) return reason;
     if (rejection.removed) this.#options.removed(rejection.reason);
-    return `rejected by peer: ${rejection.reason}`;
+    return rejectedPrefix + rejection.reason;
   }
 }
 

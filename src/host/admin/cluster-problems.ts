@@ -15,7 +15,7 @@ import { validityOf } from '../pki/validity.ts';
 import { parseCertificate } from '../revocation/certificate-files.ts';
 import { findClockProblems } from './clock-problems.ts';
 import type { Servers } from './cluster-status.ts';
-import type { Finding } from './finding.ts';
+import { findingOf, printable, type Finding } from './finding.ts';
 import { certificateProblem } from './host-certificates.ts';
 import { queryNodeReport, queryServerReport, type HostReport } from './host-reports.ts';
 import { findMetricProblems } from './metric-problems.ts';
@@ -35,9 +35,12 @@ const badConditions = new Map<string, Pick<Finding, 'verdict' | 'remedy'>>([
 
 /**
  * Returns the problems of the cluster that `findServers` found, with the failures first. A host that is down is only
- * a warning, because the cluster is built to run without it.
+ * a warning, because the cluster is built to run without it. `local` has the problems that this host has recorded.
  */
-export async function findClusterProblems(cluster: Servers): Promise<readonly Finding[]> {
+export async function findClusterProblems(
+  cluster: Servers,
+  local: readonly Finding[] = [],
+): Promise<readonly Finding[]> {
   const { platform, locations } = cluster;
   const { http } = platform.network;
   const serversDeadline = stepDeadline();
@@ -59,17 +62,71 @@ export async function findClusterProblems(cluster: Servers): Promise<readonly Fi
   });
   const reports = [...servers, ...kubelets.toSorted((a, b) => compareStrings(a.host, b.host))];
   const notReady = new Set(nodes.filter((node) => !isNodeReady(node)).map(({ metadata }) => metadata.name));
+  const unreached = new Set(kubelets.filter(({ failure }) => failure !== undefined).map(({ host }) => host));
+  const lasting = lastingProblems(reports);
   return [
+    ...local.filter(({ found }) => !lasting.some((other) => other.found === found)),
     ...findClockProblems(reports),
     ...kubeconfigProblems(cluster),
     ...findMetricProblems(reports),
     ...reports.flatMap((report) => connectionProblems(report, notReady)),
-    ...('nodes' in listed ? [] : [listed]),
+    ...('nodes' in listed ? membersWithoutNode(cluster, nodes) : [listed]),
     ...unreachedServers(cluster),
-    ...nodes.flatMap(nodeProblems),
+    ...nodes.flatMap((node) => nodeProblems(node, unreached.has(node.metadata.name))),
+    ...lasting,
+    ...notAskedProblems(reports),
   ]
-    .map((problem) => ({ ...problem, found: problem.found.replace(/\p{Cc}+/gu, ' ') }))
+    .map((problem) => ({ ...problem, found: printable(problem.found) }))
     .toSorted((a, b) => Number(b.verdict === 'failed') - Number(a.verdict === 'failed'));
+}
+
+/** Components with few errors come first, so that many failing pods do not hide the disk that they fail on. */
+function lastingProblems(reports: readonly HostReport[]): readonly Finding[] {
+  const problems = reports.flatMap(({ host, errors }) =>
+    errors.map((error) => ({ ...findingOf(host, error), ageSeconds: error.ageSeconds })),
+  );
+  const counts = new Map<string, number>();
+  for (const { what } of problems) counts.set(what, (counts.get(what) ?? 0) + 1);
+  return problems.toSorted((a, b) => counts.get(a.what)! - counts.get(b.what)!);
+}
+
+/** Leaves out the hosts that `connectionProblems` reports as not examined at all. */
+function notAskedProblems(reports: readonly HostReport[]): readonly Finding[] {
+  return reports
+    .filter(({ notAsked, failure }) => notAsked !== undefined && failure === undefined)
+    .map(({ role, host, notAsked }) => ({
+      what: role,
+      host,
+      verdict: 'lacking',
+      found: `not asked for its errors: ${notAsked}`,
+      remedy: 'see the log on that host, and upgrade it if it runs an earlier release',
+    }));
+}
+
+/** A server that responds needs no Node, and its agent would register again. */
+function membersWithoutNode(
+  { servers, locations, failure }: Servers,
+  nodes: readonly Node[],
+): readonly Finding[] {
+  // The servers of `drydock up` are never nodes, and after a failure the members are unknown.
+  if (failure !== undefined || locations.every(({ directory }) => directory !== undefined)) return [];
+  const hasNode = (name: string): boolean => {
+    const host = locations.find((location) => location.name === name)?.apiListen.host;
+    return nodes.some(
+      ({ metadata, status }) =>
+        metadata.name === name || status?.addresses?.some(({ address }) => address === host),
+    );
+  };
+  return servers
+    .filter(({ name, role }) => role === 'silent' && !hasNode(name))
+    .map(({ name }) => ({
+      what: 'server',
+      host: name,
+      verdict: 'lacking',
+      found:
+        'it has no Node and does not respond, but is still a store member: deleting a Node does not change the quorum',
+      remedy: `if the host is permanently gone, run \`drydock server remove ${name}\``,
+    }));
 }
 
 function stepDeadline(): AbortSignal {
@@ -124,7 +181,7 @@ function connectionProblems(
     return [{ what: 'certificate', host, verdict: 'failed', found, remedy }];
   }
   if (role === 'node' && notReady.has(host)) return [];
-  const remedy = `check that the ${role} is running and reachable, and see its log`;
+  const remedy = `run \`drydock status\` on that host, which shows why a start failed, and check that it is reachable`;
   return [{ what: role, host, verdict: 'lacking', found: `not examined: ${failure}`, remedy }];
 }
 
@@ -141,7 +198,7 @@ function unreachedServers({ servers, locations }: Servers): readonly Finding[] {
     }));
 }
 
-function nodeProblems(node: Node): readonly Finding[] {
+function nodeProblems(node: Node, isUnreached: boolean): readonly Finding[] {
   const host = node.metadata.name;
   const conditions = node.status?.conditions ?? [];
   const ready = conditions.find(({ type }) => type === 'Ready');
@@ -160,8 +217,8 @@ function nodeProblems(node: Node): readonly Finding[] {
       what: 'node',
       host,
       verdict: 'lacking',
-      found: `the node is not Ready: ${ready?.message ?? 'it has not reported its status'}`,
-      remedy: 'on that host, see the log of the agent, and run `drydock check` and `drydock certs check`',
+      found: `the node is not Ready${isUnreached ? ', and was not asked for its errors' : ''}: ${ready?.message ?? 'it has not reported its status'}`,
+      remedy: 'on that host, run `drydock status`, `drydock check` and `drydock certs check`',
     });
   }
   return problems;

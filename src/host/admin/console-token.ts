@@ -1,3 +1,4 @@
+import { clusterErrorsPath } from '../../api/meta/host-errors.ts';
 import type { ApiObject, NewObject } from '../../api/types/meta.ts';
 import { isApiError } from '../../api/meta/status.ts';
 import type { ApiClient, ResourceRef } from '../../client/api-client.ts';
@@ -46,7 +47,7 @@ export async function createConsoleToken(client: ApiClient, expirationSeconds: n
     apiVersion,
     kind: 'ClusterRole',
     metadata: { name },
-    rules: [...rules, { nonResourceURLs: ['/debug/store/members'], verbs: ['get'] }],
+    rules: [...rules, { nonResourceURLs: ['/debug/store/members', clusterErrorsPath], verbs: ['get'] }],
   };
   const binding = {
     apiVersion,

@@ -1,6 +1,12 @@
-/** Reads the clock and the metrics of a server or an agent, through paths that earlier releases serve too. */
+/** Reads the clock, the metrics and the lasting errors of a server or an agent. */
 
 import { textOf } from '../../api/formats/json.ts';
+import {
+  kubeletErrorsPath,
+  parseErrors,
+  serverErrorsPath,
+  type HostErrors,
+} from '../../api/meta/host-errors.ts';
 import type { Node } from '../../api/types/node.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../../base/bytes.ts';
 import { parseObject } from '../../cluster/revocation/revocation-list.ts';
@@ -20,9 +26,7 @@ export interface ClockOffset {
   readonly maxMillis: number;
 }
 
-export interface HostReport {
-  readonly role: 'server' | 'node';
-  readonly host: string;
+export interface HostReport extends HostErrors {
   readonly clock?: ClockOffset | undefined;
   /** In the Prometheus text format. */
   readonly metrics?: string;
@@ -44,13 +48,15 @@ export async function queryServerReport(
   server: Address,
   signal: AbortSignal,
 ): Promise<HostReport> {
+  // This comes first, because it needs neither the store nor the disk.
+  const errors = await fetchPage(http, server, serverErrorsPath, { tls: 'mutual', signal });
   const page = await fetchPage(http, server, '/metrics', { tls: 'mutual', signal });
   const clock = await measureClock(async () =>
     isUntimely(page)
       ? readUnverifiedClock(server, signal)
       : (await fetchPage(http, server, '/version', { tls: 'mutual', signal })).clock,
   );
-  return { role: 'server', host, clock, ...resultOf(page) };
+  return { role: 'server', host, clock, ...parseErrors(errors.status, errors.text), ...resultOf(page) };
 }
 
 /** Queries a kubelet through the proxy of `server`, which also reaches the kubelets that need a tunnel. */
@@ -71,7 +77,14 @@ export async function queryNodeReport(
     // An error of the proxy has the server's date.
     return page.status === 200 ? page.clock : undefined;
   });
-  return { role: 'node', host, clock, ...resultOf(await get('/metrics')) };
+  const errors = await get(kubeletErrorsPath);
+  return {
+    role: 'node',
+    host,
+    clock,
+    ...parseErrors(errors.status, errors.text),
+    ...resultOf(await get('/metrics')),
+  };
 }
 
 function isUntimely({ status, text }: Page): boolean {

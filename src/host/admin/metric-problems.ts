@@ -1,4 +1,4 @@
-/** Finds alarms, slow disks and invalid certificates in the metrics of the hosts. */
+/** Finds alarms and invalid certificates in the metrics of the hosts. */
 
 import type { Finding } from './finding.ts';
 import { certificateProblem } from './host-certificates.ts';
@@ -11,11 +11,7 @@ const fullStoreRemedy =
 
 export function findMetricProblems(reports: readonly HostReport[]): readonly Finding[] {
   const servers = reports.filter(({ role, metrics }) => role === 'server' && metrics !== undefined);
-  return [
-    ...storeProblems(servers),
-    ...servers.flatMap(diskProblems),
-    ...reports.flatMap(certificateProblems),
-  ];
+  return [...storeProblems(servers), ...reports.flatMap(certificateProblems)];
 }
 
 /** Alarms are replicated, so each is reported once, and one server that has the metric is enough. */
@@ -59,21 +55,6 @@ function storeProblems(servers: readonly HostReport[]): readonly Finding[] {
     });
   }
   return problems.map((problem) => ({ what: 'store', ...problem }));
-}
-
-function diskProblems(server: HostReport): readonly Finding[] {
-  const seconds = valueOf(server, 'drydock_store_slow_fsync_seconds');
-  // Earlier releases have only the histogram, which does not show when an fsync was slow.
-  const histogram = 'etcd_disk_wal_fsync_duration_seconds';
-  const count = valueOf(server, `${histogram}_count`) ?? 0;
-  const slowCount = count - (samplesOf(server, `${histogram}_bucket`).get('1.024') ?? count);
-  if ((seconds ?? slowCount) === 0) return [];
-  const found =
-    seconds === undefined
-      ? `slow disk: ${slowCount} of ${count} fsyncs since the server started took more than 1 s`
-      : `slow disk: an fsync in the last five minutes took ${seconds.toFixed(1)} s`;
-  const remedy = "move the server's data directory to a faster disk, or stop other programs that load it";
-  return [{ what: 'disk', host: server.host, verdict: 'lacking', found, remedy }];
 }
 
 function certificateProblems(report: HostReport): readonly Finding[] {

@@ -2,6 +2,7 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { UserError } from '../../base/user-error.ts';
+import { processRecordPath } from '../process-record.ts';
 import { cleanUpNode } from '../runtime/node-cleanup.ts';
 import { defaultDataDirectory, holds, standardDataDirectory, type HostRole } from '../data-directory.ts';
 import { removeDurably } from '../files/atomic-file.ts';
@@ -40,6 +41,7 @@ function programPaths(): readonly string[] {
 /** What a server and an agent create in their data directories. */
 const ownEntries = [
   /^(server|agent|api-access)\.json$/,
+  /^write-probe$/,
   /^revocations\.json(\.next)?$/,
   /^(server|agent|chosen|restore)-token$/,
   /^(pki|kubeconfig|etcd|manifests|pid|runs-agent|snapshots|restoring|snapshot\.download|decisions\.jsonl.*)$/,
@@ -130,5 +132,6 @@ export async function uninstall(options: UninstallOptions): Promise<void> {
   await removeKubeletRoot(platform, agentDirectory);
   // List them again, because stopping and cleaning up create lock files.
   for (const path of installedPaths(options)) removeDurably(path);
+  for (const role of roles) removeDurably(processRecordPath(role));
   if (units.length > 0) await systemctl('daemon-reload');
 }

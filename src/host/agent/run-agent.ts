@@ -24,6 +24,7 @@ import type { Address } from '../../platform/network.ts';
 import { tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
+import { DiskProbe } from '../disk-probe.ts';
 import { examineFirewalls } from '../firewall/find-firewalls.ts';
 import { detectAddress, isOwnAddress } from '../machine-address.ts';
 import { isMachineStopping } from '../machine-stopping.ts';
@@ -87,6 +88,7 @@ export async function runAgent(
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
   addNodeCertificateMetrics(platform, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
+  const diskProbe = new DiskProbe(platform, directory);
   const agentId = (): string => ensureAgentId(directory);
   const reissue =
     options.reissueClientCertificate ??
@@ -133,6 +135,7 @@ export async function runAgent(
           ),
         machineUsage: readMachineUsage,
         isMachineStopping,
+        diskProblem: () => diskProbe.problem,
         shutdownGrace: options.shutdownGrace,
         imageCollection: options.imageCollection,
         podPidsLimit: options.podPidsLimit,
@@ -179,6 +182,7 @@ export async function runAgent(
   }
   // Two agents with one data directory would stop each other's pods.
   await withDirectoryLocked(platform, directory, () => {
+    void diskProbe.run(signal);
     void runContained(
       platform,
       'address-ranges',

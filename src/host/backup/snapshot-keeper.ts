@@ -4,6 +4,7 @@ import { UserError } from '../../base/user-error.ts';
 import { runTogether } from '../../client/run-together.ts';
 import { SnapshotMetrics } from '../../cluster/server/snapshot-metrics.ts';
 import { EtcdError } from '../../etcd/errors.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { isEnvironmentError } from '../environment-error.ts';
@@ -208,6 +209,7 @@ export class SnapshotKeeper {
     try {
       await step();
       this.#failures.delete(destination);
+      this.#platform.lastingErrors?.clear('snapshots', destination);
       return true;
     } catch (error) {
       if (!isSnapshotFailure(error)) throw error;
@@ -219,6 +221,13 @@ export class SnapshotKeeper {
         problem,
       });
       this.#metrics?.failed(destination);
+      this.#platform.lastingErrors?.publish({
+        component: 'snapshots',
+        object: destination,
+        cause: `a scheduled snapshot failed: ${problem}`,
+        remedy: retriedRemedy,
+        isImmediate: true,
+      });
       logger.error('scheduled snapshot failed', { destination, problem });
       return false;
     }

@@ -1,41 +1,44 @@
-import { readdirSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { statSync } from 'node:fs';
+import { basename } from 'node:path';
 
 import { parseManifests } from '../../api/manifests/manifest.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
-import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { discoverResources } from '../../client/discovery.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
+import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readTextIfExists } from '../files/config-file.ts';
+import { selectManifests, type ManifestFailure, type ManifestSelection } from './manifest-files.ts';
 
 /** Subdirectory of a server's data directory whose files are applied whenever they change. */
 export const manifestsDirectory = 'manifests';
 
 const fieldManager = 'drydock-manifests';
 const pollMillis = 5_000;
+const withheld =
+  'the message may quote a Secret, so get it with `kubectl apply --server-side --dry-run=server`';
 
 /**
- * Applies `addonFiles`, and then the YAML and JSON files of a directory in name order. Reapplies a file after it
+ * Applies the add-ons, and then the YAML and JSON files of a directory in name order. Reapplies a file after it
  * changes or fails. Objects are never deleted, because a server with an empty directory must not remove what another
  * server applied.
  */
 export async function runManifestLoop(
-  { clock, containment, logger }: Platform,
+  platform: Platform,
   client: ApiClient,
   directory: string,
   signal: AbortSignal,
-  addonFiles: readonly string[] = [],
+  selection: ManifestSelection = {},
 ): Promise<void> {
+  const { clock, lastingErrors, logger } = platform;
   const applied = new Map<string, number>();
-  let lastWarning = '';
+  let logged: readonly ManifestFailure[] = [];
   while (!signal.aborted) {
-    for (const path of [
-      ...addonFiles,
-      ...listManifestFiles(directory).map((name) => join(directory, name)),
-    ]) {
+    const selected = selectManifests(directory, selection);
+    const failures = [...selected.failures];
+    for (const path of selected.paths) {
       try {
         const changedMillis = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
         if (changedMillis === undefined || applied.get(path) === changedMillis) continue;
@@ -43,24 +46,20 @@ export async function runManifestLoop(
         applied.set(path, changedMillis);
         logger.info('applied a manifest', { path, objects: count });
       } catch (error) {
-        if (
-          !(
-            error instanceof ApiError ||
-            error instanceof NetworkError ||
-            error instanceof DiskError ||
-            error instanceof ManifestError
-          )
-        ) {
-          // A failure in one file must not block the later ones.
-          containment.contain('background-task', error, { task: 'manifests', path });
-          continue;
-        }
-        // Suppress repeats: a server that is still starting rejects requests for a while.
-        if (`${path} ${error.message}` !== lastWarning)
-          logger.warn('failed to apply manifest, retrying', { path, problem: error.message });
-        lastWarning = `${path} ${error.message}`;
+        // A failure in one file must not block the later ones.
+        if (![ApiError, NetworkError, DiskError, ManifestError].some((type) => error instanceof type))
+          platform.containment.contain('background-task', error, { task: 'manifests', path });
+        const remedy = `the file's later objects are not applied either: correct it, or create ${basename(path)}.skip`;
+        failures.push({ object: path, cause: causeOf(error), remedy });
       }
     }
+    lastingErrors?.replace('manifests', failures);
+    // Suppress repeats: a server that is still starting rejects requests for a while.
+    for (const { object: path, cause: problem } of failures) {
+      if (!logged.some(({ object, cause }) => object === path && cause === problem))
+        logger.warn('failed to apply manifest, retrying', { path, problem });
+    }
+    logged = failures;
     await clock.sleep(pollMillis, signal);
   }
 }
@@ -73,7 +72,10 @@ async function apply(client: ApiClient, path: string): Promise<number> {
   const text = readTextIfExists(path);
   if (text === undefined) throw new ManifestError(`failed to read ${path}: it does not exist`);
   const objects = parseManifests(text, path);
-  if (!objects.ok) throw new ManifestError(objects.error);
+  if (!objects.ok) {
+    const location = /^.*?:\d+/.exec(objects.error)?.[0] ?? path;
+    throw new ManifestError(/\bSecret\b/.test(text) ? `${location} is invalid; ${withheld}` : objects.error);
+  }
   // Discovery is repeated for an unknown kind, because an earlier object may have defined it.
   let { served } = await discoverResources(client);
   for (const object of objects.value) {
@@ -93,16 +95,16 @@ async function apply(client: ApiClient, path: string): Promise<number> {
       throw new ManifestError(
         `${path}: the ${object.kind} has no metadata.name, which is required to apply it`,
       );
-    await client
-      .resource(resource)
-      .patch(name, object, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
+    try {
+      await client
+        .resource(resource)
+        .patch(name, object, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const mayQuote = object.kind === 'Secret' && error.reason !== 'NotFound';
+      const cause = mayQuote ? `it was rejected (${error.reason}); ${withheld}` : error.message;
+      throw new ManifestError(`${object.kind} ${name}: ${cause}`, { cause: error });
+    }
   }
   return objects.value.length;
-}
-
-function listManifestFiles(directory: string): readonly string[] {
-  if (statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true) return [];
-  return readdirSync(directory)
-    .filter((name) => /\.(ya?ml|json)$/.test(name))
-    .toSorted(compareStrings);
 }

@@ -114,6 +114,7 @@ export async function openServer(
     ...cidrsOf(options, self.peerAddress.host),
     failover: options.failover ?? 'default',
     network: customNetworkOf(options),
+    appliesManifestSubdirectories: true,
     admission: admissionOf(options),
   };
   await bootstrapCluster(directory, config);

@@ -26,6 +26,7 @@ import type { PolicySource } from '../../scheduler/framework.ts';
 import { BackupService } from '../backup/backup-service.ts';
 import type { SnapshotSettings } from '../backup/snapshot-settings.ts';
 import { createComponentPlatform } from '../component.ts';
+import { DiskProbe } from '../disk-probe.ts';
 import { isFile } from '../files/is-file.ts';
 import { addCertificateMetrics } from '../pki/certificate-metrics.ts';
 import { finishRenewals, loadRenewedCertificates, reloadCertificates } from '../pki/certificates.ts';
@@ -38,6 +39,7 @@ import { checkPortsFree } from '../ports.ts';
 import { reportOverlaps } from '../range-overlap.ts';
 import { revocationFileAdapters } from '../revocation/server-adapters.ts';
 import { recordIfReplaced, rejectReplacedStore } from '../store/replaced-store.ts';
+import { relayStoreErrors } from '../store/store-errors.ts';
 import { startStoreWorker, type StoreWorker } from '../store/store-worker.ts';
 import { tokenKeyFile, type ServerConfig } from '../supervisor/cluster-plan.ts';
 import { AccessSync, type ApiAccessOptions } from './api-access/access-sync.ts';
@@ -114,14 +116,12 @@ export async function runServer(
             each,
           ),
     (each: AbortSignal) => backups.run(listening.promise, each),
+    (each: AbortSignal) => new DiskProbe(platform, directory).run(each),
     contained('manifests', (each) =>
-      runManifestLoop(
-        platform,
-        client,
-        join(directory, manifestsDirectory),
-        each,
-        options.addons.map(addonManifestPath),
-      ),
+      runManifestLoop(platform, client, join(directory, manifestsDirectory), each, {
+        addonFiles: options.addons.map(addonManifestPath),
+        appliesSubdirectories: config.appliesManifestSubdirectories,
+      }),
     ),
   ];
   if (config.mode === 'multi-host')
@@ -214,6 +214,7 @@ async function prepareServer(
       });
       void store.failed.then((failure) => recordIfReplaced(join(directory, 'etcd'), failure));
       backups.attach(store);
+      relayStoreErrors(platform, store.administration);
       return store;
     },
     async loadControlPlane() {

@@ -4,6 +4,7 @@ import { matcherOf, type RevocationList } from '../../cluster/revocation/revocat
 import type { Member } from '../../etcd/member/member.ts';
 import { membershipOf, type StoreMembership } from '../../cluster/server/store.ts';
 import type { CredentialGate } from '../../platform/credential-gate.ts';
+import type { LastingError } from '../../platform/lasting-errors.ts';
 import type { Seal } from '../backup/sealed-keys.ts';
 import { writeSnapshot } from '../backup/snapshot-writer.ts';
 import { quorumOf, type Quorum } from './quorum.ts';
@@ -12,6 +13,7 @@ import { reloadCertificates } from '../pki/certificates.ts';
 /** The calls that a server makes to its store thread, apart from etcd requests. All reject with an EtcdError. */
 export interface StoreAdministration extends StoreMembership {
   collectMetrics(): Promise<readonly MetricFamily[]>;
+  listErrors(): Promise<readonly LastingError[]>;
   /** Writes a snapshot, with the cluster's keys if there is a `seal`. */
   saveSnapshot(path: string, seal: Seal | undefined): Promise<void>;
   /** Estimates the size of a snapshot. */
@@ -32,6 +34,7 @@ export const administrationMethods = [
   'promote',
   'isVoter',
   'collectMetrics',
+  'listErrors',
   'saveSnapshot',
   'snapshotBytes',
   'quorum',
@@ -49,6 +52,7 @@ export function administrationOf(
   return {
     ...membershipOf(member),
     collectMetrics: () => Promise.resolve(metrics.collect()),
+    listErrors: () => Promise.resolve(member.platform.lastingErrors?.list() ?? []),
     purge: () => member.purge(),
     enforceRevocations: (list) => Promise.resolve(gate.enforce(matcherOf(list))),
     reloadCertificates,

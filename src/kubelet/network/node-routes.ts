@@ -102,12 +102,17 @@ export class NodeRoutes {
     const applied = JSON.stringify(desired);
     if (isSynced && applied !== this.#applied) this.#saved?.save(() => applied);
     this.#applied = applied;
+    const remedy =
+      'nodes in different subnets need VXLAN: upgrade both agents, do not start them with --pod-network-backend host-gw, and run `drydock check`';
+    this.#platform.lastingErrors?.replace(
+      'pod routes',
+      Array.from(problems, ([object, cause]) => ({ object, cause, remedy })),
+    );
     for (const [podCidr, problem] of problems) {
       this.#platform.logger.warn("failed to add route to another node's pods, retrying", {
         podCidr,
         problem,
-        remedy:
-          'nodes in different subnets need VXLAN: upgrade both agents, do not start them with --pod-network-backend host-gw, and run `drydock check`',
+        remedy,
         retryMillis,
       });
     }

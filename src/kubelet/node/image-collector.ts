@@ -1,4 +1,5 @@
 import { defineLimit } from '../../base/limits.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
@@ -47,9 +48,16 @@ export class ImageCollector {
     do {
       try {
         await this.collect();
+        this.#platform.lastingErrors?.clear('kubelet', 'image collection');
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, {
           task: 'image collection',
+        });
+        this.#platform.lastingErrors?.publish({
+          component: 'kubelet',
+          object: 'image collection',
+          cause: problem,
+          remedy: retriedRemedy,
         });
         logger.warn('image garbage collection failed, retrying', { problem });
       }

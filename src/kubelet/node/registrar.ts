@@ -5,6 +5,7 @@ import { Backoff } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Informer } from '../../client/informer.ts';
 import { nodes } from '../../client/resources.ts';
+import { causeOf, retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import type { DeviceInventory } from '../devices/inventory.ts';
@@ -93,6 +94,7 @@ export class NodeRegistrar {
         node = await this.#reconcile(this.#informer.synced ? cached : node);
         recordNodeChanges(this.#events, before, node);
         this.#backoff.reset();
+        this.#platform.lastingErrors?.clear('kubelet', 'Node status');
         const isHealthy = this.#health.condition === undefined;
         await this.#wakeup.wait(isHealthy ? timing.statusUpdateMillis : notReadyCheckMillis, signal);
       } catch (error) {
@@ -100,6 +102,12 @@ export class NodeRegistrar {
         this.#platform.logger.warn('failed to register node or update its status, retrying', {
           problem: containFailure(this.#platform, 'background-task', error, { task: 'node status' }),
           retryMillis: Math.round(retryMillis),
+        });
+        this.#platform.lastingErrors?.publish({
+          component: 'kubelet',
+          object: 'Node status',
+          cause: causeOf(error),
+          remedy: retriedRemedy,
         });
         await this.#platform.clock.sleep(retryMillis, signal);
       }

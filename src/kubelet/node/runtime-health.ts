@@ -6,9 +6,12 @@ import type { NodeConditionState } from './status.ts';
 /** How long a runtime may be down before its node is not Ready, as upstream. A restart takes less. */
 const outageMillisMax = 30_000;
 
-type RuntimeHealthOptions = Pick<KubeletOptions, 'checkRuntime' | 'podCidr' | 'hasExternalCni'>;
+type RuntimeHealthOptions = Pick<
+  KubeletOptions,
+  'checkRuntime' | 'diskProblem' | 'podCidr' | 'hasExternalCni'
+>;
 
-/** Decides whether an external container runtime keeps the node from being Ready. */
+/** Decides whether the disk or an external container runtime keeps the node from being Ready. */
 export class RuntimeHealth {
   readonly #clock: Clock;
   readonly #options: RuntimeHealthOptions;
@@ -22,7 +25,7 @@ export class RuntimeHealth {
 
   /** The node's Ready condition if the last check found a problem. */
   get condition(): NodeConditionState | undefined {
-    const message = this.#message;
+    const message = this.#options.diskProblem?.() ?? this.#message;
     return message === undefined
       ? undefined
       : { type: 'Ready', status: 'False', reason: 'KubeletNotReady', message };

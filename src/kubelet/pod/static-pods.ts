@@ -65,6 +65,8 @@ export class StaticPods implements Lister<Pod> {
   #byFile = new Map<string, readonly Pod[]>();
   /** The last error logged for each file, so that it is not logged repeatedly. */
   readonly #loggedErrors = new Map<string, string>();
+  /** The errors of the latest read, by file. */
+  readonly #problems = new Map<string, string>();
 
   constructor(platform: Platform, options: StaticPodsOptions) {
     this.#platform = platform;
@@ -109,6 +111,7 @@ export class StaticPods implements Lister<Pod> {
   async read(): Promise<void> {
     const { directory } = this.#options;
     const byFile = new Map<string, readonly Pod[]>();
+    this.#problems.clear();
     for (const name of await listIfExists(this.#platform.disk, directory)) {
       if (name.startsWith('.')) continue;
       const path = `${directory}/${name}`;
@@ -121,6 +124,14 @@ export class StaticPods implements Lister<Pod> {
       }
     }
     this.#byFile = byFile;
+    this.#platform.lastingErrors?.replace(
+      'static pods',
+      Array.from(this.#problems, ([object, cause]) => ({
+        object,
+        cause,
+        remedy: 'correct or remove the file',
+      })),
+    );
     this.#pods = new Map([...byFile.values()].flat().map((pod) => [keyOf(pod), pod]));
   }
 
@@ -154,6 +165,7 @@ export class StaticPods implements Lister<Pod> {
   }
 
   #logErrorOnce(path: string, problem: string): void {
+    this.#problems.set(path, problem);
     if (this.#loggedErrors.get(path) === problem) return;
     this.#loggedErrors.set(path, problem);
     this.#platform.logger.warn('failed to load static pod manifest', { problem });

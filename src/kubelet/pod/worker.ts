@@ -3,6 +3,7 @@ import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { cleanerTargetOf, directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
 import { must } from '../../base/assert.ts';
 import { defineLimit } from '../../base/limits.ts';
+import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { ContainerResizer } from '../container/resizer.ts';
@@ -267,10 +268,12 @@ export class PodWorker {
           if (next === 'gone') return;
           wakeAtMillis = next;
           consecutiveBugs = 0;
+          this.#reportStep('pod sync', undefined);
         } catch (error) {
           const { namespace = '', name } = this.#pod.metadata;
           const problem = containFailure(platform, 'pod-sync', error, { pod: `${namespace}/${name}` });
           this.#logger.warn('failed to sync pod, retrying', { problem });
+          this.#reportStep('pod sync', problem);
           // A bug is likely to recur, so its delay doubles, up to `syncMillis`.
           const factor = isExpectedFailure(error) ? 1 : 2 ** consecutiveBugs++;
           wakeAtMillis = platform.clock.monotonicMillis() + timing.podSyncRetryMillis * factor;
@@ -281,6 +284,7 @@ export class PodWorker {
       }
     } finally {
       this.#probers.stop();
+      for (const step of retriedSteps) this.#reportStep(step, undefined);
       this.#volumes.stop();
       this.#objects.release();
       // The pod outlives a kubelet that stops, and the admission of another pod may still be in progress.
@@ -343,7 +347,19 @@ export class PodWorker {
     }
   }
 
+  /** Publishes why a step has failed, or clears that if `cause` is undefined. */
+  #reportStep(component: (typeof retriedSteps)[number], cause: string | undefined): void {
+    const { lastingErrors } = this.#context.platform;
+    if (lastingErrors === undefined) return;
+    const { namespace = '', name } = this.#pod.metadata;
+    const object = `${namespace}/${name}`;
+    if (cause === undefined) lastingErrors.clear(component, object);
+    else lastingErrors.publish({ component, object, cause, remedy: retriedRemedy });
+  }
+
   async #tearDown(): Promise<void> {
+    this.#reportStep('pod volumes', undefined);
+    this.#reportStep('pod sandbox', undefined);
     await this.#devices?.release();
     await this.#context.layout?.remove(uidSegmentOf(this.#pod));
     await this.#volumes.tearDown();
@@ -465,6 +481,7 @@ export class PodWorker {
     const { layout, timing } = this.#context;
     const missing = await this.#volumes.setUp(this.#pod);
     if (layout !== undefined) await layout.sync(this.#pod, this.#volumes.statesOf(this.#pod));
+    this.#reportStep('pod volumes', missing);
     if (missing === undefined) return this.#starts.release(volumesHold);
     const isNew = this.#starts.hold(volumesHold, 'ContainerCreating', missing, timing.podSyncRetryMillis);
     if (isNew && missing !== waitingForDriver) this.#events.record('Warning', 'FailedMount', missing);
@@ -557,10 +574,12 @@ export class PodWorker {
         }),
       });
       this.#starts.release(sandboxHold);
+      this.#reportStep('pod sandbox', undefined);
     } catch (error) {
       if (hasOwnUsers) this.#context.userNamespaces.metrics?.errors.add();
       const message = `Failed to create pod sandbox: ${problemOf(error)}`;
       this.#events.record('Warning', 'FailedCreatePodSandBox', message);
+      this.#reportStep('pod sandbox', message);
       this.#starts.hold(sandboxHold, 'ContainerCreating', message, timing.podSyncRetryMillis);
     } finally {
       creatingSandboxes.delete(this.#pod.metadata.uid);
@@ -608,3 +627,5 @@ const replacementMillisMax = 2_000;
  * containers, with a margin.
  */
 const passesMax = defineLimit('kubelet.sync-passes', 8, [4, 8]);
+/** The components of a pod's lasting errors. */
+const retriedSteps = ['pod sync', 'pod volumes', 'pod sandbox'] as const;

@@ -94,6 +94,7 @@ export class KubeletServer {
     this.#routes = dictionary<Route>({
       pods: () => jsonResponse(podList(pods.list())),
       runningpods: () => this.#runningPods(),
+      errors: () => jsonResponse(platform.lastingErrors?.list() ?? []),
       configz: () => jsonResponse({ kubeletconfig: configuration }),
       revocations: ({ query }) =>
         revocations === undefined

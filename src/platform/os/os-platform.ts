@@ -32,7 +32,7 @@ import { OsStreams } from './net/os-streams.ts';
 import type { TlsMaterial } from './net/tls.ts';
 
 /** One process has several platforms (one for each certificate), which share this list. */
-const lastingErrors = new LastingErrors(new OsClock());
+export const lastingErrors = new LastingErrors(new OsClock());
 
 export interface OsPlatformOptions {
   readonly hostname: string;
@@ -58,11 +58,12 @@ export interface OsPlatform extends Platform {
 export function createOsPlatform(options: OsPlatformOptions): OsPlatform {
   const logger = options.logger ?? new ConsoleLogger();
   const containment = createOsContainment(logger);
-  reportReloadsTo({ logger, containment });
+  reportReloadsTo({ logger, containment, lastingErrors });
   const http = new OsHttp(options.tls, containment);
   const links = new OsLinks(options.plainLinks === true ? 'plain' : options.tls);
   const metrics = new Metrics();
   addProcessMetrics(metrics, readProcessMetrics);
+  lastingErrors.addMetric(metrics);
   return {
     hostname: options.hostname,
     clock: new OsClock(),

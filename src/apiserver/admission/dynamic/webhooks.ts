@@ -13,6 +13,9 @@ import { AccessChecks } from './access-checks.ts';
 import { callWebhook, warningsIn, webhookDenial, webhookFailure } from './webhook-call.ts';
 import { WebhookMetrics } from './webhook-metrics.ts';
 
+/** How long a failed call is reported, because a webhook that was deleted never succeeds. */
+const reportedMillis = 90_000;
+
 /** The domain of the audit annotations about webhooks. */
 const prefix = 'webhook.admission.k8s.io';
 
@@ -154,11 +157,19 @@ async function invokeWebhook<R extends AdmissionRequest>(
     ?.group(WebhookMetrics)
     .observe({ name, operation: original.operation, type, failsOpen, millis }, response);
   if (!response.ok) {
+    context.platform.lastingErrors?.publish({
+      component: 'admission webhook',
+      object: name,
+      cause: response.error,
+      remedy: "repair the webhook's pods, or delete its configuration",
+      lifetimeMillis: reportedMillis,
+    });
     context.platform.logger.warn('failed to call admission webhook', { name, error: response.error });
     if (!failsOpen) throw webhookFailure(name, response.error);
     original.annotate(`failed-open.${auditKey}`, name);
     return undefined;
   }
+  context.platform.lastingErrors?.clear('admission webhook', name);
   for (const [key, value] of Object.entries(mapOf(response.value['auditAnnotations']))) {
     original.annotate(`${name}/${key}`, textOf(value));
   }

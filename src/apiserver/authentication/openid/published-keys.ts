@@ -1,6 +1,7 @@
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
+import { retriedRemedy } from '../../../platform/lasting-errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { fetchDocument } from './fetch-document.ts';
 import type { OpenIdIssuer } from './issuer.ts';
@@ -57,9 +58,16 @@ export class PublishedKeys {
       const { keys } = await this.#get(textOf(document['jwks_uri']));
       if (!Array.isArray(keys)) throw new NetworkError('EOTHER', 'the jwks_uri did not return a key set');
       this.#keys = listOf(keys).map(mapOf);
+      this.#platform.lastingErrors?.clear('OIDC keys', url);
       this.#fetchedMillis = this.#platform.clock.monotonicMillis();
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
+      this.#platform.lastingErrors?.publish({
+        component: 'OIDC keys',
+        object: url,
+        cause: error.message,
+        remedy: retriedRemedy,
+      });
       this.#platform.logger.warn('failed to fetch OIDC signing keys', { issuer: url, error: error.message });
     }
   }

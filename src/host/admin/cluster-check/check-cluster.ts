@@ -9,6 +9,7 @@ import { isEnvironmentError } from '../../environment-error.ts';
 import { findClusterProblems } from '../cluster-problems.ts';
 import { findServers, type ClusterLocation, type Servers } from '../cluster-status.ts';
 import type { Finding } from '../finding.ts';
+import { findLocalProblems, throwWithLocalProblems } from '../local-problems.ts';
 import { CheckRun } from './check-run.ts';
 import { checkClaims } from './claims.ts';
 import { withNamespace } from './namespace.ts';
@@ -30,6 +31,7 @@ const subjects = [
   'traffic',
   'Service',
   'DNS',
+  'outside names',
   'claim',
   'cleanup',
 ];
@@ -45,11 +47,12 @@ export async function checkCluster(
   options: ClusterCheckOptions,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
-  const cluster = await findServers(options);
+  const local = await findLocalProblems(options);
+  const cluster = await findServers(options).catch((error: unknown) => throwWithLocalProblems(error, local));
   if (cluster.failure !== undefined && deniedPattern.test(cluster.failure.message))
     throw new UserError(`${cluster.failure.message}: ${requestRemedy(cluster.failure.message)}`);
   const [problems, tried] = await Promise.all([
-    findClusterProblems(cluster),
+    findClusterProblems(cluster, local),
     tryCluster(cluster, options, signal),
   ]);
   // A server also counts as silent if it rejects the kubeconfig, or if its own certificate is invalid.
@@ -58,8 +61,13 @@ export async function checkCluster(
     problems.some(({ what, host }) => what === 'certificate' && host === name);
   const down = cluster.servers.filter(({ name, role }) => role === 'silent' && !isExplained(name));
   const serverFailures = down.map(({ name: host }): Finding => {
-    const found = 'the server does not respond: it is stopped or cut off';
-    const remedy = `on ${host}, start drydock-server and allow TCP ports 6443 and 2380; see ${logCommand}`;
+    const query = problems.find(
+      (each) => each.what === 'server' && each.host === host && each.found.startsWith('not examined'),
+    );
+    const found =
+      query?.found.replace('not examined', 'the server does not respond') ??
+      "the server's store member does not respond";
+    const remedy = `on ${host}, run \`drydock status\` for the cause; drydock-server must run, with TCP ports 6443 and 2380 open`;
     return { what: 'server', host, verdict: 'failed', found, remedy };
   });
   // `status` only warns of a host that is down.

@@ -5,6 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 
+import { listOf as itemsOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { ApiObject } from '../../../api/types/meta.ts';
 import { listOf } from '../../../base/text.ts';
 import { getIfExists } from '../../../client/get-if-exists.ts';
@@ -70,10 +71,15 @@ async function remove(run: CheckRun, namespace: string): Promise<void> {
     failed.flatMap(({ what, host }) => (what === 'claim' || what === 'pod' ? (host ?? []) : [])),
   );
   let remaining = [`namespace/${namespace}`];
+  let causes: readonly string[] = [];
   const isFinished = async (): Promise<boolean> => {
     const current = await getIfExists(client, namespace);
     if (current !== undefined && current.metadata.deletionTimestamp === undefined)
       await client.delete(namespace);
+    causes = itemsOf(mapOf(current?.status)['conditions'])
+      .map(mapOf)
+      .filter(({ status }) => status === 'True')
+      .map(({ message }) => textOf(message));
     const volumes = (await volumeClient.list()).items.filter(
       ({ metadata, spec: { claimRef } }) =>
         claimRef?.namespace === namespace && metadata.name.endsWith(`-${claimRef.uid}`),
@@ -88,8 +94,7 @@ async function remove(run: CheckRun, namespace: string): Promise<void> {
     const nodes = volumes.map(({ metadata }) => metadata.annotations?.[selectedNodeAnnotation] ?? '');
     return !hasControllers || (current === undefined && nodes.every((node) => brokenNodes.has(node)));
   };
-  let remedy =
-    'the cluster keeps trying; a local volume needs its node, and Pod Security must exempt kube-system';
+  let remedy = 'the cluster keeps trying, and `drydock status` shows the errors that it gets';
   try {
     // An interruption does not stop the cleanup.
     await run.until(isFinished, new AbortController().signal);
@@ -98,6 +103,6 @@ async function remove(run: CheckRun, namespace: string): Promise<void> {
     remedy = `run this command again once the API works (${error.message})`;
   }
   if (remaining.length === 0) return;
-  const found = `not removed yet: ${listOf(remaining)}`;
+  const found = [`not removed yet: ${listOf(remaining)}`, ...causes].join('; ');
   run.findings.push({ what: 'cleanup', verdict: 'lacking', found, remedy });
 }

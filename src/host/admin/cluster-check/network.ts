@@ -4,7 +4,8 @@ import type { Node } from '../../../api/types/node.ts';
 import { endpointSlices, services } from '../../../client/resources.ts';
 import type { CheckRun } from './check-run.ts';
 import { diagnoseNetwork, type Observation } from './diagnosis.ts';
-import { persistentMillis, runPod } from './pods.ts';
+import { checkOutsideNames, outsideName } from './outside-names.ts';
+import { persistentMillis, reportOf, runPod } from './pods.ts';
 import type { CallReport } from './probe.ts';
 import { controllerRemedy, untested, untestedOn } from './wording.ts';
 
@@ -73,19 +74,21 @@ export async function checkNetwork(
         role: 'call',
         namespace,
         clusterIP,
+        outsideName,
         targets,
         millisMax,
       });
-      const message = pod?.status?.containerStatuses?.[0]?.state?.terminated?.message ?? '';
-      if (message === '') return undefined;
-      return { node, targets: called.map((each) => each.node), report: JSON.parse(message) as CallReport };
+      const report = reportOf(pod) as CallReport | undefined;
+      return report && { node, targets: called.map((each) => each.node), report };
     }),
   );
+  const observations = results.filter((result) => result !== undefined);
   const silent = servers.filter((_, i) => results[i] === undefined).map(({ node }) => node.metadata.name);
   run.findings.push(
-    ...diagnoseNetwork(results.filter((result) => result !== undefined)),
+    ...diagnoseNetwork(observations),
     ...untestedOn(silent, subjects, 'the calling pod returned no result'),
   );
+  await checkOutsideNames(run, observations);
   if (servers.length > peersMax + 1)
     run.findings.push(untested('traffic between all pairs', `each node calls only ${peersMax} others`));
 }

@@ -88,6 +88,12 @@ export async function runPod(
   return undefined;
 }
 
+/** Returns the JSON in the termination message of a pod, if there is one. */
+export function reportOf(pod: Pod | undefined): unknown {
+  const message = pod?.status?.containerStatuses?.[0]?.state?.terminated?.message ?? '';
+  return message === '' ? undefined : JSON.parse(message);
+}
+
 export function agentRemedy(host: string): string {
   return `on ${host}, start drydock-agent, or drydock-server if that runs the agent; if it is running, see ${logCommand}`;
 }

@@ -48,6 +48,7 @@ export function probePod(name: string, node: Node, task: ProbeTask, lifetimeSeco
       // The scheduler could preempt another pod to make room.
       nodeName: node.metadata.name,
       tolerations: [{ operator: 'Exists' }],
+      ...(task.role === 'resolve' && { hostNetwork: true, dnsPolicy: 'Default' }),
       restartPolicy: 'Never',
       activeDeadlineSeconds: lifetimeSeconds,
       // The deletion then does not wait for the kubelet, which may be down.

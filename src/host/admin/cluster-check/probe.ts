@@ -8,6 +8,7 @@ interface CallTask {
   readonly role: 'call';
   readonly namespace: string;
   readonly clusterIP: string;
+  readonly outsideName: string;
   /** The serving pods. Each has the same port on its own address and in the Service. */
   readonly targets: readonly { readonly address: string; readonly port: number }[];
   /** How long a failing call is retried. */
@@ -17,13 +18,23 @@ interface CallTask {
 export type ProbeTask =
   | { readonly role: 'serve'; readonly port: number }
   | { readonly role: 'write'; readonly file: string }
+  | { readonly role: 'resolve'; readonly outsideName: string }
   | CallTask;
+
+/** The termination message of a `resolve`, whose pod has its node's network and resolvers. */
+export interface LookupReport {
+  readonly servers: string;
+  /** An error code, or an empty string. */
+  readonly problem: string;
+}
 
 /** The termination message of a `call`. Each attempt has an error code, or an empty string if it succeeded. */
 export interface CallReport {
   readonly targets: readonly { readonly small: string; readonly large: string; readonly service: string }[];
   /** Absent if the pod's resolv.conf is not that of the cluster. */
   readonly dns?: { readonly server: string; readonly udp: string; readonly tcp: string };
+  /** Absent unless cluster DNS works. */
+  readonly outside?: LookupReport | undefined;
 }
 
 /** Returns the arguments of `node` that run a task. */
@@ -99,6 +110,23 @@ async function probe(
     return { server, udp, tcp };
   }
 
+  async function lookUpOutside(name: string): Promise<LookupReport> {
+    const resolver = new dns.Resolver({ timeout: 2000, tries: 2 });
+    const problem = await resolver.resolve4(`${name}.`).then(
+      () => '',
+      (error: NodeJS.ErrnoException) => error.code ?? error.message,
+    );
+    return { servers: resolver.getServers().join(', '), problem };
+  }
+
+  function finish(report: object): void {
+    fs.writeFileSync(
+      process.env['DRYDOCK_TERMINATION_LOG'] ?? '/dev/termination-log',
+      JSON.stringify(report),
+    );
+    process.exit();
+  }
+
   /** Under `drydock up`, each node has its own address for a Service. */
   function serviceAddressOf(clusterIP: string): string {
     return process.env['ECHO_SERVICE_HOST'] ?? clusterIP;
@@ -113,6 +141,8 @@ async function probe(
   } else if (task.role === 'write') {
     fs.writeFileSync(task.file, 'written', { flush: true });
     if (fs.readFileSync(task.file, 'utf8') !== 'written') throw new Error('the file has other contents');
+  } else if (task.role === 'resolve') {
+    finish(await lookUpOutside(task.outsideName));
   } else {
     const calls = task.targets.map(async ({ address, port }) => {
       const [small, large, service] = await Promise.all([
@@ -122,11 +152,8 @@ async function probe(
       ]);
       return { small, large, service };
     });
-    const report = { dns: await lookUp(task), targets: await Promise.all(calls) };
-    fs.writeFileSync(
-      process.env['DRYDOCK_TERMINATION_LOG'] ?? '/dev/termination-log',
-      JSON.stringify(report),
-    );
-    process.exit();
+    const inside = await lookUp(task);
+    const outside = inside?.udp === '' ? await lookUpOutside(task.outsideName) : undefined;
+    finish({ dns: inside, outside, targets: await Promise.all(calls) });
   }
 }

@@ -14,6 +14,7 @@ import { PollFailures } from '../../../cluster/poll-failures.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import { runContained } from '../../../platform/containment.ts';
 import { DiskError, NetworkError } from '../../../platform/errors.ts';
+import { causeOf, retriedRemedy } from '../../../platform/lasting-errors.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { tlsFiles } from '../../../platform/os/net/tls.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -165,10 +166,17 @@ export class AccessSync {
               key,
             });
           await update(await this.#withProbedFront());
+          platform.lastingErrors?.clear('apiserver', 'names of the API');
         } catch (error) {
           if (![ApiError, NetworkError, DiskError, UserError].some((type) => error instanceof type))
             throw error;
           this.#warn(platform, 'failed to update the names of the API, retrying', (error as Error).message);
+          platform.lastingErrors?.publish({
+            component: 'apiserver',
+            object: 'names of the API',
+            cause: causeOf(error),
+            remedy: retriedRemedy,
+          });
         }
         await changed.wait(resyncMillis, stopping);
       }

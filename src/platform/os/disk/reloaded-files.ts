@@ -7,12 +7,13 @@ import { readFileSync, statSync } from 'node:fs';
 import { createReloadable, latestOf, type Reloadable } from '../../../base/reloadable.ts';
 import { UserError } from '../../../base/user-error.ts';
 import { DiskError } from '../../errors.ts';
+import { causeOf } from '../../lasting-errors.ts';
 import type { Platform } from '../../platform.ts';
 
 const pollMillis = 2000;
 
 /** It is set later than the files are first read, because a Platform is created from its credentials. */
-let reporter: Pick<Platform, 'logger' | 'containment'> | undefined;
+let reporter: Pick<Platform, 'logger' | 'containment' | 'lastingErrors'> | undefined;
 
 /** Sets where this thread reports its reloads. */
 export function reportReloadsTo(platform: NonNullable<typeof reporter>): void {
@@ -52,10 +53,17 @@ export function loadReloadable<T extends object>(
     try {
       reload();
       reported = undefined;
+      reporter?.lastingErrors?.clear('credential files', fields.files);
       return undefined;
     } catch (error) {
       const { message } = error as Error;
       if (message !== reported) reportFailure(error, fields);
+      reporter?.lastingErrors?.publish({
+        component: 'credential files',
+        object: fields.files,
+        cause: causeOf(error),
+        remedy: 'correct the files; until then, their previous contents stay in use',
+      });
       reported = message;
       return error as Error;
     }

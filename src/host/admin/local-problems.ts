@@ -1,0 +1,76 @@
+/** Reports what this host's server and agent have recorded, which is known even if they do not respond. */
+
+import { existsSync } from 'node:fs';
+import { connect } from 'node:net';
+import { dirname, resolve } from 'node:path';
+
+import { humanDuration } from '../../api/formats/duration.ts';
+import { UserError } from '../../base/user-error.ts';
+import type { Address } from '../../platform/network.ts';
+import { agentDirectoryOf, expectedDataDirectory, holds, type HostRole } from '../data-directory.ts';
+import { isEnvironmentError } from '../environment-error.ts';
+import { machineName } from '../machine-address.ts';
+import { isRunning, processRecordPath, readProcessRecord, type ProcessRecord } from '../process-record.ts';
+import { unitPath } from '../systemd.ts';
+import type { ClusterLocation } from './cluster-status.ts';
+import { findingOf, type Finding } from './finding.ts';
+
+const connectMillisMax = 1000;
+
+export async function findLocalProblems(location: ClusterLocation): Promise<readonly Finding[]> {
+  const problems: Finding[] = [];
+  for (const role of ['server', 'agent'] as const) {
+    const record = readProcessRecord(role);
+    if (record === undefined || !isRelevant(role, record.directory, location)) continue;
+    problems.push(...(await exitProblems(role, record)));
+    if (isRunning(record)) problems.push(...record.errors.map((error) => findingOf(machineName(), error)));
+  }
+  return problems;
+}
+
+/** A process that was started by hand with another directory may belong to another cluster. */
+function isRelevant(
+  role: HostRole,
+  directory: string,
+  { dataDir, kubeconfig = process.env['KUBECONFIG'] }: ClusterLocation,
+): boolean {
+  const isSelectedBy = (path: string): boolean =>
+    [resolve(path), agentDirectoryOf(resolve(path))].includes(directory);
+  if (dataDir !== undefined) return isSelectedBy(dataDir);
+  if (kubeconfig !== undefined && isSelectedBy(dirname(kubeconfig))) return true;
+  return existsSync(unitPath(role)) || directory === expectedDataDirectory(role);
+}
+
+async function exitProblems(role: HostRole, record: ProcessRecord): Promise<readonly Finding[]> {
+  const { directory, failure, listen } = record;
+  if (failure === undefined) return [];
+  if (isRunning(record) && listen !== undefined && (await isListening(listen))) return [];
+  return [
+    {
+      what: 'startup',
+      host: machineName(),
+      // A failed attempt to add a role leaves the host as it was.
+      verdict: holds(role, directory) || existsSync(unitPath(role)) ? 'failed' : 'lacking',
+      found: `the ${role} exited ${humanDuration(Date.now() - failure.timeMillis)} ago: ${failure.message}`,
+      remedy: `correct that and start the ${role}, or delete ${processRecordPath(role)} if this host needs none`,
+    },
+  ];
+}
+
+async function isListening(address: Address): Promise<boolean> {
+  const socket = connect({ ...address, signal: AbortSignal.timeout(connectMillisMax) });
+  const isConnected = await new Promise<boolean>((settle) => {
+    socket.on('connect', () => settle(true)).on('error', () => settle(false));
+  });
+  socket.destroy();
+  return isConnected;
+}
+
+/** Throws the error for a cluster that cannot be queried. This host's own problems are its likely cause. */
+export function throwWithLocalProblems(error: unknown, local: readonly Finding[]): never {
+  if (local.length === 0 || !(error instanceof UserError || isEnvironmentError(error))) throw error;
+  const lines = local.map(({ what, found, remedy }) => `\n  ${what}: ${found}\n    Remedy: ${remedy}`);
+  // The advice to start a new cluster would mislead on a host that belongs to one.
+  const summary = error.message.startsWith('no cluster found') ? 'no kubeconfig found' : error.message;
+  throw new UserError(`${summary}\nThis host reports:${lines.join('')}`, { cause: error });
+}

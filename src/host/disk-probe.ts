@@ -1,0 +1,65 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import type { Platform } from '../platform/platform.ts';
+
+const tickMillis = 1000;
+const probeIntervalTicks = 10;
+/** A failed write is repeated at each tick, and reported after this many. */
+const failuresMin = 3;
+const hangingTicksMin = 10;
+/** A busy disk can delay an fsync for many seconds, which must not cost a node its pods. */
+const unusableTicksMin = 120;
+
+/** Finds a disk that rejects writes or hangs, by writing a small file in a data directory. */
+export class DiskProbe {
+  readonly #platform: Pick<Platform, 'clock' | 'logger' | 'lastingErrors'>;
+  readonly #directory: string;
+  /** Time is counted in ticks, so that a suspended process does not blame its disk. */
+  #ticks = 0;
+  #isWriting = false;
+  #failures = 0;
+  /** Why the directory is unusable. A full disk does not count, because eviction frees it. */
+  problem: string | undefined;
+
+  constructor(platform: Pick<Platform, 'clock' | 'logger' | 'lastingErrors'>, directory: string) {
+    this.#platform = platform;
+    this.#directory = directory;
+  }
+
+  async run(signal: AbortSignal): Promise<void> {
+    while (await this.#platform.clock.sleep(tickMillis, signal)) {
+      this.#ticks++;
+      if (!this.#isWriting) {
+        if (this.#failures > 0 || this.#ticks >= probeIntervalTicks) void this.#write();
+      } else if (this.#ticks >= hangingTicksMin) {
+        this.#report('the disk hangs: a write does not finish', this.#ticks >= unusableTicksMin);
+      }
+    }
+  }
+
+  async #write(): Promise<void> {
+    this.#isWriting = true;
+    this.#ticks = 0;
+    try {
+      await writeFile(join(this.#directory, 'write-probe'), 'written\n', { mode: 0o600, flush: true });
+      this.#failures = 0;
+      this.problem = undefined;
+      this.#platform.lastingErrors?.clear('disk', this.#directory);
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (++this.#failures >= failuresMin) this.#report(`writes fail: ${message}`, code !== 'ENOSPC');
+    }
+    this.#isWriting = false;
+  }
+
+  #report(cause: string, isUnusable: boolean): void {
+    const { lastingErrors, logger } = this.#platform;
+    const object = this.#directory;
+    if (isUnusable && this.problem === undefined)
+      logger.error('the data directory is unusable', { directory: object, problem: cause });
+    this.problem = isUnusable ? `the data directory ${object} is unusable: ${cause}` : undefined;
+    const remedy = 'check the disk with `dmesg` and `df`, and mount it writable with free space';
+    lastingErrors?.publish({ component: 'disk', object, cause, remedy, isImmediate: true });
+  }
+}

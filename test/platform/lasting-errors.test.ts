@@ -1,0 +1,104 @@
+import { expect, it } from 'vitest';
+
+import { Metrics } from '../../src/base/metrics.ts';
+import { WorkQueue } from '../../src/client/work-queue.ts';
+import { runWorkers } from '../../src/controllers/reconcile-loop.ts';
+import { SlowSyncs } from '../../src/etcd/storage/slow-syncs.ts';
+import { runContained } from '../../src/platform/containment.ts';
+import { NetworkError } from '../../src/platform/errors.ts';
+import { errorsPerComponentMax, LastingErrors } from '../../src/platform/lasting-errors.ts';
+import { settle, testPlatform } from '../apiserver/test-platform.ts';
+
+const failure = { component: 'disk', object: 'a', cause: 'broken', remedy: 'repair it' };
+
+function setUp() {
+  const base = testPlatform(1);
+  const errors = new LastingErrors(base.clock);
+  /** Returns the list after that time. */
+  async function after(seconds) {
+    await settle();
+    for (let i = 0; i < seconds; i++) await base.clock.advance(1000);
+    return errors.list().map(({ object, cause }) => `${object}: ${cause}`);
+  }
+  return { errors, after, platform: { ...base, lastingErrors: errors, containment: { contain() {} } } };
+}
+
+it('lists only an error that recurs, and counts from the start after a success', async () => {
+  const { errors, after } = setUp();
+  errors.publish(failure);
+  expect(await after(20)).toEqual([]);
+  errors.replace('disk', [failure]);
+  expect(errors.list()).toEqual([{ ...failure, ageSeconds: 20 }]);
+  errors.replace('disk', []);
+  errors.publish(failure);
+  expect(errors.list()).toEqual([]);
+});
+
+it('bounds each component by itself, and says so', () => {
+  const { errors } = setUp();
+  for (let i = 0; i < 1000; i++)
+    errors.publish({ ...failure, component: 'pods', object: `${i}`, isImmediate: true });
+  errors.publish({ ...failure, isImmediate: true });
+  expect(errors.list().slice(errorsPerComponentMax)).toMatchObject([{ object: 'other objects' }, failure]);
+  const metrics = new Metrics();
+  errors.addMetric(metrics);
+  expect(metrics.text()).toContain('drydock_lasting_errors{component="disk"} 1');
+});
+
+it.each([
+  ['GET https://me:pw@s3/x?Signature=abc failed', 'GET https://[redacted]@s3/x?[redacted] failed'],
+  ['token abcdef.0123456789abcdef is unknown', 'token [redacted] is unknown'],
+  ['mount -o user=me,password=pw,ro', 'mount -o user=me,password=[redacted],ro'],
+  ['data: Invalid value: "p\\"w": too long', 'data: Invalid value: [redacted]: too long'],
+  ['bad -----BEGIN PRIVATE KEY-----\nabc', 'bad [redacted]'],
+])('removes the credential from %s', (cause, expected) => {
+  const { errors } = setUp();
+  errors.publish({ ...failure, cause, isImmediate: true });
+  expect(errors.list()[0].cause).toBe(expected);
+});
+
+it("lists a controller's key until it succeeds or the leadership ends", async () => {
+  const { platform, after } = setUp();
+  const failing = new Set(['a', 'b']);
+  const queue = new WorkQueue(platform.clock);
+  const stop = new AbortController();
+  const reconcile = async (key) => {
+    if (failing.has(key)) throw new NetworkError('EOTHER', 'refused');
+  };
+  void runWorkers(
+    queue,
+    1,
+    reconcile,
+    { platform, logger: platform.logger, controller: 'test' },
+    stop.signal,
+  );
+  for (const key of failing) queue.add(key);
+  expect(await after(5)).toEqual([]);
+  expect(await after(30)).toEqual(['a: refused', 'b: refused']);
+  failing.delete('a');
+  expect(await after(30)).toEqual(['b: refused']);
+  stop.abort();
+  expect(await after(1)).toEqual([]);
+});
+
+it('lists a background task until it keeps running', async () => {
+  const { platform, after } = setUp();
+  let isBroken = true;
+  const run = () => (isBroken ? Promise.reject(new Error('read-only')) : new Promise(() => {}));
+  void runContained(platform, 'renewal', run, new AbortController().signal);
+  expect(await after(20)).toEqual(['renewal: read-only']);
+  isBroken = false;
+  expect(await after(30)).toEqual([]);
+});
+
+it('lists a slow fsync while it runs, and for five minutes afterwards', async () => {
+  const { platform, after } = setUp();
+  const syncs = new SlowSyncs(platform);
+  syncs.start('wal')();
+  expect(await after(5)).toEqual([]);
+  const finish = syncs.start('wal');
+  expect(await after(8)).toEqual([expect.stringContaining('has not finished')]);
+  finish();
+  expect(await after(299)).toEqual([expect.stringContaining('took 8.0 s')]);
+  expect(await after(1)).toEqual([]);
+});
