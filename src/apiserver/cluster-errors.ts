@@ -12,7 +12,6 @@ import type { Node } from '../api/types/node.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../base/bytes.ts';
 import { compareStrings } from '../base/order.ts';
 import { inParallel } from '../base/parallel.ts';
-import { addressOf } from '../etcd/membership/cluster.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { HttpRequest, HttpResponse } from '../platform/http.ts';
 import type { Address } from '../platform/network.ts';
@@ -36,7 +35,7 @@ export async function collectClusterErrors(
 ): Promise<readonly HostErrors[]> {
   const hosts = await Promise.all(
     servers.map(async ({ name: host, address }): Promise<HostErrors> => {
-      const server = addressOf(`https://${address}`) ?? self;
+      const server = splitAddress(address);
       if (server.host === self.host && server.port === self.port)
         return { role: 'server', host, errors: platform.lastingErrors?.list() ?? [] };
       const result = await query(platform, serverErrorsPath, (request, signal) =>
@@ -52,6 +51,11 @@ export async function collectClusterErrors(
     hosts.push({ role: 'node', host: node.metadata.name, ...result });
   });
   return hosts.toSorted((a, b) => compareStrings(a.host, b.host));
+}
+
+function splitAddress(address: string): Address {
+  const colon = address.lastIndexOf(':');
+  return { host: address.slice(0, colon).replace(/^\[|\]$/g, ''), port: Number(address.slice(colon + 1)) };
 }
 
 async function query(

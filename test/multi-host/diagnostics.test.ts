@@ -18,7 +18,7 @@ const apiServices = {
 };
 const leftover = 'v1.leftover.example.com';
 
-const until = (read, interval = 500) => expect.poll(read, { timeout: 90_000, interval });
+const until = (read) => expect.poll(read, { timeout: 90_000, interval: 500 });
 
 async function shell(host, script) {
   const { code, stderr } = await host.run('sh', ['-ec', script]);
@@ -65,7 +65,6 @@ describe('status and check --cluster', { ...requires('test-hosts', 'dnsmasq'), t
     await cluster.startServer(h1, ['--agent', '--resolv-conf', resolvConf]);
     await cluster.startServer(h2);
     client = cluster.client(h1).withTimeout(20_000);
-    await until(readiness).toBe('True');
   }, timeout);
 
   afterAll(() => hosts?.close());
@@ -98,6 +97,7 @@ describe('status and check --cluster', { ...requires('test-hosts', 'dnsmasq'), t
       service: { name: 'gone', namespace: 'default' },
     };
     await client.resource(apiServices).create({ metadata: { name: leftover }, spec });
+    await until(readiness).toBe('True');
     const checked = await check();
     expect(checked).toMatch(/cleanup: not removed yet.*leftover\.example\.com/);
     expect(checked).toContain(`the node itself cannot resolve example.com with ${h3.address}`);
