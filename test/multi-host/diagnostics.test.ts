@@ -155,7 +155,9 @@ describe('status and check --cluster', { ...requires('test-hosts', 'dnsmasq'), t
     await cluster.processOf(h3).stop();
     await shell(h3, `rm -r ${data}/server/etcd; mv /var/lib/earlier ${data}/server/etcd`);
     expect((await cluster.run(h3, 'server')).code).toBe(1);
-    expect(await status(h3)).toMatch(/FAILED +startup \(h3\): the server exited .*lost.*exit code 1/s);
+    expect(await status(h3)).toMatch(
+      /FAILED +startup \(h3\): the server exited .*its log ends at.*exit code 1/s,
+    );
     expect(await status(h1)).toMatch(/still a store member.*drydock server remove h3.*exit code 0/s);
   });
 

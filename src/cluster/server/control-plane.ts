@@ -260,7 +260,12 @@ async function startApiServer(
     componentMetrics: metrics.collectors,
     isOnOneMachine: settings.mode === 'single-host',
     storeMembers: () =>
-      fetchMemberStatuses(platform, settings, clientOf(platform, settings, membersTimeoutMillis)),
+      fetchMemberStatuses(
+        platform,
+        settings,
+        clientOf(platform, settings, membersTimeoutMillis),
+        administration,
+      ),
   });
   await apiServer.start();
   return { apiServer, encryption, trust };

@@ -3,6 +3,9 @@ import type { MemberStatusResponse } from '../../api/meta/store-members.ts';
 import { compareStrings } from '../../base/order.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { MemberStatus } from '../../etcd/client/client.ts';
+import { EtcdError } from '../../etcd/errors.ts';
+import { addressOf } from '../../etcd/membership/cluster.ts';
+import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
@@ -10,6 +13,7 @@ import { formatAddress } from '../address.ts';
 import { findApiServers } from '../api-servers.ts';
 import { tryHttpGet } from '../../client/http-get.ts';
 import type { ServerSettings } from '../settings.ts';
+import { serverNameOf, type StoreMembership } from './store.ts';
 
 /** A server that takes longer is reported as unreachable. */
 const timeoutMillis = 2000;
@@ -28,22 +32,54 @@ export async function fetchMemberStatus(
 /** Returns the status of all servers' members: the configured ones and those that joined later. */
 export async function fetchMemberStatuses(
   platform: Platform,
-  { name, members, apiServers }: ServerSettings,
+  { name, members, apiServers, apiListen }: ServerSettings,
   client: ApiClient,
+  membership: StoreMembership,
 ): Promise<readonly MemberStatusResponse[]> {
   const own = members.findIndex((member) => member.name === name);
   const servers = new Map(apiServers.map((server) => [formatAddress(server), server]));
-  for (const server of await advertisedServers(client)) servers.set(formatAddress(server), server);
+  const [advertised, current] = await Promise.all([
+    advertisedServers(client),
+    currentMembers(platform, membership),
+  ]);
+  for (const server of advertised) servers.set(formatAddress(server), server);
+  // A server that is down or hangs stops advertising itself, but is still a member.
+  const absentNames = new Map<string, string>();
+  for (const member of current) {
+    const host = addressOf(member.peerUrls[0] ?? '')?.host;
+    if (host === undefined || [...servers.values()].some((server) => server.host === host)) continue;
+    const server = { host, port: apiListen.port };
+    servers.set(formatAddress(server), server);
+    absentNames.set(formatAddress(server), serverNameOf(member));
+  }
   const statuses = await Promise.all(
     [...servers].map(async ([address, server], i) => {
       const status = await fetchMemberStatus(platform, server);
       // Servers that bootstrapped the cluster together know each other's names, even if one does not respond.
       const configuredName =
-        apiServers.length === members.length ? members[(own + i) % members.length]?.name : undefined;
-      return { name: status?.name ?? configuredName ?? address, address, status };
+        apiServers.length === members.length && i < members.length
+          ? members[(own + i) % members.length]?.name
+          : undefined;
+      return { name: status?.name ?? absentNames.get(address) ?? configuredName ?? address, address, status };
     }),
   );
   return statuses.toSorted((a, b) => compareStrings(a.name, b.name));
+}
+
+/** Returns no members if the store has no quorum. */
+async function currentMembers(
+  { clock }: Platform,
+  membership: StoreMembership,
+): Promise<readonly ClusterMember[]> {
+  const done = new AbortController();
+  try {
+    return await Promise.race([membership.members(), clock.sleep(timeoutMillis, done.signal).then(() => [])]);
+  } catch (error) {
+    if (error instanceof EtcdError) return [];
+    throw error;
+  } finally {
+    done.abort();
+  }
 }
 
 async function advertisedServers(client: ApiClient): Promise<readonly Address[]> {

@@ -10,6 +10,8 @@ import type { Quorum } from '../store/quorum.ts';
 import { requestJson, type Administrator } from './administrator.ts';
 
 const timeoutMillis = 2000;
+/** A store member whose disk hangs never responds. */
+const quorumMillisMax = 10_000;
 
 export type LostQuorum = Pick<Quorum, 'voters' | 'reachable'>;
 
@@ -19,7 +21,8 @@ export async function queryMembership(
 ): Promise<{ readonly members: readonly ListedMember[]; readonly lostQuorum?: LostQuorum }> {
   const queryIfLost = async () => {
     try {
-      const { members, voters, reachable, isLost } = (await requestJson(admin, 'GET', quorumPath)) as Quorum;
+      const quorum = await requestJson(admin, 'GET', quorumPath, quorumMillisMax);
+      const { members, voters, reachable, isLost } = quorum as Quorum;
       return isLost ? { members, lostQuorum: { voters, reachable } } : undefined;
     } catch (error) {
       // Earlier releases do not have this path.

@@ -11,6 +11,7 @@ import { agentDirectoryOf, expectedDataDirectory, holds, type HostRole } from '.
 import { isEnvironmentError } from '../environment-error.ts';
 import { machineName } from '../machine-address.ts';
 import { isRunning, processRecordPath, readProcessRecord, type ProcessRecord } from '../process-record.ts';
+import { setupRecordPath } from '../setup-record.ts';
 import { unitPath } from '../systemd.ts';
 import type { ClusterLocation } from './cluster-status.ts';
 import { findingOf, type Finding } from './finding.ts';
@@ -50,7 +51,10 @@ async function exitProblems(role: HostRole, record: ProcessRecord): Promise<read
       what: 'startup',
       host: machineName(),
       // A failed attempt to add a role leaves the host as it was.
-      verdict: holds(role, directory) || existsSync(unitPath(role)) ? 'failed' : 'lacking',
+      verdict:
+        holds(role, directory) || [unitPath(role), setupRecordPath(role, directory)].some(existsSync)
+          ? 'failed'
+          : 'lacking',
       found: `the ${role} exited ${humanDuration(Date.now() - failure.timeMillis)} ago: ${failure.message}`,
       remedy: `correct that and start the ${role}, or delete ${processRecordPath(role)} if this host needs none`,
     },
