@@ -1,13 +1,14 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir, mkdtemp, open, rm, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, open, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { chooseIsolation } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
 import type { IsolationChoice } from '../../../src/kubelet/runtime/isolation/choose-isolation.ts';
+import { prepareBase } from '../../../src/kubelet/runtime/isolation/isolation-base.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
 import type { ContainerConfig, PodSandboxConfig, Runtime } from '../../../src/kubelet/runtime/runtime.ts';
 import { createOsPlatform } from '../../../src/platform/os/os-platform.ts';
@@ -349,6 +350,37 @@ function defineTests(level: 'oci' | 'namespaces') {
       expect(await run(script, { pod, security: { addCapabilities: ['SYS_PTRACE'] } })).toBe(
         `Uid:${'\t65535'.repeat(4)}\nCapBnd:\t0000000000000000\ndev\nproc\n`,
       );
+    });
+
+  /** Replaces a tool with another file until the test ends. */
+  async function replaceTool(name: string, file: string): Promise<void> {
+    const path = `${directory}/base/v2/tools/${name}`;
+    await rename(path, `${path}.kept`);
+    onTestFinished(() => rename(`${path}.kept`, path));
+    await copyFile(file, path);
+  }
+
+  if (level === 'oci') {
+    it('executes a tool under its own name, by which the Rust coreutils choose their function', async () => {
+      // The kernel takes this name from the executed path.
+      expect(await run('cat /proc/1/comm', { pod: await newPod({ sharesProcesses: true }) })).toBe('sleep\n');
+    });
+
+    it('reports the output of a pause container that exits', async () => {
+      await replaceTool('sleep', '/etc/passwd');
+      await expect(start('', { pod: await newPod({ sharesProcesses: true }) })).rejects.toThrow(
+        /the pause container exited: .*sleep.*ELF/,
+      );
+    });
+  }
+
+  if (level === 'namespaces')
+    it('runs exec in a container whose release had no named loaders', async () => {
+      const id = await start('echo >/tmp/up; exec sleep 600');
+      await exec(id, 'until [ -e /tmp/up ]; do sleep 0.1; done');
+      await rm(`${directory}/base/v2/tools/loaders`, { recursive: true });
+      await prepareBase(platform, `${directory}/base`, toolPath);
+      expect(await exec(id, 'echo works')).toBe('works\n');
     });
 
   it('kills an exec process together with its children', async () => {

@@ -58,8 +58,9 @@ export async function unpackLayer(
     await extract(unpacker, archive, layer, lower);
     // Removed before the sync, so that most of it is never written to the disk.
     await removeIfExists(disk, `${draft}/layer.tar`);
-    const publish = 'chmod 755 "$1" && sync -f "$1" && mv -T "$1" "$2" && sync "${2%/*}"';
+    const publish = 'chmod 755 "$1" && sync -f "$1" && mv -T "$1" "$2"';
     requireSuccess(await tools.run(['sh', '-c', publish, 'drydock-unpack', `${draft}/root`, layer]));
+    await disk.syncDirectory(parentOf(layer));
   } catch (error) {
     if (!(error instanceof InvalidLayerError)) throw error;
     throw unpackError(error.message);
@@ -75,10 +76,14 @@ export async function removeLayer({ disk, tools }: LayerUnpacker, layer: string)
   if (await disk.exists(layer)) {
     // Rename first, because the next pull would mistake a partly removed directory for a complete layer.
     await disk.rename(layer, draft);
-    await disk.syncDirectory(layer.slice(0, layer.lastIndexOf('/')));
+    await disk.syncDirectory(parentOf(layer));
     await tools.removeTree(draft);
   }
   await removeIfExists(disk, indexPathOf(layer));
+}
+
+function parentOf(layer: string): string {
+  return layer.slice(0, layer.lastIndexOf('/'));
 }
 
 function draftOf(layer: string): string {

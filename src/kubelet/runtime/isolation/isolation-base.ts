@@ -4,7 +4,8 @@ import { lastStepProgram } from '../seccomp/loader.ts';
 import { isInMask } from './capabilities.ts';
 import { kernelPaths } from './kernel-paths.ts';
 import { readKernelFile, runScript } from './host-access.ts';
-import { readFileIfExists } from '../files.ts';
+import { toolNames } from './privileges.ts';
+import { readTail } from '../files.ts';
 
 /** The files that a node prepares once for all its containers, and the detected properties of the host. */
 export interface IsolationBase {
@@ -45,7 +46,10 @@ const layoutVersion = 'v2';
 /** Image "host" does not show these directories of the host. */
 const privateDirectories = new Set(['dev', 'proc', 'run', 'sys', 'tmp', 'lost+found']);
 
-/** Creates the files on its first run. Every run prints the host's top-level directories. */
+/**
+ * Creates the files on its first run. Every run prints the host's top-level directories. Without -d, the sync of the
+ * Rust coreutils would flush every file system.
+ */
 const script = `
 set -e
 umask 022
@@ -60,7 +64,7 @@ keep() {
   done
   cp -L "$path" tools/draft
   chmod 755 tools/draft
-  ! [ -e ready ] || sync tools/*
+  ! [ -e ready ] || sync -d tools/*
   mv tools/draft "tools/$1"
 }
 if ! [ -e ready ]; then
@@ -86,13 +90,18 @@ if ! [ -e ready ]; then
   done
   mkdir -p host/tmp
   chmod 1777 bottom/tmp host/tmp
-  find . \\( -type f -o -type d \\) -exec sync {} +
+  find . \\( -type f -o -type d \\) -exec sync -d {} +
   : >ready
 fi
 # Earlier releases did not keep sleep.
 [ -s tools/sleep ] || keep sleep
 # perl is optional (seccomp/seccomp.ts), and may be installed later.
 if ! [ -s tools/perl ] && command -v perl >/dev/null; then keep perl; fi
+# Running containers of earlier releases see these links too, because they have mounted this directory.
+[ -d tools/loaders ] || mkdir tools/loaders
+for tool in ${toolNames.join(' ')}; do
+  [ -e "tools/loaders/$tool" ] || ln -sf ../ld.so "tools/loaders/$tool"
+done
 mounts=$(cat /proc/self/mountinfo)
 for entry in host/*; do
   name=\${entry#host/}
@@ -112,7 +121,7 @@ export async function prepareBase(
 ): Promise<IsolationBase> {
   const directory = `${parent}/${layoutVersion}`;
   // Earlier releases did not sync the tools, so a power cut may have left them empty.
-  const lastTool = await readFileIfExists(disk, `${directory}/tools/env`);
+  const lastTool = await readTail(disk, `${directory}/tools/env`, 1);
   if ((lastTool?.length ?? 0) === 0 || !(await disk.exists(`${directory}/ready`)))
     await disk.removeTree(directory);
   await disk.makeDirectory(directory);

@@ -25,9 +25,26 @@ export interface Privileges {
 /** Where the tools are in containers that an older release started. */
 export const legacyToolsPath = '/dev/.tools';
 
-/** Returns the shell words that run a tool inside a container with its own loader and libraries. */
-export function tool(toolsPath: string, name: string): string {
-  return `${toolsPath}/ld.so --library-path ${toolsPath} ${toolsPath}/${name}`;
+/** The programs of the host that run inside containers. */
+export const toolNames = [
+  'mount',
+  'umount',
+  'mkdir',
+  'chown',
+  'realpath',
+  'setpriv',
+  'env',
+  'sleep',
+  'perl',
+] as const;
+
+/**
+ * Returns the shell words that run a tool inside a container with its own loader and libraries. The loader is called
+ * through a link with the tool's name, because the Rust coreutils choose their function by the executed path.
+ */
+export function tool(toolsPath: string, name: (typeof toolNames)[number]): string {
+  const loader = toolsPath === legacyToolsPath ? 'ld.so' : `loaders/${name}`;
+  return `${toolsPath}/${loader} --library-path ${toolsPath} ${toolsPath}/${name}`;
 }
 
 /** Encodes variables as `E0`, `E1` and so on. Later entries override earlier ones with the same name. */

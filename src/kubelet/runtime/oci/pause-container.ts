@@ -17,6 +17,8 @@ import type { OciContainer } from './oci-program.ts';
 /** The user and the OOM score adjustment of Kubernetes' pause container. */
 const pauseUser = 65_535;
 const pauseOomScoreAdjust = -998;
+/** How often a new container is checked until it sleeps or exits. After that, it counts as started. */
+const startChecksMax = 500;
 
 /** The file in the state directory that has the `OciContainer`, for its removal. */
 export const pauseRecordName = 'record.json';
@@ -24,6 +26,8 @@ export const pauseRecordName = 'record.json';
 /**
  * Prints the PID of the container, and starts it first unless it is running. Arguments: the state directory,
  * config.json, the record, and the runtime's command. The lock serializes the starts of a pod's containers.
+ *
+ * The output goes to a pipe, because the pod can reopen it through /proc, and could fill the host's /run with a file.
  */
 const script = `set -e
 umask 022
@@ -40,8 +44,21 @@ printf %s "$config" >config.json
 printf %s "$record" >record.draft
 mv record.draft ${pauseRecordName}
 : >log
-"$@" --log log run --detach --pid-file pid ${containerId} >/dev/null 2>&1 9>&- || { cat log >&2; exit 1; }
-cat pid`;
+[ -p output ] || mkfifo -m 600 output
+exec 7<>output 8<output
+rm output
+"$@" --log log run --detach --pid-file pid ${containerId} >&7 2>&7 7>&- 8<&- 9>&- || { cat log >&2; exit 1; }
+exec 7>&-
+pid=$(cat pid) checks=0
+while [ $((checks += 1)) -le ${startChecksMax} ]; do
+  read -r status 2>/dev/null <"/proc/$pid/stat" || status=
+  case $status in
+    *'(sleep) S '*) break ;;
+    '' | *') Z '*) printf 'the pause container exited: %s' "$(cat <&8)" >&2; exit 1 ;;
+  esac
+  sleep 0.01
+done
+echo "$pid"`;
 
 /** Returns the path of the pod's PID namespace. */
 export async function ensurePauseContainer(
