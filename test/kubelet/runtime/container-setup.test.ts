@@ -28,6 +28,8 @@ for (const level of ['oci', 'namespaces'] as const)
 
 function defineTests(level: 'oci' | 'namespaces') {
   let directory: string;
+  /** The first directory on the PATH of the host's tools. */
+  let overridingTools: string;
   let choice: IsolationChoice;
   let runtime: Runtime;
   let baseLayer: string;
@@ -38,9 +40,10 @@ function defineTests(level: 'oci' | 'namespaces') {
   beforeAll(async () => {
     // The name has the separators of mount options, of fstab and of the shell, and it is long.
     directory = await mkdtemp(join(tmpdir(), `drydock-a,b:c "d' $e\\${'x'.repeat(200)}-`));
+    overridingTools = await mkdtemp(join(tmpdir(), 'drydock-tools-'));
     choice = await chooseIsolation(platform, {
       directory: `${directory}/base`,
-      toolPath,
+      toolPath: `${overridingTools}:${toolPath}`,
       level,
     });
     const { isolation } = choice;
@@ -59,7 +62,7 @@ function defineTests(level: 'oci' | 'namespaces') {
 
   afterAll(async () => {
     await runtime?.shutdown();
-    await rm(directory, { recursive: true, force: true });
+    for (const each of [directory, overridingTools]) await rm(each, { recursive: true, force: true });
   });
 
   async function tree(files: Record<string, string> = {}, links: Record<string, string> = {}) {
@@ -168,6 +171,14 @@ function defineTests(level: 'oci' | 'namespaces') {
     expect(killed).toEqual({ exitCode: 137, stdout: '', stderr: '' });
   });
 
+  it('does not relay exec with cat, which locks its pipe in the Rust coreutils', async () => {
+    const id = await start('exec sleep 600');
+    await writeFile(`${overridingTools}/cat`, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
+    onTestFinished(() => rm(`${overridingTools}/cat`));
+    const result = await execOutput(runtime, id, ['sh', '-c', 'cat; echo error >&2'], { input: 'input' });
+    expect(result).toEqual({ exitCode: 0, stdout: 'input', stderr: 'error\n' });
+  });
+
   it('gives files the same modes whatever the umask of the agent', async () => {
     const before = process.umask(0o077);
     try {
@@ -229,6 +240,14 @@ function defineTests(level: 'oci' | 'namespaces') {
     expect(readFileSync('/proc/self/mounts', 'utf8')).toContain(uid);
     await runtime.removePodSandbox(pod);
     expect(readFileSync('/proc/self/mounts', 'utf8')).not.toContain(uid);
+  });
+
+  it('gives one IPC namespace and /dev/shm to containers that start concurrently', async () => {
+    const pod = await newPod();
+    const script = 'stat -L -c %d:%i /proc/self/ns/ipc /dev/shm';
+    const [first, ...others] = await Promise.all([1, 2, 3, 4].map(() => run(script, { pod })));
+    expect(first).toMatch(/^(\d+:\d+\n){2}$/);
+    expect(others).toEqual([first, first, first]);
   });
 
   it("unmounts a pod's /dev/shm when it stops", async () => {

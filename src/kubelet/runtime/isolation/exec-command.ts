@@ -18,19 +18,22 @@ export interface ExecTarget {
 
 /**
  * Runs `enter` with pipes as its standard streams. Node.js gives a child sockets, which cannot be opened
- * through /dev/stdout. Each `: |` creates a pipe, and a `cat` relays it. The shell does not wait for the
+ * through /dev/stdout. Each `: |` creates a pipe, and a `dd` relays it. The shell does not wait for the
  * relays, because a background process of the command may keep a pipe open. Its own messages, such as
  * "Killed", are discarded.
+ *
+ * The `cat` of the Rust coreutils cannot be a relay. It waits for the socket in splice(2), which locks the pipe, so
+ * the command would hang when it closes its end.
  */
 export const withPipes = `exec 3<&0 7>&2 2>/dev/null
-{ cat <&3 3<&- 7>&- & } | {
+{ dd bs=64k <&3 3<&- 7>&- & } | {
   exec 3<&0
   : | {
     exec 4>/proc/self/fd/0 6<&0
-    cat <&6 3<&- 4>&- 7>&- &
+    dd bs=64k <&6 3<&- 4>&- 7>&- &
     : | {
       exec 5>/proc/self/fd/0 6<&0
-      cat <&6 >&7 3<&- 4>&- 5>&- &
+      dd bs=64k <&6 >&7 3<&- 4>&- 5>&- &
       exec <&3 >&4 2>&5 3<&- 4>&- 5>&- 6<&- 7>&-
       enter "$@"
     }

@@ -9,7 +9,7 @@
 
 import { lastStepArguments } from '../seccomp/loader.ts';
 import type { SeccompFilter } from '../seccomp/loader.ts';
-import { quoteAll } from '../shell.ts';
+import { quote, quoteAll } from '../shell.ts';
 
 export interface Privileges {
   /** In a user namespace there is only one user. */
@@ -93,8 +93,10 @@ export function finalSteps(
   return [
     ...(filter === undefined ? [] : [perl({ filter })]),
     ...setpriv,
-    `${tool(toolsPath, 'env')} ${quoteAll(['-S', ['-i', '--', ...references].join(' ')])}`,
-    // env would mistake a program whose name contains `=` for a variable.
-    ...(program.includes('=') ? [`${tool(toolsPath, 'setpriv')} --`] : []),
+    // The Rust coreutils split the value of -S only if it is in the same argument.
+    `${tool(toolsPath, 'env')} ${quote(`-S-i -- ${references.join(' ')}`)}`,
+    // env would mistake a program whose name contains `=` for a variable, and one that starts with `-`
+    // for an option.
+    ...(/^-|=/.test(program) ? [`${tool(toolsPath, 'setpriv')} --`] : []),
   ].join(' ');
 }
