@@ -73,6 +73,7 @@ export function outsideScript(spec: ContainerSpec): string {
   const enter = [...(joined.length === 0 ? [] : ['nsenter', ...joined]), 'unshare', ...created];
   return join(
     scriptHelpers,
+    pod !== undefined && pod.setUpScript,
     'umask 022',
     `cd ${quote(runDirectory)} || fail cannot enter the run directory`,
     `attempt mkdir -p ${quoteAll([...(cgroup?.directories ?? []), ...runSubdirectories(spec)])}`,

@@ -221,7 +221,7 @@ export class NamespaceIsolation implements Isolation {
       throw new RuntimeError('Unsupported', `cannot set sysctl ${sysctls.join(', ')}: the agent needs root`);
     }
     const runDirectory = await this.#platform.files.resolve(plan.runDirectory);
-    const shared = await this.#pods?.ensure(pod, networkPath);
+    const shared = await this.#pods?.prepare(pod, networkPath);
     const cgroup = cgroupOf(plan);
     return {
       base,

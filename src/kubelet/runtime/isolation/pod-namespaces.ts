@@ -1,15 +1,22 @@
 import { fnv1a64 } from '../../../base/hash.ts';
+import { Semaphore } from '../../../base/semaphore.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { listIfExists } from '../files.ts';
 import { idsPerPod, RuntimeError } from '../runtime.ts';
 import type { PodSandboxConfig } from '../runtime.ts';
+import { quote, quoteAll } from '../shell.ts';
 import { runScript } from './host-access.ts';
 
 /**
  * The resources, other than the network, that a pod's containers share. They exist until the pod is stopped.
  */
 export interface PodResources {
+  /**
+   * Creates the resources unless they exist. It is part of a container's start script, because each process that the
+   * agent starts costs a fork of the agent. It uses `scriptHelpers`, and changes the umask.
+   */
+  readonly setUpScript: string;
   /** The file by which nsenter enters the pod's IPC namespace. */
   readonly ipcPath: string;
   readonly shmDirectory: string;
@@ -26,8 +33,7 @@ const openParentDirectory = '/run/drydock-user-namespaces';
 const ipcSysctl = /^(kernel\.(sem|shm\w+|msg\w+)|fs\.mqueue\.\w+)$/;
 const networkSysctl = /^net(\.[\w-]+)+$/;
 
-const mountDirectory = `mount -n -t tmpfs -o private,nosuid,nodev,noexec,size=65536k,X-mount.mkdir=0700 shm "$directory"
-mkdir -m 1777 "$directory/shm" "$directory/root"`;
+const mountTmpfs = 'mount -i -n -t tmpfs -o private,nosuid,nodev,noexec,size=65536k,X-mount.mkdir=0700 shm';
 
 /**
  * Creates a user namespace, with the IPC and network namespaces in which its root has privileges. Arguments: the
@@ -37,8 +43,9 @@ const userNamespaceScript = `
 set -e
 directory=$1 id=$2
 mkdir -p -m 711 ${openParentDirectory}
-${mountDirectory}
+${mountTmpfs} "$directory"
 cd "$directory"
+mkdir -m 1777 shm root
 mkdir -m 755 pause
 chown "+$id:+$id" shm pause
 chgrp "+$id" .
@@ -54,32 +61,35 @@ unshare --user --ipc --net sh -c 'echo $$; exec sleep 120' | {
 }
 `;
 
+/** Arguments: pairs of a sysctl file and its value. */
+const sysctlScript = `while [ $# -gt 0 ]; do
+  printf "%s\\n" "$2" 2>/dev/null >"/proc/sys/$1" || { printf "cannot write %s to /proc/sys/%s" "$2" "$1"; exit 1; }
+  shift 2
+done`;
+
 /**
- * Arguments: the directory, the network namespace (may be empty), and pairs of a sysctl file and its value.
+ * Arguments: the directory, the network namespace (may be empty), and those of `sysctlScript`. It takes a lock, because
+ * the containers of a pod may start concurrently. The file `user` or `created` shows that the IPC namespace exists.
  */
-const createScript = `
-set -e
-umask 077
-directory=$1 network=$2
-shift 2
-[ -e "$directory/ready" ] && exit
-if ! [ -e "$directory/ipc" ]; then
-  ${mountDirectory}
-  : >"$directory/ipc"
-fi
-[ $# -gt 0 ] || network=
-if [ -e "$directory/user" ]; then
-  enter() { nsenter --user="$directory/user" --ipc="$directory/ipc" \${network:+--net="$network"} "$@"; }
-else
-  enter() { unshare --ipc="$directory/ipc" \${network:+nsenter --net="$network"} "$@" || { umount -n "$directory/ipc"; exit 1; }; }
-fi
-enter sh -c '
-  while [ $# -gt 0 ]; do
-    printf "%s\\n" "$2" 2>/dev/null >"/proc/sys/$1" || { printf "cannot write %s to /proc/sys/%s" "$2" "$1" >&2; exit 1; }
-    shift 2
-  done' sh "$@"
-: >"$directory/ready"
-`;
+const setUpFunction = `setUpPod() {
+  pod=$1 parent=\${1%/*} network=$2 users=
+  shift 2
+  ! [ -e "$pod/ready" ] || return 0
+  umask 077
+  [ -d "$parent" ] || output=$(mkdir -p "$parent" 2>&1) || fail "cannot create $parent:" $output
+  { command exec 9<"$parent"; } 2>/dev/null || fail cannot open "$parent"
+  attempt flock 9
+  if [ -e "$pod/user" ]; then
+    users=--user=$pod/user
+  elif ! [ -e "$pod/created" ]; then
+    [ -e "$pod/ipc" ] || { attempt ${mountTmpfs} "$pod"; : >"$pod/ipc"; }
+    attempt unshare --ipc="$pod/ipc" mkdir -p -m 1777 "$pod/shm" "$pod/root"
+    : >"$pod/created"
+  fi
+  exec 9<&-
+  [ $# = 0 ] || attempt nsenter $users --ipc="$pod/ipc" \${network:+--net="$network"} sh -c ${quote(sysctlScript)} sh "$@"
+  : >"$pod/ready"
+}`;
 
 const removeScript = 'while umount -n -l "$1" 2>/dev/null; do :; done; rmdir "$1"';
 
@@ -88,8 +98,8 @@ export class PodNamespaces {
   readonly #platform: Platform;
   readonly #toolPath: string;
   readonly #prefix: string;
-  /** Creations in progress, by pod UID. The containers of a pod may start concurrently. */
-  readonly #creations = new Map<string, Promise<PodResources>>();
+  /** Keeps two containers of a pod from both creating its user namespace. */
+  readonly #restorations = new Semaphore(1);
 
   /** `agentDirectory` distinguishes the agents of one host. */
   constructor(platform: Platform, toolPath: string, agentDirectory: string) {
@@ -98,25 +108,42 @@ export class PodNamespaces {
     this.#prefix = `${fnv1a64(agentDirectory).toString(16)}-`;
   }
 
-  /**
-   * Creates the pod's resources unless they exist, even from before an agent restart. Rejects with a
-   * RuntimeError.
-   */
-  ensure(pod: PodSandboxConfig, networkPath: string | undefined): Promise<PodResources> {
-    let creation = this.#creations.get(pod.uid);
-    if (creation === undefined) {
-      creation = this.#create(pod, networkPath).finally(() => this.#creations.delete(pod.uid));
-      this.#creations.set(pod.uid, creation);
+  /** Returns the pod's resources, which exist once their `setUpScript` has run. Rejects with a RuntimeError. */
+  async prepare(pod: PodSandboxConfig, networkPath: string | undefined): Promise<PodResources> {
+    const { firstHostId } = pod;
+    const directory = this.#directoryOf(pod);
+    const args = [directory, networkPath ?? '', ...sysctlArguments(pod, networkPath)];
+    if (firstHostId !== undefined) {
+      // A sandbox on the loopback network outlasts a reboot, but its namespaces do not.
+      await this.#restorations.run(async () => {
+        if (!(await this.#exists(directory))) await this.createUserNamespace(pod);
+      });
     }
-    return creation;
+    return {
+      setUpScript: `${setUpFunction}\nsetUpPod ${quoteAll(args)}`,
+      ipcPath: `${directory}/ipc`,
+      shmDirectory: `${directory}/shm`,
+      rootMountPoint: `${directory}/root`,
+      ...(firstHostId !== undefined && {
+        users: { path: `${directory}/user`, firstHostId, pauseRoot: `${directory}/pause` },
+      }),
+    };
   }
 
-  /** Call it before `ensure` for a pod with `firstHostId`. Returns the path of the pod's network namespace. */
+  /** Call it before `prepare` for a pod with `firstHostId`. Returns the path of the pod's network namespace. */
   async createUserNamespace(pod: PodSandboxConfig): Promise<string> {
     // An interrupted attempt may have used another range.
     await this.remove(pod);
     const directory = this.#directoryOf(pod);
-    await this.#run(userNamespaceScript, directory, String(pod.firstHostId));
+    const { exitCode, stderr } = await runScript(
+      this.#platform.processes,
+      this.#toolPath,
+      userNamespaceScript,
+      directory,
+      String(pod.firstHostId),
+    );
+    if (exitCode !== 0)
+      throw new RuntimeError('StartFailed', `cannot set up the pod's namespaces: ${stderr}`);
     return `${directory}/net`;
   }
 
@@ -140,30 +167,6 @@ export class PodNamespaces {
       logger.warn('failed to remove the shared memory of a pod', { directory, problem: stderr });
   }
 
-  async #create(pod: PodSandboxConfig, networkPath: string | undefined): Promise<PodResources> {
-    const { firstHostId } = pod;
-    const directory = this.#directoryOf(pod);
-    if (!(await this.#exists(`${directory}/ready`))) {
-      // A sandbox on the loopback network outlasts a reboot, but its namespaces do not.
-      if (firstHostId !== undefined && !(await this.#exists(directory))) await this.createUserNamespace(pod);
-      await this.#run(createScript, directory, networkPath ?? '', ...sysctlArguments(pod, networkPath));
-    }
-    return {
-      ipcPath: `${directory}/ipc`,
-      shmDirectory: `${directory}/shm`,
-      rootMountPoint: `${directory}/root`,
-      ...(firstHostId !== undefined && {
-        users: { path: `${directory}/user`, firstHostId, pauseRoot: `${directory}/pause` },
-      }),
-    };
-  }
-
-  async #run(script: string, ...args: readonly string[]): Promise<void> {
-    const { exitCode, stderr } = await runScript(this.#platform.processes, this.#toolPath, script, ...args);
-    if (exitCode !== 0)
-      throw new RuntimeError('StartFailed', `cannot set up the pod's namespaces: ${stderr}`);
-  }
-
   /** An agent without root may be unable to read the parent directory, if one with root has created it. */
   async #exists(path: string): Promise<boolean> {
     try {
@@ -181,7 +184,7 @@ export class PodNamespaces {
 }
 
 /**
- * Returns pairs of sysctl file and value for `createScript`. Throws for a sysctl that would change the host
+ * Returns pairs of sysctl file and value for `sysctlScript`. Throws for a sysctl that would change the host
  * rather than the pod.
  */
 function sysctlArguments(

@@ -38,11 +38,12 @@ export function openEndedConfig({ process, ...rest }: { readonly process: object
 
 /** Returns the script that lasts as long as the container. `prefix` is that of `supervision`. */
 export function startScript(spec: ContainerSpec, container: OciContainer, prefix: readonly string[]): string {
-  const { runDirectory, cgroup } = spec;
+  const { runDirectory, cgroup, pod } = spec;
   const state = quote(container.stateDirectory);
   const propagation = hasBidirectionalVolume(spec) ? 'unchanged' : 'slave';
   return join(
     scriptHelpers,
+    pod !== undefined && pod.setUpScript,
     'umask 022',
     `cd ${quote(runDirectory)} || fail cannot enter the run directory`,
     `attempt mkdir -p -m 700 ${state}`,

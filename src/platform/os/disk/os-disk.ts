@@ -78,6 +78,7 @@ export class OsDisk implements Disk {
 export async function createDirectories(path: string, mode?: number): Promise<void> {
   const create = (): Promise<void> =>
     mkdir(path, mode).catch(async (error: unknown) => {
+      if (systemCode(error) === 'ENOENT') throw error;
       if ((await stat(path).catch(() => undefined))?.isDirectory() !== true) throw error;
     });
   try {
