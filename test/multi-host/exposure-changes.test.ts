@@ -3,7 +3,7 @@
  * share its subnet, and h4 and h5 are behind a router. The tests are consecutive steps.
  */
 
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { pods } from '../../src/client/resources.ts';
 import { Containerd } from '../kubelet/runtime/containerd.ts';
@@ -39,8 +39,6 @@ describe('a changing cluster on two subnets', { ...needs, timeout: 3 * millisMax
       lab.startHostProbe(h5),
     ]);
   }, 3 * millisMax);
-
-  beforeEach(({ onTestFailed }) => onTestFailed(() => lab.printLogs(h1, h2)));
 
   afterAll(async () => {
     await lab?.hosts.close();

@@ -113,11 +113,6 @@ export class ExposureCluster {
     const lines = text.match(/^container_network_transmit_bytes_total.*interface="eth0".*/gm) ?? [];
     return Number(lines.find((line) => line.includes(`pod="${pod}"`))?.split(' ')[1]);
   }
-
-  printLogs(...hosts) {
-    for (const host of hosts)
-      console.log(`${host.name}:\n${this.cluster.processOf(host).output.slice(-3000)}`);
-  }
 }
 
 /** `tcp` and `udp` return `SERVER CLIENT_ADDRESS BYTES`, or an error code. */

@@ -3,7 +3,7 @@
  * h3 is a node behind a router, and h4 is a client outside the cluster.
  */
 
-import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
 import { ExposureCluster, millisMax, until } from './exposure-cluster.ts';
@@ -29,7 +29,6 @@ describe('a cluster on two subnets', { ...requires('test-hosts', 'kubectl'), tim
     ]);
   }, 3 * millisMax);
 
-  beforeEach(({ onTestFailed }) => onTestFailed(() => lab.printLogs(h1, h2, h3)));
   afterAll(() => lab?.hosts.close(), millisMax);
 
   it('connects pods through VXLAN, with their own addresses and with packets of any size', async () => {

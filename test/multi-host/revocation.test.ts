@@ -1,5 +1,5 @@
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
-import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { adminKubeconfig } from '../../sim/live/test-hosts/hosted-cluster.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
@@ -52,12 +52,6 @@ describe('revocations', { ...requires('test-hosts', 'kubectl'), timeout: 600_000
       await eventually(async () => expect(await kubectl(adminKubeconfig, line).exited).toBe(0));
     expect(await cluster.run(h1, 'snapshot', 'save', snapshot)).toMatchObject({ code: 0 });
   }, 600_000);
-
-  beforeEach(({ onTestFailed }) =>
-    onTestFailed(() => {
-      for (const host of hosts.all) console.error(cluster.processOf(host).output.slice(-2500));
-    }),
-  );
 
   afterAll(() => hosts?.close());
 
