@@ -3,8 +3,8 @@
  * neither the cluster nor the data directory. The file is in the runtime directory, which a reboot empties.
  */
 
-import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 
 import { redact } from '../base/redact.ts';
 import type { LastingError } from '../platform/lasting-errors.ts';
@@ -12,7 +12,7 @@ import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { lastingErrors } from '../platform/os/os-platform.ts';
 import { isProcessAlive } from '../platform/os/process/process-stat.ts';
-import type { HostRole } from './data-directory.ts';
+import { isOfLocalCluster, type HostRole } from './data-directory.ts';
 
 const updateMillis = 2000;
 /** A process that has run for this long has got past the failure of the one before. */
@@ -57,7 +57,7 @@ export async function withProcessRecord(
 ): Promise<void> {
   const previous = readProcessRecord(role);
   // A second start fails although the host is healthy, and `drydock up` reports the failures of its processes itself.
-  if ((previous !== undefined && isRunning(previous)) || existsSync(resolve(directory, '../cluster.json')))
+  if ((previous !== undefined && isRunning(previous)) || isOfLocalCluster(directory))
     return await run(() => {});
   let record: ProcessRecord = { directory, errors: [] };
   const update = (changes: Partial<ProcessRecord>): void => {
