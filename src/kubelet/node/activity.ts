@@ -97,7 +97,10 @@ export class ActivityMeter {
   /** Identifies the network namespace of a process. Returns undefined if the process has exited. */
   async #networkOf(pid: string): Promise<string | undefined> {
     try {
-      return (await this.#platform.files.describe(`/proc/${pid}/ns/net`))?.identity;
+      const { files } = this.#platform;
+      // Each network namespace has its own inode for this file.
+      const path = await files.resolve(`/proc/${pid}/net/dev`);
+      return await files.withPinned(path, ({ identity }) => Promise.resolve(identity));
     } catch (error) {
       if (error instanceof DiskError) return undefined;
       throw error;

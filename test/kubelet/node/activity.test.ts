@@ -50,7 +50,10 @@ async function scraperOf(contents) {
         .filter((path) => path.startsWith(`${directory}/`))
         .map((path) => path.slice(directory.length).split('/')[1]),
   };
-  const files = { describe: async (path) => ({ identity: path.includes('/11/') ? 'pod' : 'host' }) };
+  const files = {
+    resolve: async (path) => path,
+    withPinned: (path, work) => work({ identity: path.includes('/11/') ? 'pod' : 'host' }),
+  };
   const platform = { disk, files, logger: silent };
   const cgroups = await NodeCgroups.open(platform, {
     cgroupDriver: 'systemd',
