@@ -1,7 +1,7 @@
 /** Sends one query to one server. The result is undefined if no valid response arrives in time. */
 
 import { deferred } from '../base/deferred.ts';
-import { parseIp } from '../base/ip.ts';
+import { formatIp, parseIp } from '../base/ip.ts';
 import type { DatagramSocket, Datagrams } from '../platform/datagrams.ts';
 import type { Address } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
@@ -22,7 +22,7 @@ export class UdpClient {
     const client = new UdpClient(platform, server);
     const any = { host: server.host.includes(':') ? '::' : '0.0.0.0', port: 0 };
     client.#socket = await datagrams.open(any, (bytes, from) => {
-      if (from.port === server.port && ipValueOf(from) === ipValueOf(server)) client.#receive(bytes);
+      if (from.port === server.port && hostOf(from) === hostOf(server)) client.#receive(bytes);
     });
     return client;
   }
@@ -84,6 +84,7 @@ export async function queryOverTcp(
 }
 
 /** resolv.conf and the kernel may spell an IPv6 address and its zone differently. */
-function ipValueOf({ host }: Address): bigint | undefined {
-  return parseIp(host.replace(/%.*/, ''))?.value;
+function hostOf({ host }: Address): string {
+  const ip = parseIp(host.replace(/%.*/, ''));
+  return ip === undefined ? host : formatIp(ip);
 }

@@ -13,6 +13,7 @@ const giving =
     const answers = [{ type: data.includes(':') ? 'AAAA' : 'A', name: query.name, data }];
     return writeResponse(query, { code: 'NOERROR', answers, zone }, ttl);
   };
+const sentFrom = (from) => (query) => Object.assign(giving('10.0.0.1')(query), { from });
 const failing = (code, zone) => (query) => writeResponse(query, { code, answers: [], zone }, 10);
 
 /** Runs `work` in simulated time. `servers` maps the host's resolvers to their behavior, and may change. */
@@ -28,7 +29,7 @@ async function withServers(servers, work, options = {}) {
       const send = (bytes, to) => {
         sent.push({ port, to: to.host });
         const response = servers[to.host]?.(readQuery(bytes));
-        if (response !== undefined) receive(response, to);
+        if (response !== undefined) receive(response, { ...to, ...response.from });
       };
       return { send, close: async () => sockets.closed++ };
     },
@@ -96,6 +97,8 @@ it.each([
   ['NXDOMAIN', failing('NXDOMAIN'), ' after 0 s'],
   ['another name', (query) => giving('10.0.0.1')({ ...query, name: 'b.test' }), '10.0.0.2 after 2 s'],
   ['another ID', (query) => giving('10.0.0.1')({ ...query, id: query.id ^ 1 }), '10.0.0.2 after 2 s'],
+  ['another address', sentFrom({ host: '192.0.2.9' }), '10.0.0.2 after 2 s'],
+  ['another port', sentFrom({ port: 54 }), '10.0.0.2 after 2 s'],
 ])('handles a first server that responds with %s', (_, server, expected) =>
   withServers({ [first]: server, [second]: giving('10.0.0.2') }, async ({ lookUp }) => {
     expect(await lookUp('a.test')).toBe(expected);
