@@ -164,8 +164,10 @@ describe('status and check --cluster', { ...requires('test-hosts', 'dnsmasq'), t
   it("name the first server's missing data directory, without creating it", async () => {
     await cluster.processOf(h1).stop();
     await shell(h1, `mv ${data} /var/lib/unmounted`);
-    expect((await cluster.run(h1, 'server')).code).toBe(1);
-    expect(await status(h1)).toMatch(/the server exited .*\/var\/lib\/drydock\/server.*exit code 1/s);
+    expect((await cluster.run(h1, 'server')).code).toBe(2);
+    expect(await status(h1)).toMatch(
+      /the server exited .*missing from \/var\/lib\/drydock\/server.*exit code 1/s,
+    );
     await shell(h1, `test ! -e ${data}/server`);
   });
 });
