@@ -179,6 +179,17 @@ function defineTests(level: 'oci' | 'namespaces') {
     expect(result).toEqual({ exitCode: 0, stdout: 'input', stderr: 'error\n' });
   });
 
+  it('copies no symbolic link with cp, which changes the mode of its target in the Rust coreutils', async () => {
+    const strictCp = `#!/bin/sh
+[ -z "$(find "$2" -type l)" ] || { echo cp was given a link; exit 1; }
+PATH=\${PATH#*:} exec cp "$@"`;
+    await writeFile(`${overridingTools}/cp`, strictCp, { mode: 0o755 });
+    onTestFinished(() => rm(`${overridingTools}/cp`));
+    const layer = await tree({ 'data/file': 'content' }, { 'data/link': 'file' });
+    const plan = { layers: [layer, baseLayer], declaredVolumes: ['/data'] };
+    expect(await run('cat /data/link >/dev/stdout', { plan })).toBe('content');
+  });
+
   it('gives files the same modes whatever the umask of the agent', async () => {
     const before = process.umask(0o077);
     try {

@@ -26,6 +26,19 @@ fail() { printf '%s\\n' "failed $*" >&3; exit 125; }
 attempt() { output=$("$@" 2>&1) || fail $output; }`;
 
 /**
+ * Copies a directory into an existing one. Further arguments are options of the extraction. cp must never copy a
+ * symbolic link, because that of the Rust coreutils 0.8.0 changes the mode of the link's target on the host.
+ */
+export const copyTreeFunction = `copyTree() {
+  from=$1 to=$2
+  shift 2
+  readError=$({
+    { cd "$from" && tar -c -f - --sparse --xattrs --numeric-owner . || echo $? >&4; } |
+      { cd "$to" && tar -x -p -f - --numeric-owner "$@"; }
+  } 4>&1) && [ -z "$readError" ]
+}`;
+
+/**
  * The only child of this shell is the first process of the new PID namespace. `unshare --fork` is not used,
  * because in util-linux 2.38 it exits with 1 if its child is killed. The trap protects it from `kill 0` in
  * the container.
@@ -196,7 +209,9 @@ function assembleRoot(spec: ContainerSpec, { devices }: MountTables): readonly L
         'identity' in volume &&
         `[ "$(stat -c %d:%i ${quote(`${root}${stagePath}/${i}`)})" = ${quote(volume.identity)} ] || fail a subPath was replaced while the container started`,
     ),
-    `attempt cp -RPp ${quoteAll([base.deviceLinks, ...(nodes === undefined ? [] : [nodes])].map((each) => `${each}/.`))} ${dev}`,
+    copyTreeFunction,
+    `attempt copyTree ${quote(base.deviceLinks)} ${dev} --no-same-owner`,
+    nodes !== undefined && `attempt cp -RPp ${quote(`${nodes}/.`)} ${dev}`,
     // Devices may vanish while they are copied, so a failure is ignored.
     isPrivileged &&
       nodes !== undefined &&

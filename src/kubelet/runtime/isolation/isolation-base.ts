@@ -86,7 +86,7 @@ if ! [ -e ready ]; then
   ln -s pts/ptmx links/ptmx
   if [ -e /proc/kcore ]; then ln -s /proc/kcore links/core; fi
   for entry in /*; do
-    if [ -L "$entry" ]; then cp -P "$entry" host/; elif [ -d "$entry" ]; then mkdir "host$entry"; fi
+    if [ -L "$entry" ]; then ln -s "$(readlink "$entry")" "host$entry"; elif [ -d "$entry" ]; then mkdir "host$entry"; fi
   done
   mkdir -p host/tmp
   chmod 1777 bottom/tmp host/tmp

@@ -7,6 +7,7 @@
 import type { ContainerUser } from '../../../api/types/pod.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import {
+  copyTreeFunction,
   createCgroup,
   join,
   mountLayers,
@@ -84,6 +85,7 @@ export function bundleScript(
     findUserScript(spec),
     `printf '{"uid":%s,"gid":%s,"additionalGids":[%s]}}}' $uid $gid $groups >>config.json ||`,
     '  fail cannot write config.json',
+    copyTreeFunction,
     ...copyDeclaredVolumes(spec),
     // Wrappers such as NVIDIA's change the bundle only for the command `create`.
     isAddOnRuntime(container)
@@ -99,7 +101,9 @@ function copyDeclaredVolumes({ volumes, pod }: ContainerSpec): readonly string[]
       ? [
           `findInImage ${quote(volume.containerPath)}; copy=${quote(volume.hostPath)}`,
           'attempt mkdir -p "${copy%/*}"',
-          `if [ -e "$file" ]; then attempt cp -a "$file" "$copy"; else attempt install -d -o ${owner} -g ${owner} "$copy"; fi`,
+          `if [ -d "$file" ]; then attempt mkdir "$copy"; attempt copyTree "$file" "$copy" --xattrs '--xattrs-include=*'`,
+          `elif [ -e "$file" ]; then attempt cp -a "$file" "$copy"`,
+          `else attempt mkdir "$copy"; attempt chown +${owner}:+${owner} "$copy"; fi`,
         ]
       : [],
   );
