@@ -9,6 +9,7 @@ import {
 import { ApiError } from '../api/meta/status.ts';
 import type { MemberStatusResponse } from '../api/meta/store-members.ts';
 import type { Node } from '../api/types/node.ts';
+import { defineLimit } from '../base/limits.ts';
 import { decodeUtf8, emptyBytes, readAllBytes } from '../base/bytes.ts';
 import { compareStrings } from '../base/order.ts';
 import { inParallel } from '../base/parallel.ts';
@@ -19,7 +20,7 @@ import type { Platform } from '../platform/platform.ts';
 import type { KubeletClient } from './kubelets/kubelet-client.ts';
 
 const hostMillisMax = 3000;
-const concurrentNodesMax = 64;
+const concurrentNodesMax = defineLimit('apiserver.concurrent-error-queries', 64, [1, 2]);
 const responseBytesMax = 1024 * 1024;
 
 interface Hosts {
@@ -44,7 +45,7 @@ export async function collectClusterErrors(
       return { role: 'server', host, ...result };
     }),
   );
-  await inParallel(nodes, concurrentNodesMax, async (node) => {
+  await inParallel(nodes, concurrentNodesMax.value, async (node) => {
     const result = await query(platform, kubeletErrorsPath, (request, signal) =>
       kubelets.request(node, request, { signal }),
     );
