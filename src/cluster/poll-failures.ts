@@ -1,5 +1,5 @@
 import type { CounterFamily, Metrics } from '../base/metrics.ts';
-import { retriedRemedy, transientMillisMax } from '../platform/lasting-errors.ts';
+import { transientMillisMax } from '../platform/lasting-errors.ts';
 import type { Platform } from '../platform/platform.ts';
 
 /** A poll can end without a success, as when its server is removed. */
@@ -47,7 +47,6 @@ export class PollFailures {
       component: 'poll',
       object: this.#poll,
       cause: problem,
-      remedy: retriedRemedy,
       lifetimeMillis: reportedMillis,
     });
     const isLasting = !mayBeTransient || nowMillis - this.#failingSinceMillis >= transientMillisMax;

@@ -3,7 +3,7 @@ import { inParallel } from '../base/parallel.ts';
 import { WorkQueueMetrics } from '../client/client-metrics.ts';
 import type { ObjectKey } from '../client/informer.ts';
 import { WorkQueue } from '../client/work-queue.ts';
-import { causeOf, retriedRemedy } from '../platform/lasting-errors.ts';
+import { causeOf } from '../platform/lasting-errors.ts';
 import type { LogFields } from '../platform/logger.ts';
 import type { Controller, ControllerContext } from './controller.ts';
 import { isRequestError } from './request-error.ts';
@@ -115,7 +115,6 @@ async function runWorker(
         component: context.controller,
         object: key,
         cause: causeOf(error),
-        remedy: retriedRemedy,
       });
       queue.addRateLimited(key);
     }

@@ -1,6 +1,6 @@
 import type { Timer } from '../platform/clock.ts';
 import { ProcessError } from '../platform/errors.ts';
-import { causeOf, retriedRemedy } from '../platform/lasting-errors.ts';
+import { causeOf } from '../platform/lasting-errors.ts';
 import type { Platform } from '../platform/platform.ts';
 import { cmd } from './command-text.ts';
 import type { CommandText } from './command-text.ts';
@@ -125,7 +125,6 @@ export class NftWriter {
         component: 'nftables',
         object: subject,
         cause: causeOf(error),
-        remedy: retriedRemedy,
       });
       if (!(error instanceof NetworkCommandError) && !(error instanceof ProcessError)) {
         this.#rewriteIn(retryMillis);

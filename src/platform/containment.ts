@@ -9,7 +9,7 @@
 import { exponentialDelayMillis } from '../base/exponential-delay.ts';
 import type { Metrics } from '../base/metrics.ts';
 import type { Clock } from './clock.ts';
-import { causeOf, retriedRemedy, type LastingErrors } from './lasting-errors.ts';
+import { causeOf, type LastingErrors } from './lasting-errors.ts';
 import type { LogFields } from './logger.ts';
 
 /** The units of work that can fail alone. They are the values of the metric's `site` label. */
@@ -76,7 +76,7 @@ export async function runContained(
     if (clock.monotonicMillis() - startedAtMillis > restartMillisMax) failures = 0;
     const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, failures);
     const lifetimeMillis = delayMillis + recoveredMillisMin;
-    lastingErrors?.publish({ component: 'task', object: task, cause, remedy: retriedRemedy, lifetimeMillis });
+    lastingErrors?.publish({ component: 'task', object: task, cause, lifetimeMillis });
     if (!(await clock.sleep(delayMillis, signal))) return;
   }
 }

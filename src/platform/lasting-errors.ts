@@ -19,7 +19,7 @@ export const errorsPerComponentMax = 20;
 const textLengthMax = 1000;
 
 /** The remedy of a loop whose errors can have any cause. */
-export const retriedRemedy = 'remove that cause; drydock retries by itself';
+const retriedRemedy = 'remove that cause; drydock retries by itself';
 
 /** A failed attempt. No field may quote a credential or the contents of a file or an object. */
 export interface Failure {
@@ -28,14 +28,15 @@ export interface Failure {
   /** What the attempt was for, such as a path or `Pod default/web`. */
   readonly object: string;
   readonly cause: string;
-  readonly remedy: string;
+  /** Defaults to `retriedRemedy`. */
+  readonly remedy?: string;
   /** Lists the error at once. Otherwise, it is listed when it is published again after `transientMillisMax`. */
   readonly isImmediate?: boolean;
   /** For a caller that cannot observe a success: the error ends unless it is published again within this time. */
   readonly lifetimeMillis?: number;
 }
 
-export interface LastingError extends Pick<Failure, 'component' | 'object' | 'cause' | 'remedy'> {
+export interface LastingError extends Required<Pick<Failure, 'component' | 'object' | 'cause' | 'remedy'>> {
   /** The time since the first failure. */
   readonly ageSeconds: number;
 }
@@ -107,7 +108,7 @@ export class LastingErrors {
     const nowMillis = this.#clock.monotonicMillis();
     return [...(this.#components.get(component)?.values() ?? [])]
       .filter(({ isLasting, endMillis }) => isLasting && nowMillis < endMillis)
-      .map(({ failure: { object, cause, remedy }, firstMillis }) => ({
+      .map(({ failure: { object, cause, remedy = retriedRemedy }, firstMillis }) => ({
         component,
         object,
         // Redacting a longer part keeps the cut from splitting a credential.

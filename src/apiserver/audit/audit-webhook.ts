@@ -2,7 +2,6 @@ import { defineLimit } from '../../base/limits.ts';
 import type { Counter } from '../../base/metrics.ts';
 import { TokenBucket } from '../../base/token-bucket.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { postToWebhook } from '../webhook.ts';
 import type { Webhook } from '../webhook.ts';
@@ -171,7 +170,6 @@ export class AuditWebhook {
           component: 'apiserver',
           object: 'audit webhook',
           cause: error.message,
-          remedy: retriedRemedy,
         });
         const shouldRetry =
           attempt < attemptsMax &&

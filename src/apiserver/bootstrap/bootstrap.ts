@@ -1,7 +1,6 @@
 import { ApiError } from '../../api/meta/status.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { ensureRbacPolicy } from '../authorization/rbac/bootstrap/reconciliation.ts';
 import { flowControlObjects } from '../flow-control/default-objects.ts';
@@ -74,12 +73,7 @@ export async function retryStep(
     } catch (error) {
       // Store errors and admission errors may be transient. Anything else is a bug.
       if (!(error instanceof EtcdError || error instanceof ApiError)) throw error;
-      lastingErrors?.publish({
-        component: 'bootstrap',
-        object: step,
-        cause: error.message,
-        remedy: retriedRemedy,
-      });
+      lastingErrors?.publish({ component: 'bootstrap', object: step, cause: error.message });
       logger.warn('bootstrap step failed, retrying', { step, error: error.message });
     }
     if (signal.aborted || !(await clock.sleep(retryMillis, signal))) return false;

@@ -1,7 +1,6 @@
 import { ApiError } from '../../api/meta/status.ts';
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 
 /** These errors are expected when there are concurrent writers or a cache is not filled yet. */
@@ -39,7 +38,6 @@ export class Retries {
           component: 'apiserver',
           object: message,
           cause: error.message,
-          remedy: retriedRemedy,
           lifetimeMillis: attemptMillisMax,
         });
       return this.#delayMillis;

@@ -16,7 +16,6 @@ import { prefixEnd } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { runContained } from '../../platform/containment.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { CacheEvent } from './cache-event.ts';
 import { CacheListeners, type CacheListener } from './cache-listeners.ts';
@@ -241,7 +240,6 @@ export class WatchCache {
           component: 'watch cache',
           object: this.#prefix,
           cause: error.message,
-          remedy: retriedRemedy,
         });
         logger.warn('watch cache failed to list, retrying', { prefix: this.#prefix, error: error.message });
       }

@@ -3,7 +3,6 @@ import { must } from '../../base/assert.ts';
 import { ApiError } from '../../api/meta/status.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { UserError } from '../../base/user-error.ts';
 import { isKubeletCaPublished } from '../certificates/kubelet-ca-rollout.ts';
@@ -113,13 +112,7 @@ export async function runAgentMaintenance(
     countPollFailures(metrics, 'agent-maintenance', problems.size);
     const object = 'certificates and list of servers';
     if (problems.size === 0) lastingErrors?.clear('agent', object);
-    else
-      lastingErrors?.publish({
-        component: 'agent',
-        object,
-        cause: [...problems].join('; '),
-        remedy: retriedRemedy,
-      });
+    else lastingErrors?.publish({ component: 'agent', object, cause: [...problems].join('; ') });
     for (const problem of problems)
       logger.warn('failed to renew certificates or to find the API servers, retrying', { problem });
     const idleMillis = rotation?.isBusy === true ? rotationPollMillis : pollMillis;

@@ -6,7 +6,7 @@ import type { Node } from '../../api/types/node.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import type { Informer } from '../../client/informer.ts';
 import { NetworkError } from '../../platform/errors.ts';
-import { causeOf, retriedRemedy } from '../../platform/lasting-errors.ts';
+import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { UserError } from '../../base/user-error.ts';
@@ -128,12 +128,7 @@ async function tryClaim(
     lastingErrors?.clear('agent', 'registration');
     return podCidr;
   } catch (error) {
-    lastingErrors?.publish({
-      component: 'agent',
-      object: 'registration',
-      cause: causeOf(error),
-      remedy: retriedRemedy,
-    });
+    lastingErrors?.publish({ component: 'agent', object: 'registration', cause: causeOf(error) });
     if (!(error instanceof ApiError || error instanceof NetworkError)) throw error;
     logger.warn('failed to register the node, retrying', { node: claim.nodeName, problem: error.message });
     return undefined;

@@ -1,6 +1,6 @@
 import { UserError } from '../../base/user-error.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { retriedRemedy, transientMillisMax } from '../../platform/lasting-errors.ts';
+import { transientMillisMax } from '../../platform/lasting-errors.ts';
 import { runStoreSteps } from '../store-steps.ts';
 import { publishCas } from './published-cas.ts';
 import { atStage, hasReached, stageOf, stages, withNewSet } from './root-keys.ts';
@@ -75,7 +75,6 @@ export class ServerRotation {
         component: 'rotation',
         object: 'CA',
         cause: error.message,
-        remedy: retriedRemedy,
         lifetimeMillis: transientMillisMax,
       });
       report = { ...report, problem: error.message };

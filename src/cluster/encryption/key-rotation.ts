@@ -1,7 +1,7 @@
 import { isCompacted } from '../../apiserver/storage/etcd-failure.ts';
 import type { EtcdClient, KeyValue } from '../../etcd/client/client.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { retriedRemedy, transientMillisMax } from '../../platform/lasting-errors.ts';
+import { transientMillisMax } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ClusterKeys, EncryptionAdapters, KeyringState } from './cluster-keys.ts';
 import { encryptionPrefix, type Keyring } from './keyring.ts';
@@ -83,7 +83,6 @@ export class KeyRotation {
         component: 'rotation',
         object: 'Secret encryption keys',
         cause: error.message,
-        remedy: retriedRemedy,
         lifetimeMillis: problemRetryMillis + transientMillisMax,
       });
       await report({ problem: error.message });

@@ -4,7 +4,6 @@ import { UserError } from '../../base/user-error.ts';
 import { runTogether } from '../../client/run-together.ts';
 import { SnapshotMetrics } from '../../cluster/server/snapshot-metrics.ts';
 import { EtcdError } from '../../etcd/errors.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { isEnvironmentError } from '../environment-error.ts';
@@ -225,7 +224,6 @@ export class SnapshotKeeper {
         component: 'snapshots',
         object: destination,
         cause: `a scheduled snapshot failed: ${problem}`,
-        remedy: retriedRemedy,
         isImmediate: true,
       });
       logger.error('scheduled snapshot failed', { destination, problem });

@@ -9,7 +9,7 @@ import { NetworkCommandError, type NetworkCommands } from '../../linux/network-c
 import type { NftMonitor } from '../../linux/nft-monitor.ts';
 import { repairMillisMin } from '../../linux/nft-writer.ts';
 import { ProcessError } from '../../platform/errors.ts';
-import { causeOf, retriedRemedy } from '../../platform/lasting-errors.ts';
+import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { RuntimeError, type Runtime } from '../runtime/runtime.ts';
@@ -90,12 +90,7 @@ async function repairWhenWoken(
       if ([NetworkCommandError, ProcessError, RuntimeError].some((type) => error instanceof type))
         logger.warn('failed to restore the pod network, retrying', { problem: (error as Error).message });
       else containment.contain('background-task', error, { task: 'network-repair' });
-      lastingErrors?.publish({
-        component: 'kubelet',
-        object: 'pod network',
-        cause: causeOf(error),
-        remedy: retriedRemedy,
-      });
+      lastingErrors?.publish({ component: 'kubelet', object: 'pod network', cause: causeOf(error) });
       waitMillis = retryMillis;
       retryMillis = Math.min(2 * retryMillis + repairMillisMin, retryMillisMax);
     }

@@ -1,5 +1,4 @@
 import { defineLimit } from '../../base/limits.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { Runtime, RuntimeImage } from '../runtime/runtime.ts';
@@ -57,7 +56,6 @@ export class ImageCollector {
           component: 'kubelet',
           object: 'image collection',
           cause: problem,
-          remedy: retriedRemedy,
         });
         logger.warn('image garbage collection failed, retrying', { problem });
       }

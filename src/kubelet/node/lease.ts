@@ -6,7 +6,6 @@ import type { Node } from '../../api/types/node.ts';
 import type { ResourceClient } from '../../client/api-client.ts';
 import { Backoff } from '../../client/backoff.ts';
 import { leases, nodes } from '../../client/resources.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { containFailure } from '../failures.ts';
 import type { KubeletOptions } from '../kubelet-options.ts';
@@ -56,12 +55,7 @@ export class NodeLease {
         // NotFound means that the Node does not exist yet. A conflict is resolved by reading the Lease again.
         const expected = isApiError(error, 'NotFound') || isApiError(error, 'Conflict');
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'node lease' });
-        this.#platform.lastingErrors?.publish({
-          component: 'kubelet',
-          object: 'Node lease',
-          cause: problem,
-          remedy: retriedRemedy,
-        });
+        this.#platform.lastingErrors?.publish({ component: 'kubelet', object: 'Node lease', cause: problem });
         const fields = { problem, retryMillis: Math.round(delayMillis) };
         if (expected) logger.debug('node lease not renewed yet', fields);
         else logger.warn('failed to renew node lease, retrying', fields);

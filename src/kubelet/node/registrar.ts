@@ -5,7 +5,7 @@ import { Backoff } from '../../client/backoff.ts';
 import type { EventRecorder } from '../../client/event-recorder.ts';
 import type { Informer } from '../../client/informer.ts';
 import { nodes } from '../../client/resources.ts';
-import { causeOf, retriedRemedy } from '../../platform/lasting-errors.ts';
+import { causeOf } from '../../platform/lasting-errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import type { DeviceInventory } from '../devices/inventory.ts';
@@ -107,7 +107,6 @@ export class NodeRegistrar {
           component: 'kubelet',
           object: 'Node status',
           cause: causeOf(error),
-          remedy: retriedRemedy,
         });
         await this.#platform.clock.sleep(retryMillis, signal);
       }

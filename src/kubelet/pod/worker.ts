@@ -3,7 +3,6 @@ import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { cleanerTargetOf, directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
 import { must } from '../../base/assert.ts';
 import { defineLimit } from '../../base/limits.ts';
-import { retriedRemedy } from '../../platform/lasting-errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { ContainerResizer } from '../container/resizer.ts';
@@ -354,7 +353,7 @@ export class PodWorker {
     const { namespace = '', name } = this.#pod.metadata;
     const object = `${namespace}/${name}`;
     if (cause === undefined) lastingErrors.clear(component, object);
-    else lastingErrors.publish({ component, object, cause, remedy: retriedRemedy });
+    else lastingErrors.publish({ component, object, cause });
   }
 
   async #tearDown(): Promise<void> {

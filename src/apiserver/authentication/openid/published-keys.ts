@@ -1,7 +1,6 @@
 import { listOf, mapOf, textOf } from '../../../api/formats/json.ts';
 import type { JsonMap } from '../../../api/formats/json.ts';
 import { NetworkError } from '../../../platform/errors.ts';
-import { retriedRemedy } from '../../../platform/lasting-errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { fetchDocument } from './fetch-document.ts';
 import type { OpenIdIssuer } from './issuer.ts';
@@ -62,12 +61,7 @@ export class PublishedKeys {
       this.#fetchedMillis = this.#platform.clock.monotonicMillis();
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#platform.lastingErrors?.publish({
-        component: 'OIDC keys',
-        object: url,
-        cause: error.message,
-        remedy: retriedRemedy,
-      });
+      this.#platform.lastingErrors?.publish({ component: 'OIDC keys', object: url, cause: error.message });
       this.#platform.logger.warn('failed to fetch OIDC signing keys', { issuer: url, error: error.message });
     }
   }

@@ -14,7 +14,7 @@ import { PollFailures } from '../../../cluster/poll-failures.ts';
 import { addressOf } from '../../../etcd/membership/cluster.ts';
 import { runContained } from '../../../platform/containment.ts';
 import { DiskError, NetworkError } from '../../../platform/errors.ts';
-import { causeOf, retriedRemedy } from '../../../platform/lasting-errors.ts';
+import { causeOf } from '../../../platform/lasting-errors.ts';
 import { ConsoleLogger } from '../../../platform/os/console-logger.ts';
 import { tlsFiles } from '../../../platform/os/net/tls.ts';
 import type { Platform } from '../../../platform/platform.ts';
@@ -175,7 +175,6 @@ export class AccessSync {
             component: 'apiserver',
             object: 'names of the API',
             cause: causeOf(error),
-            remedy: retriedRemedy,
           });
         }
         await changed.wait(resyncMillis, stopping);
