@@ -1,10 +1,11 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
 import { selectManifests } from '../../src/host/server/manifest-files.ts';
 import { runManifestLoop } from '../../src/host/server/manifests.ts';
+import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { fakeCluster } from '../cluster/fake-cluster.ts';
 
@@ -77,4 +78,35 @@ it('does not publish the text of an invalid Secret', async () => {
   );
   expect(published).toMatchObject([{ cause: expect.stringContaining('a.yaml:2 is invalid') }]);
   expect(published[0].cause).not.toContain('hunter2');
+});
+
+it('applies subdirectories in a new local cluster, and in an older one after the remedy', () => {
+  const root = directoryWith([]);
+  const read = (name) => JSON.parse(readFileSync(join(root, name), 'utf8'));
+  const start = (policy) => {
+    savePlan(
+      root,
+      loadOrPlan(root, { servers: '1', agents: '1', basePort: '20000', loopbackBlock: '9', policy }),
+    );
+    return read('server-1/server.json').appliesManifestSubdirectories;
+  };
+  const save = (appliesManifestSubdirectories) =>
+    writeFileSync(
+      join(root, 'cluster.json'),
+      JSON.stringify({ ...read('cluster.json'), appliesManifestSubdirectories }),
+    );
+  expect([start(), start()]).toEqual([true, true]);
+  save(undefined);
+  // A change of the policy rewrites cluster.json.
+  expect([start('spread'), start()]).toEqual([undefined, undefined]);
+  save(true);
+  expect(start()).toBe(true);
+});
+
+it.each([
+  [['cluster.json'], 'in cluster.json'],
+  [[], 'in server.json'],
+])('names the file that keeps the setting, beside %j', (files, expected) => {
+  const root = directoryWith([...files, 'server/manifests/team/a.yaml']);
+  expect(selectManifests(join(root, 'server/manifests'), {}).failures[0].remedy).toContain(expected);
 });

@@ -59,6 +59,7 @@ export const savedPlanSchema: JSONSchemaType<SavedPlan> = {
     servers: { type: 'integer', enum: [1, 3, 5] },
     basePort: { type: 'integer', minimum: 1024, maximum: 65_000 },
     loopbackBlock: { type: 'integer', minimum: 1, maximum: 223 },
+    appliesManifestSubdirectories: toggle,
     policy: { ...text, nullable: true },
   },
   required: ['token', 'servers', 'basePort', 'loopbackBlock'],

@@ -1,10 +1,11 @@
 /** Selects the files of a server's `manifests` directory. */
 
 import { existsSync, readdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 import { compareStrings } from '../../base/order.ts';
 import type { Failure } from '../../platform/lasting-errors.ts';
+import { isOfLocalCluster } from '../data-directory.ts';
 import { isDirectory, manifestsBelow } from '../files/manifest-directory.ts';
 
 export interface ManifestSelection {
@@ -42,7 +43,7 @@ export function selectManifests(
     } else if (!name.startsWith('.') && !isSkipped(directory, name)) {
       const nested = list(path, manifestsBelow).filter((below) => isWanted(`${name}/${below}`));
       if (appliesSubdirectories) paths.push(...nested.map((below) => join(path, below)));
-      else if (nested.length > 0) failures.push(ignoredDirectory(path));
+      else if (nested.length > 0) failures.push(ignoredDirectory(path, dirname(directory)));
     }
   }
   return { paths, failures };
@@ -54,11 +55,15 @@ function isSkipped(directory: string, relativePath: string): boolean {
   return segments.some((_, i) => existsSync(`${join(directory, ...segments.slice(0, i + 1))}.skip`));
 }
 
-function ignoredDirectory(path: string): ManifestFailure {
+function ignoredDirectory(path: string, serverDirectory: string): ManifestFailure {
+  // `drydock up` and `drydock init` rewrite server.json from cluster.json.
+  const where = isOfLocalCluster(serverDirectory)
+    ? 'in cluster.json and restart with `drydock up` or `drydock init`'
+    : 'in server.json and restart the server';
   return {
     object: path,
     cause: 'its files are ignored, because this cluster does not apply subdirectories',
-    remedy: `move them up, or set "appliesManifestSubdirectories": true in server.json and restart the server; to keep ignoring them, create ${path}.skip`,
+    remedy: `move them up, or set "appliesManifestSubdirectories": true ${where}; to keep ignoring them, create ${path}.skip`,
     isImmediate: true,
   };
 }

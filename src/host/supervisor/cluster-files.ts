@@ -68,7 +68,16 @@ export function loadOrPlan(dataDirectory: string, options: PlanOptions): Cluster
   }
   const token = saved?.token ?? randomBytes(16).toString('hex');
   const policy = options.policy ?? saved?.policy;
-  const plan = planCluster({ dataDirectory, token, basePort, loopbackBlock, servers, agents, policy });
+  const plan = planCluster({
+    dataDirectory,
+    token,
+    basePort,
+    loopbackBlock,
+    servers,
+    agents,
+    policy,
+    appliesManifestSubdirectories: saved === undefined || saved.appliesManifestSubdirectories,
+  });
   if (saved !== undefined) rejectMissingServers(dataDirectory, plan);
   return plan;
 }
@@ -97,6 +106,7 @@ export function savePlan(dataDirectory: string, plan: ClusterPlan): void {
       servers: servers.length,
       basePort,
       loopbackBlock,
+      appliesManifestSubdirectories: servers[0]?.appliesManifestSubdirectories,
       ...(policy !== undefined && { policy }),
     };
     // Once the plan is saved, a missing directory is an error.

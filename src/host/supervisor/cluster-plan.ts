@@ -19,7 +19,7 @@ export interface AgentConfig extends AgentSettings {
 }
 
 /** The content of cluster.json. */
-export interface SavedPlan {
+export interface SavedPlan extends Pick<ServerSettings, 'appliesManifestSubdirectories'> {
   readonly token: string;
   readonly servers: number;
   readonly basePort: number;
@@ -58,8 +58,9 @@ export function planCluster(options: {
   servers: number;
   agents: number;
   policy?: string | undefined;
+  appliesManifestSubdirectories?: boolean | undefined;
 }): ClusterPlan {
-  const { dataDirectory, token, basePort, loopbackBlock, policy } = options;
+  const { dataDirectory, token, basePort, loopbackBlock, policy, appliesManifestSubdirectories } = options;
   const names = Array.from({ length: options.servers }, (_, i) => `server-${i + 1}`);
   const apiAddresses = names.map((_, i) => ({ host, port: basePort + i }));
   const members = names.map((name, i) => ({
@@ -83,6 +84,7 @@ export function planCluster(options: {
       failover: 'fast',
       pkiDirectory: join(dataDirectory, name, 'pki'),
       volumesDirectory: join(dataDirectory, 'volumes'),
+      appliesManifestSubdirectories,
       ...(policy !== undefined && { policy }),
     })),
     agents: Array.from({ length: options.agents }, (_, i) => ({
