@@ -30,6 +30,8 @@ export const snapshotFormat = new Format<readonly SnapshotEntry[]>('snapshot for
   unchanged,
   // Version 4 adds the keys of CA rotations to the trailer.
   unchanged,
+  // Version 5 adds `appliesManifestSubdirectories` to the trailer's settings.
+  unchanged,
 ]);
 
 /** The length of an entry is a varint of at most 32 bits. */

@@ -38,6 +38,8 @@ const saltBytes = 16;
 const scryptCost = { N: 2 ** 14, r: 8, p: 1 };
 /** The format for a cluster with its first CA and no newer settings, which earlier releases can restore. */
 const unrotatedFormat = 3;
+/** The format for any other cluster without `appliesManifestSubdirectories`. */
+const rotatedFormat = 4;
 
 /** What a server needs, besides the store, to serve a cluster. Keys and certificates are PEM. */
 export interface ClusterKeys extends RootKeys {
@@ -91,11 +93,15 @@ export async function createSeal(
     tokenSlots.push({ id: token.id, salt, key: encrypt(await keyOfToken(token, salt), snapshotKey, pin) });
   }
   const serverSlot = encrypt(keyOfServers(keys.authorityKey), snapshotKey, pin);
-  const versioned =
-    keys.rotation === undefined && !hasNewerSettings(keys.settings)
-      ? { format: unrotatedFormat }
-      : { format: snapshotFormat.version, previousPins: pinsOf(keys).slice(1) };
+  const format = formatOf(keys);
+  const versioned = format === unrotatedFormat ? { format } : { format, previousPins: pinsOf(keys).slice(1) };
   return { header: { ...versioned, pin, serverSlot, tokenSlots }, snapshotKey, keys };
+}
+
+/** Returns the oldest format that holds all of `keys`. */
+function formatOf({ rotation, settings }: ClusterKeys): number {
+  if (settings.appliesManifestSubdirectories !== undefined) return snapshotFormat.version;
+  return rotation === undefined && !hasNewerSettings(settings) ? unrotatedFormat : rotatedFormat;
 }
 
 /** Returns the trailer of a snapshot whose body has the SHA-256 `bodyDigest`. */

@@ -210,9 +210,9 @@ describe('a restore on an existing server', () => {
       [join(root, 'missing'), undefined, 'failed to read'],
       [edited(ours.sealed, 'oursx', 'OURSx'), ours.token, 'was modified after it was saved'],
       [
-        edited(ours.sealed, '"format":3', '"format":5'),
+        edited(ours.sealed, '"format":5', '"format":6'),
         ours.token,
-        'has snapshot format version 5, from a newer release',
+        'has snapshot format version 6, from a newer release',
       ],
       [edited(ours.sealed, '"tokenSlots"', '"tokenSlotz"'), ours.token, 'malformed snapshot'],
       [edited(ours.bare, /x{500}/, ''), undefined, 'malformed snapshot'],
@@ -325,4 +325,18 @@ it('each restore starts above the revisions of all earlier ones, whichever snaps
   for (const revision of [50, first + 1000])
     expect(bumpRevision(revision, now + 20_000)).toBeGreaterThan(second + 100_000);
   expect(bumpRevision(second, 0)).toBe(second + 1e9);
+});
+
+it.each([
+  [3, {}],
+  [4, { network: { clusterDomain: 'example.test' } }],
+  [5, { appliesManifestSubdirectories: true }],
+])('saves and restores format %i for the settings %j', async (format, added) => {
+  const settings = { ...ours.keys.settings, appliesManifestSubdirectories: undefined, ...added };
+  const seal = await createSeal({ ...ours.keys, settings }, pinOf(ours.keys.ca), [ours.token]);
+  const path = join(scratch(), 'snapshot.db');
+  await writeSnapshot(path, new MemoryBackend(), 'c1', seal);
+  expect(readFileSync(path, 'latin1')).toContain(`"format":${format}`);
+  const { config } = await restoreServer(join(scratch(), 'server'), path, { token: ours.token, server });
+  expect(readClusterKeys(config).settings).toEqual(settings);
 });
