@@ -33,6 +33,10 @@ const watchSecondsMin = defineLimit('client.watch-seconds', 300, [4, 20]);
 const pageSize = defineLimit('client.list-page-objects', 500, [1, 8]);
 /** A reflector logs at most one warning in this time. Further failures are logged at debug level. */
 const warningIntervalMillis = 30_000;
+/** How long a rejection is reported, because a watch without events shows no success. It exceeds the backoff. */
+const reportedMillis = 45_000;
+/** An outage affects every reflector, and `drydock status` reports it once. */
+const outageCodes: ReadonlySet<number> = new Set([429, 503, 504]);
 
 /**
  * Mirrors a resource (client-go's Reflector). It lists once, then watches from the list's resourceVersion and
@@ -51,6 +55,7 @@ export class Reflector<T extends ApiObject> {
   #newest = 0;
   #warnedAtMillis = -Infinity;
   readonly #resource: string;
+  readonly #subject: string;
 
   constructor(
     platform: Platform,
@@ -63,6 +68,10 @@ export class Reflector<T extends ApiObject> {
     this.#platform = platform;
     this.#logger = platform.logger.with({ resource: ref.resource });
     this.#resource = ref.resource;
+    const { namespace, labelSelector, fieldSelector } = selection;
+    this.#subject = [ref.group, ref.resource, namespace, labelSelector, fieldSelector]
+      .filter(Boolean)
+      .join(' ');
     this.#client = client.resource(ref);
     this.#selection = selection;
     this.#sink = sink;
@@ -86,6 +95,7 @@ export class Reflector<T extends ApiObject> {
         await this.#platform.clock.sleep(this.#backoff.nextMillis(), signal);
       }
     }
+    this.#platform.lastingErrors?.clear('list and watch', this.#subject);
   }
 
   #failed(error: unknown, signal: AbortSignal): void {
@@ -99,6 +109,13 @@ export class Reflector<T extends ApiObject> {
     const nowMillis = this.#platform.clock.monotonicMillis();
     // An expired resourceVersion is routine, and so is a request that fails during shutdown.
     const isRoutine = isExpired(error) || signal.aborted;
+    if (!isRoutine && error instanceof ApiError && !outageCodes.has(error.status.code))
+      this.#platform.lastingErrors?.publish({
+        component: 'list and watch',
+        object: this.#subject,
+        cause: error.message,
+        lifetimeMillis: reportedMillis,
+      });
     const warns = !isRoutine && nowMillis - this.#warnedAtMillis >= warningIntervalMillis;
     if (warns) this.#warnedAtMillis = nowMillis;
     this.#logger[warns ? 'warn' : 'debug']('list or watch failed', { error: error.message });
@@ -113,6 +130,7 @@ export class Reflector<T extends ApiObject> {
     }
     this.#newest = version;
     this.#resumeFrom = list.metadata.resourceVersion;
+    this.#platform.lastingErrors?.clear('list and watch', this.#subject);
     await runInSlices(this.#platform.clock, `cache ${this.#resource}`, this.#sink.replace(list.items));
   }
 
@@ -128,6 +146,7 @@ export class Reflector<T extends ApiObject> {
       if (version < this.#newest) {
         throw new NetworkError('EOTHER', `the watch went back to ${version} from ${this.#newest}`);
       }
+      if (!receivedEvent) this.#platform.lastingErrors?.clear('list and watch', this.#subject);
       receivedEvent = true;
       this.#backoff.reset();
       this.#newest = version;

@@ -77,13 +77,19 @@ export class ControllerAccounts {
         const { spec, status } = await this.#request(name);
         const lifetimeMillis = (spec.expirationSeconds ?? tokenSeconds) * 1000;
         this.#tokens.set(name, { ...status, requestedAtMillis, lifetimeMillis });
-        return;
+        break;
       } catch (error) {
         if (!isRequestError(error)) throw error;
+        this.#platform.lastingErrors?.publish({
+          component: 'controller tokens',
+          object: name,
+          cause: error.message,
+        });
         logger.debug('failed to get a controller token, retrying', { account: name, error: error.message });
         await clock.sleep(retryMillis, signal);
       }
     }
+    this.#platform.lastingErrors?.clear('controller tokens', name);
   }
 
   async #request(name: string): Promise<TokenRequest> {

@@ -81,6 +81,7 @@ export class ServiceListener {
       const listener = await this.#listen();
       if (this.#closed) return await listener.close();
       this.#listener = listener;
+      this.#platform.lastingErrors?.clear('proxy', this.#subject);
       if (this.#retry !== undefined) this.#options.recovered?.();
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
@@ -94,15 +95,28 @@ export class ServiceListener {
         retryMillis: bindRetryMillis,
       });
       if (this.#closed) return;
+      if (level === 'warn')
+        this.#platform.lastingErrors?.publish({
+          component: 'proxy',
+          object: this.#subject,
+          cause: error.message,
+          remedy: remedyOf(error),
+        });
       this.#retry = this.#platform.clock.setTimer(bindRetryMillis, () => this.#runDetached(this.open()));
     }
   }
 
   async close(): Promise<void> {
     this.#closed = true;
+    this.#platform.lastingErrors?.clear('proxy', this.#subject);
     this.#retry?.cancel();
     for (const relay of this.#relays) relay.destroy();
     await this.#listener?.close();
+  }
+
+  get #subject(): string {
+    const { service, protocol } = this.#chooser.rule;
+    return `${service} on ${this.address.host}:${this.address.port}/${protocol}`;
   }
 
   #listen(): Promise<Pick<Listener, 'address' | 'close'>> {

@@ -1,12 +1,20 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
+import { ApiError } from '../../src/api/meta/status.ts';
 import { Metrics } from '../../src/base/metrics.ts';
+import { Reflector } from '../../src/client/reflector.ts';
 import { WorkQueue } from '../../src/client/work-queue.ts';
+import { maintainTunnels } from '../../src/cluster/agent/tunnels.ts';
 import { runWorkers } from '../../src/controllers/reconcile-loop.ts';
 import { SlowSyncs } from '../../src/etcd/storage/slow-syncs.ts';
+import { ContainerStopper } from '../../src/kubelet/container/stopper.ts';
+import { PluginWatcher } from '../../src/kubelet/plugins/plugin-watcher.ts';
+import { VolumeWorker } from '../../src/kubelet/volumes/csi/volume-worker.ts';
 import { runContained } from '../../src/platform/containment.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
 import { errorsPerComponentMax, LastingErrors } from '../../src/platform/lasting-errors.ts';
+import { ServiceListener } from '../../src/proxy/service-listener.ts';
+import { Extenders } from '../../src/scheduler/extenders/extenders.ts';
 import { settle, testPlatform } from '../apiserver/test-platform.ts';
 
 const failure = { component: 'disk', object: 'a', cause: 'broken', remedy: 'repair it' };
@@ -101,4 +109,97 @@ it('lists a slow fsync while it runs, and for five minutes afterwards', async ()
   finish();
   expect(await after(299)).toEqual([expect.stringContaining('took 8.0 s')]);
   expect(await after(1)).toEqual([]);
+});
+
+const forever = new Promise(() => {});
+const rejection = (code) => new ApiError({ code, reason: 'Rejected', message: 'refused' });
+
+/** Each function starts a loop whose operation is `attempt`, which resolves with its argument or rejects. */
+const loops = {
+  reflector(platform, attempt, signal, code = 403) {
+    const list = () => attempt({ metadata: { resourceVersion: '1' }, items: [] }, rejection(code));
+    async function* watch() {
+      yield await forever;
+    }
+    const client = { resource: () => ({ list, watch }) };
+    void new Reflector(platform, client, { resource: 'pods' }, {}, { *replace() {} }).run(signal);
+  },
+  tunnel(platform, attempt, signal) {
+    platform.network.http.request = () => attempt({ status: 101 });
+    void maintainTunnels(platform, { servers: () => [{ host: 'server', port: 1 }] }, signal);
+  },
+  'plugin watcher'(platform, attempt, signal) {
+    const disk = { exists: async () => true, list: () => attempt([]) };
+    void new PluginWatcher({ ...platform, disk }, '/plugins', new Map()).run(signal);
+  },
+  'CSI volume'(platform, attempt, signal) {
+    const record = { volumeHandle: 'a', targets: [], stagingPath: '/a' };
+    const mounter = { record, unstage: async () => (record.stagingPath = await attempt(undefined)) };
+    void new VolumeWorker({ platform, retryMillisMax: 10_000 }, mounter).run(signal, () => {});
+  },
+  'Service port'(platform, attempt, signal) {
+    platform.network.streams.listen = () => attempt({});
+    const rule = { service: 'default/web', protocol: 'TCP', endpoints: [] };
+    const listener = new ServiceListener(platform, {}, { rule, address: { host: 'node', port: 1 } });
+    signal.addEventListener('abort', () => void listener.close());
+    void listener.open();
+  },
+};
+
+/** These are called on demand, so without a further call their errors expire. */
+const calls = {
+  extender(platform, attempt) {
+    platform.network.http.request = () => attempt({ status: 200, body: Buffer.from('{}') });
+    const extenders = new Extenders(platform, [
+      { urlPrefix: 'http://extender', filterVerb: 'filter', ignorable: true },
+    ]);
+    return () => extenders.evaluate({}, { requests: {} }, [{ metadata: { name: 'node' } }]);
+  },
+  'container stop'(platform, attempt) {
+    const stopper = new ContainerStopper(
+      platform,
+      { stopContainer: () => attempt() },
+      { record() {} },
+      () => {},
+    );
+    const pod = { metadata: { name: 'web' }, spec: { containers: [] } };
+    return () => stopper.stop(pod, '', { id: '1', name: 'main', graceMillis: 0, reason: 'terminating' });
+  },
+};
+
+describe.each(['succeeds', 'ends'])('an error is listed until its operation %s', (outcome) => {
+  function failing() {
+    let isBroken = true;
+    const attempt = (value, error = new NetworkError('EOTHER', 'refused')) =>
+      isBroken ? Promise.reject(error) : Promise.resolve(value);
+    return { ...setUp(), attempt, repair: () => (isBroken = false) };
+  }
+
+  it.each(Object.keys(loops))('%s', async (name) => {
+    const { platform, after, attempt, repair } = failing();
+    const stop = new AbortController();
+    loops[name](platform, attempt, stop.signal);
+    expect(await after(35)).toEqual([expect.stringContaining('refused')]);
+    if (outcome === 'ends') stop.abort();
+    else repair();
+    expect(await after(outcome === 'ends' ? 0 : 30)).toEqual([]);
+  });
+
+  it.each(Object.keys(calls))('%s', async (name) => {
+    const { platform, after, attempt, repair } = failing();
+    const call = calls[name](platform, attempt);
+    await call();
+    await after(15);
+    await call();
+    expect(await after(0)).toEqual([expect.stringContaining('refused')]);
+    repair();
+    await (outcome === 'ends' ? platform.clock.advance(360_000) : call());
+    expect(await after(0)).toEqual([]);
+  });
+});
+
+it('does not list every reflector during an outage', async () => {
+  const { platform, after } = setUp();
+  loops.reflector(platform, (_, error) => Promise.reject(error), new AbortController().signal, 503);
+  expect(await after(35)).toEqual([]);
 });

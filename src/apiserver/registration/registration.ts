@@ -54,12 +54,19 @@ export async function maintainRegistration(
       await lease.renew();
       await ensureObject(registries, apiService(serviceAddress, advertise.port, serviceNodePort));
       await endpoints?.reconcile();
+      platform.lastingErrors?.clear('apiserver', 'registration');
     } catch (error) {
       if (!(error instanceof ApiError || error instanceof EtcdError)) throw error;
+      platform.lastingErrors?.publish({
+        component: 'apiserver',
+        object: 'registration',
+        cause: error.message,
+      });
       logger.warn('failed to register API server, retrying', { error: error.message });
     }
     await clock.sleep(intervalMillis.value, signal);
   }
+  platform.lastingErrors?.clear('apiserver', 'registration');
 }
 
 /** Reports whether `host` can be an endpoint. Loopback addresses and DNS names cannot. */

@@ -80,16 +80,24 @@ async function maintainTunnel(
   while (!signal.aborted) {
     const problem = await serveTunnel(platform, server, options, signal, () => {
       retryDelay.reset();
+      platform.lastingErrors?.clear('tunnel', name);
       lastProblem = '';
       logger.info('opened a tunnel to an API server', { server: name });
     });
-    if (signal.aborted) return;
+    if (signal.aborted) break;
+    platform.lastingErrors?.publish({
+      component: 'tunnel',
+      object: name,
+      cause: problem,
+      remedy: 'start that server, and allow this node to reach its port',
+    });
     // Logs each problem only once, because a server may be down for days.
     if (problem !== lastProblem)
       logger.warn('tunnel to an API server is down, retrying', { server: name, problem });
     lastProblem = problem;
     await clock.sleep(retryDelay.nextMillis(), signal);
   }
+  platform.lastingErrors?.clear('tunnel', name);
 }
 
 /** Relays a stream to the pod at `target`, or to the kubelet if it is undefined. */

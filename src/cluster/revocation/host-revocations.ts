@@ -126,6 +126,12 @@ export class HostRevocations {
       await disk.syncDirectory(this.#directory);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      this.#platform.lastingErrors?.publish({
+        component: 'revocations',
+        object: path,
+        cause: error.message,
+        isImmediate: true,
+      });
       if (error.message !== this.#problem)
         logger.warn('failed to save the revocations, retrying', { problem: error.message });
       this.#problem = error.message;
@@ -133,6 +139,7 @@ export class HostRevocations {
     }
     this.#saved = contents;
     this.#problem = '';
+    this.#platform.lastingErrors?.clear('revocations', path);
     return true;
   }
 }

@@ -17,7 +17,7 @@ export interface OwnCertificate {
 
 /** Replaces this host's revoked certificates, unless the host itself is barred, until `signal` aborts. */
 export async function replaceRevokedCertificates(
-  { clock, logger }: Platform,
+  { clock, lastingErrors, logger }: Platform,
   { gate, listeners }: HostRevocations,
   certificates: readonly OwnCertificate[],
   signal: AbortSignal,
@@ -28,6 +28,7 @@ export async function replaceRevokedCertificates(
   try {
     while (!signal.aborted) {
       let delayMillis = Infinity;
+      const problems: string[] = [];
       for (const certificate of certificates) {
         try {
           const current = certificate.read();
@@ -40,14 +41,20 @@ export async function replaceRevokedCertificates(
         } catch (error) {
           if (!(isRequestError(error) || error instanceof DiskError || error instanceof UserError))
             throw error;
+          problems.push(error.message);
           logger.warn('failed to replace a revoked certificate, retrying', { problem: error.message });
           delayMillis = retryMillis;
         }
       }
+      lastingErrors?.replace(
+        'revoked certificates',
+        problems.map((cause) => ({ object: 'replacement', cause })),
+      );
       await wakeup.wait(delayMillis, signal);
     }
   } finally {
     listeners.delete(notify);
+    lastingErrors?.clear('revoked certificates');
   }
 }
 

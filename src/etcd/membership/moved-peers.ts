@@ -78,10 +78,12 @@ export class MovedPeers {
 
   async #follow(id: MemberId): Promise<void> {
     const { platform, changed, isStopped } = this.#options;
+    const object = `new address of the member ${id}`;
     let loggedProblem: string | undefined;
     for (let url = this.#newUrlOf(id); url !== undefined && !isStopped(); url = this.#newUrlOf(id)) {
       const problem = (await this.#verify(id, url)) ?? (await this.#record(id, url));
       if (problem === undefined) continue;
+      platform.lastingErrors?.publish({ component: 'store', object, cause: problem });
       if (problem !== loggedProblem) {
         platform.logger.warn('failed to record the new address of a member, retrying', {
           member: id,
@@ -92,6 +94,7 @@ export class MovedPeers {
       loggedProblem = problem;
       await platform.clock.sleep(retryMillis);
     }
+    platform.lastingErrors?.clear('store', object);
     if (this.#verified.delete(id) && !isStopped()) changed();
   }
 

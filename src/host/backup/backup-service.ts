@@ -184,9 +184,15 @@ export class BackupService {
       try {
         const token = await secrets.serverToken.synchronize();
         await renewRestoreToken(client, this.#directory);
+        platform.lastingErrors?.clear('snapshots', 'server token');
         if (token !== undefined) delayMillis = tokenPollMillis;
       } catch (error) {
         if (!isSnapshotFailure(error)) throw error;
+        platform.lastingErrors?.publish({
+          component: 'snapshots',
+          object: 'server token',
+          cause: error.message,
+        });
         if (delayMillis === tokenPollMillis && !signal.aborted)
           platform.logger.warn('failed to synchronize the server token, retrying', {
             problem: error.message,
@@ -195,5 +201,6 @@ export class BackupService {
       await platform.clock.sleep(delayMillis, signal);
       delayMillis = Math.min(delayMillis * 2, tokenPollMillis);
     }
+    platform.lastingErrors?.clear('snapshots', 'server token');
   }
 }

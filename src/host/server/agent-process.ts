@@ -8,7 +8,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { exponentialDelayMillis } from '../../base/exponential-delay.ts';
+import { transientMillisMax } from '../../platform/lasting-errors.ts';
 import { ConsoleLogger } from '../../platform/os/console-logger.ts';
+import { lastingErrors } from '../../platform/os/os-platform.ts';
 import { removeDurably, writeFileAtomically } from '../files/atomic-file.ts';
 import { ManagedProcess } from '../managed-process.ts';
 import { scriptPath } from '../program.ts';
@@ -71,6 +73,13 @@ async function superviseAgent(options: ServerAgent, signal: AbortSignal): Promis
     if (signal.aborted) return;
     if (performance.now() - startedAt > restartMillisMax) exits = 0;
     const delayMillis = exponentialDelayMillis(restartMillisMin, restartMillisMax, exits);
+    lastingErrors.publish({
+      component: 'agent',
+      object: 'process',
+      cause: `it keeps exiting (${status})`,
+      remedy: 'run `drydock status` on that host for the cause',
+      lifetimeMillis: delayMillis + transientMillisMax,
+    });
     logger.error('the agent exited, restarting it', { status, retryMillis: delayMillis });
     await sleep(delayMillis, undefined, { signal }).catch(() => {});
   }

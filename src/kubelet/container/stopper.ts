@@ -21,6 +21,9 @@ interface Stopping {
   reschedule: () => void;
 }
 
+/** How long a failed stop is reported beyond the grace period, because the container may exit without another. */
+const reportedMillis = 150_000;
+
 /** Stops the containers of one pod: runs the preStop hook, then sends SIGTERM, then SIGKILL. */
 export class ContainerStopper {
   readonly #platform: Platform;
@@ -78,6 +81,7 @@ export class ContainerStopper {
     stopping: Stopping,
   ): Promise<void> {
     const { clock, logger } = this.#platform;
+    const object = `${pod.metadata.namespace ?? ''}/${pod.metadata.name}`;
     try {
       const container = allContainers(pod.spec).find((each) => each.name === name);
       const hook = reason === 'restartingAll' ? undefined : container?.lifecycle?.preStop;
@@ -103,8 +107,15 @@ export class ContainerStopper {
       };
       stopping.reschedule = () => void this.#signal(id, stopping, remainingMillis());
       await this.#runtime.stopContainer(id, remainingMillis());
+      this.#platform.lastingErrors?.clear('container stop', object);
     } catch (error) {
       const problem = containFailure(this.#platform, 'pod-sync', error, { container: name });
+      this.#platform.lastingErrors?.publish({
+        component: 'container stop',
+        object,
+        cause: `${name}: ${problem}`,
+        lifetimeMillis: stopping.graceMillis + reportedMillis,
+      });
       logger.warn('failed to stop container, retrying', { container: name, problem });
       this.#stopping.delete(id);
       this.#retryLater();

@@ -1,4 +1,5 @@
 import { GrpcServer } from '../../grpc/server.ts';
+import { transientMillisMax } from '../../platform/lasting-errors.ts';
 import type { Listener } from '../../platform/network.ts';
 import { Wakeup } from '../../platform/wakeup.ts';
 import { containFailure, problemOf } from '../failures.ts';
@@ -9,6 +10,9 @@ import { checkRelativePath } from '../pod/paths.ts';
 import { removeIfExists } from '../runtime/files.ts';
 import type { DeviceContext } from './context.ts';
 import { kubeletService } from './messages.ts';
+
+/** How long a rejected registration is reported. A plugin that exits after it is restarted within this time. */
+const reportedMillis = 6 * 60_000;
 
 /** Serves kubelet.sock from when its directory exists until `signal` aborts. */
 export async function serveRegistration(
@@ -22,10 +26,17 @@ export async function serveRegistration(
       if (!(await platform.disk.exists(socketDirectory))) continue;
       await removeSockets(context);
       const listener = await listen(context, register, signal);
+      platform.lastingErrors?.clear('device plugins', socketDirectory);
       await new Wakeup(platform.clock).wait(Infinity, signal);
       return await listener.close();
     } catch (error) {
       const problem = containFailure(platform, 'background-task', error, { task: 'device plugin socket' });
+      platform.lastingErrors?.publish({
+        component: 'device plugins',
+        object: socketDirectory,
+        cause: problem,
+        lifetimeMillis: retryMillis + transientMillisMax,
+      });
       platform.logger.warn('failed to listen for device plugins, retrying', { problem });
     }
   } while (await platform.clock.sleep(retryMillis, signal));
@@ -55,10 +66,17 @@ function listen(
           );
         await register({ ...plugin, supportedVersions: [version] }, signal);
       } catch (error) {
+        platform.lastingErrors?.publish({
+          component: 'device plugins',
+          object: name,
+          cause: problemOf(error),
+          lifetimeMillis: reportedMillis,
+        });
         logger.warn('failed to register device plugin', { name, problem: problemOf(error) });
         throw error;
       }
       logger.info('plugin registered', plugin);
+      platform.lastingErrors?.clear('device plugins', name);
       return {};
     },
   });

@@ -70,11 +70,14 @@ export class Evictor {
     do {
       try {
         await this.#check();
+        this.#platform.lastingErrors?.clear('kubelet', 'eviction');
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task });
+        this.#platform.lastingErrors?.publish({ component: 'kubelet', object: 'eviction', cause: problem });
         logger.warn('eviction check failed, retrying', { problem });
       }
     } while (await clock.sleep(this.#options.checkMillis, signal));
+    this.#platform.lastingErrors?.clear('kubelet', 'eviction');
   }
 
   /** Returns the pressure conditions for the node's status. */

@@ -87,6 +87,7 @@ export class NodeCgroups {
   async run(signal: AbortSignal): Promise<void> {
     do await this.reconcile();
     while (await this.#platform.clock.sleep(reconcileMillis, signal));
+    this.#platform.lastingErrors?.clear('cgroups');
   }
 
   /** Writes `kubepods` and the QoS classes. A failure is logged, and `run` retries. */
@@ -103,8 +104,10 @@ export class NodeCgroups {
     ] as const) {
       try {
         await this.set(path, resources);
+        this.#platform.lastingErrors?.clear('cgroups', path);
       } catch (error) {
         const problem = containFailure(this.#platform, 'background-task', error, { task: 'QoS cgroups' });
+        this.#platform.lastingErrors?.publish({ component: 'cgroups', object: path, cause: problem });
         this.#platform.logger.warn('failed to update cgroup, retrying', { path, problem });
       }
     }

@@ -46,9 +46,15 @@ export class PluginWatcher {
       do {
         try {
           this.#reconcile(await this.#scan(), scope);
+          this.#platform.lastingErrors?.clear('plugins', this.#directory);
         } catch (error) {
           const problem = containFailure(this.#platform, 'background-task', error, {
             task: 'plugin watcher',
+          });
+          this.#platform.lastingErrors?.publish({
+            component: 'plugins',
+            object: this.#directory,
+            cause: problem,
           });
           logger.warn('failed to list plugin sockets, retrying', { problem });
           await clock.sleep(retryBackoff.maxMillis, scanSignal);
@@ -59,6 +65,7 @@ export class PluginWatcher {
       await scope.join();
     } finally {
       for (const socket of this.#sockets.values()) this.#remove(socket);
+      this.#platform.lastingErrors?.clear('plugins', this.#directory);
     }
   }
 
@@ -106,6 +113,7 @@ export class PluginWatcher {
 
   #remove({ path, client, unregister }: Socket): void {
     this.#sockets.delete(path);
+    this.#platform.lastingErrors?.clear('plugins', path);
     client.channel.close();
     unregister?.();
   }
@@ -117,9 +125,16 @@ export class PluginWatcher {
       await this.#handshake(socket, signal);
       socket.state = 'registered';
       socket.backoff.reset();
+      this.#platform.lastingErrors?.clear('plugins', socket.path);
     } catch (error) {
       const problem = containFailure(this.#platform, 'background-task', error, {
         task: 'plugin registration',
+      });
+      this.#platform.lastingErrors?.publish({
+        component: 'plugins',
+        object: socket.path,
+        cause: problem,
+        remedy: "repair the plugin's pod, or delete the socket if the plugin was removed",
       });
       if (!signal.aborted)
         logger.warn('failed to register plugin, retrying', { socket: socket.path, problem });

@@ -357,6 +357,7 @@ export class PodWorker {
   }
 
   async #tearDown(): Promise<void> {
+    this.#reportStep('container stop', undefined);
     this.#reportStep('pod volumes', undefined);
     this.#reportStep('pod sandbox', undefined);
     await this.#devices?.release();
@@ -627,4 +628,4 @@ const replacementMillisMax = 2_000;
  */
 const passesMax = defineLimit('kubelet.sync-passes', 8, [4, 8]);
 /** The components of a pod's lasting errors. */
-const retriedSteps = ['pod sync', 'pod volumes', 'pod sandbox'] as const;
+const retriedSteps = ['pod sync', 'pod volumes', 'pod sandbox', 'container stop'] as const;

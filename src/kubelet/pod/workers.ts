@@ -77,6 +77,7 @@ export class PodWorkers {
       !(await this.#removeOrphans(known)) &&
       (await platform.clock.sleep(timing.podSyncRetryMillis, signal))
     );
+    platform.lastingErrors?.clear('pod cleanup');
   }
 
   #start(pod: Pod): PodWorker | undefined {
@@ -108,16 +109,16 @@ export class PodWorkers {
     const uids = new Set(known.map((pod) => pod.metadata.uid));
     const isKnown = (uid: string): boolean => uids.has(uid) || this.#workers.has(uid);
     const { platform, runtime, directories, csi, devices, layout } = this.#context;
-    let isDone = true;
+    const failures: { object: string; cause: string }[] = [];
     const attempt = async (object: string, work: () => Promise<void>): Promise<void> => {
       try {
         await work();
       } catch (error) {
-        isDone = false;
         const problem = containFailure(platform, 'background-task', error, {
           task: 'orphan removal',
           object,
         });
+        failures.push({ object, cause: problem });
         platform.logger.warn('failed to clean up after a deleted pod, retrying', { object, problem });
       }
     };
@@ -131,7 +132,7 @@ export class PodWorkers {
       }
     });
     // A sandbox that could not be removed may still use its volumes and devices.
-    const areContainersGone = isDone;
+    const areContainersGone = failures.length === 0;
     if (layout !== undefined) await attempt('pod layout', () => layout.removeOrphans(isKnown));
     for (const directory of Object.values(directories)) {
       await attempt(directory, async () => {
@@ -143,6 +144,7 @@ export class PodWorkers {
       await attempt('CSI volumes', () => csi.releaseOrphans(isKnown));
     if (devices !== undefined && areContainersGone)
       await attempt('devices', () => devices.releaseOrphans(isKnown));
-    return isDone;
+    platform.lastingErrors?.replace('pod cleanup', failures);
+    return failures.length === 0;
   }
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Containment } from '../../platform/containment.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/errors.ts';
+import type { LastingErrors } from '../../platform/lasting-errors.ts';
 import type { Logger } from '../../platform/logger.ts';
 import type { DetachedProcess, OutputPosition, OutputStream } from '../../platform/processes.ts';
 import { containFailure } from '../failures.ts';
@@ -52,6 +53,7 @@ export interface ContainerLogOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly containment: Containment;
+  readonly lastingErrors?: LastingErrors | undefined;
   readonly bounds: LogBounds;
   /** The absolute path of the directory that holds the log file. */
   readonly directory: string;
@@ -298,6 +300,12 @@ export class ContainerLog {
           logger.error('failed to write container log, dropping its last lines', problem);
           return;
         }
+        this.#options.lastingErrors?.publish({
+          component: 'container logs',
+          object: this.#options.directory,
+          cause: error.message,
+          lifetimeMillis: 3 * retryMillis,
+        });
         // The process eventually blocks on its output instead of losing log lines.
         logger.warn('failed to write container log, retrying', { ...problem, retryMillis });
         await clock.sleep(retryMillis);

@@ -12,6 +12,8 @@ import type { ExtenderResult, ExtenderResults } from './extender-results.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 
 const timeoutMillisDefault = 5000;
+/** How long a failed call is reported, because there is no further call once no pod is pending. */
+const reportedMillis = 6 * 60_000;
 const responseBytesMax = 64 * 1024 * 1024;
 
 interface Eviction {
@@ -63,10 +65,13 @@ export class Extenders {
       const { name, weight, isIgnorable } = extender;
       let verdict: Verdict = { failed: {}, unresolvable: {} };
       try {
-        if (remaining.length > 0) verdict = await extender.filter(pod, remaining);
+        if (remaining.length > 0) {
+          verdict = await extender.filter(pod, remaining);
+          this.#clearFailure(extender, 'filter');
+        }
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        this.#logFailure(extender, error);
+        this.#reportFailure(extender, 'filter', error);
         if (!isIgnorable) return { nodes: names, extenders: [], error: `extender ${name}: ${error.message}` };
       }
       results.push({ name, weight, ...verdict });
@@ -92,11 +97,12 @@ export class Extenders {
       const victims = eviction.victims.filter(({ metadata: { uid } }) => uids.has(uid));
       try {
         const accepted = await extender.preempt(pod, { ...eviction, victims });
+        this.#clearFailure(extender, 'preempt');
         if (accepted === undefined) return undefined;
         uids = new Set(accepted);
       } catch (error) {
         if (!(error instanceof NetworkError)) throw error;
-        this.#logFailure(extender, error);
+        this.#reportFailure(extender, 'preempt', error);
         if (!extender.isIgnorable) return undefined;
       }
     }
@@ -111,15 +117,27 @@ export class Extenders {
     const binder = this.#extenders.find((each) => each.binds && each.isInterested(pod.shape));
     try {
       await binder?.bind(pod, node);
+      if (binder !== undefined) this.#clearFailure(binder, 'bind');
       return binder !== undefined;
     } catch (error) {
-      if (!(error instanceof NetworkError) || !binder!.isIgnorable) throw error;
-      this.#logFailure(binder!, error);
+      if (!(error instanceof NetworkError)) throw error;
+      this.#reportFailure(binder!, 'bind', error);
+      if (!binder!.isIgnorable) throw error;
       return false;
     }
   }
 
-  #logFailure({ name }: Extender, { message }: NetworkError): void {
+  #clearFailure({ name }: Extender, call: string): void {
+    this.#platform.lastingErrors?.clear('scheduler extender', `${call} at ${name}`);
+  }
+
+  #reportFailure({ name }: Extender, call: string, { message }: NetworkError): void {
+    this.#platform.lastingErrors?.publish({
+      component: 'scheduler extender',
+      object: `${call} at ${name}`,
+      cause: message,
+      lifetimeMillis: reportedMillis,
+    });
     this.#platform.logger.warn('extender call failed', { extender: name, error: message });
   }
 
@@ -127,10 +145,12 @@ export class Extenders {
   async #prioritize(extender: Extender, pod: Pod, nodes: readonly Node[]): Promise<ExtenderResult['scores']> {
     if (nodes.length === 0) return {};
     try {
-      return await extender.prioritize(pod, nodes);
+      const scores = await extender.prioritize(pod, nodes);
+      this.#clearFailure(extender, 'prioritize');
+      return scores;
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#logFailure(extender, error);
+      this.#reportFailure(extender, 'prioritize', error);
       return {};
     }
   }

@@ -36,6 +36,8 @@ const lifetimeSeconds = 8;
 const refreshMillis = 3000;
 /** How long a server that failed to assign the address leaves the lease to the others. */
 const failurePauseMillis = 10_000;
+/** How long a failed command is reported. This server does not try again while another one has the address. */
+const reportedMillis = 5 * 60_000;
 
 export interface VirtualIp {
   readonly address: IpAddress;
@@ -95,12 +97,22 @@ export async function runVirtualIp(
     cmd`neighbor flush to ${address} dev ${device} nud all`,
     cmd`address flush dev ${device} to ${prefix} scope link`,
   ];
+  const object = `${address} on ${device}`;
   const attempt = async (lines: Parameters<NetworkCommands['ip']>[0]): Promise<boolean> => {
     try {
       await commands.ip(lines);
+      // A removal follows every failed assignment, so its success proves nothing.
+      if (lines !== remove) platform.lastingErrors?.clear('virtual-ip', object);
       return true;
     } catch (error) {
       if (!(error instanceof NetworkCommandError || error instanceof ProcessError)) throw error;
+      platform.lastingErrors?.publish({
+        component: 'virtual-ip',
+        object,
+        cause: error.message,
+        isImmediate: true,
+        lifetimeMillis: reportedMillis,
+      });
       logger.warn('failed to configure the virtual IP', { address, device, problem: error.message });
       return false;
     }
@@ -151,4 +163,5 @@ export async function runVirtualIp(
     }
   };
   await runTogether([compete, holdWhileFull], signal);
+  platform.lastingErrors?.clear('virtual-ip', object);
 }

@@ -57,13 +57,15 @@ export class LazyCsi {
     while (!signal.aborted) {
       try {
         await this.#open();
-        return;
+        break;
       } catch (error) {
         const problem = containFailure(platform, 'background-task', error, { task: 'CSI volumes' });
+        platform.lastingErrors?.publish({ component: 'CSI', object: 'volume records', cause: problem });
         platform.logger.warn('failed to read CSI volume records, retrying', { problem });
         await platform.clock.sleep(retryMillisMax, signal);
       }
     }
+    platform.lastingErrors?.clear('CSI', 'volume records');
   }
 
   async #openIfUsed(): Promise<CsiManager | undefined> {

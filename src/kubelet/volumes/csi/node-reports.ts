@@ -144,15 +144,18 @@ function startReport(context: CsiContext, object: string, write: (node: Node) =>
         const node = context.nodes.lister.get(nodeName);
         if (node !== undefined) await write(node);
         backoff.reset();
+        platform.lastingErrors?.clear('CSI', object);
         await wakeup.wait(periodMillis, signal);
       } catch (error) {
         const problem = containFailure(platform, 'background-task', error, { task: object });
+        platform.lastingErrors?.publish({ component: 'CSI', object, cause: problem });
         // Conflicts are routine, because the attach-detach controller writes the Node's status too.
         if (!isApiError(error, 'Conflict') && !isApiError(error, 'AlreadyExists'))
           platform.logger.warn('failed to report CSI state, retrying', { object, problem });
         await platform.clock.sleep(backoff.nextMillis(), signal);
       }
     }
+    platform.lastingErrors?.clear('CSI', object);
   });
   return notify;
 }

@@ -79,6 +79,7 @@ export class VolumeWorker {
       known.use = use;
       return known.content ?? { isPending: true };
     }
+    this.#clearErrors();
     this.#name = use.name;
     this.#targets.set(path, { ...this.#newSchedule(), podUid: use.pod.metadata.uid, use, user: use });
     this.#wakeup.notify();
@@ -90,6 +91,7 @@ export class VolumeWorker {
     const selected = [...this.#targets].filter(([, { podUid }]) => selects(podUid));
     for (const [path, { podUid, use }] of selected) {
       if (use === 'released') continue;
+      this.#clearErrors();
       // A new object, so that an operation in progress cannot change its schedule.
       this.#targets.set(path, { ...this.#newSchedule(), podUid, use: 'released', user });
       this.#wakeup.notify();
@@ -111,13 +113,27 @@ export class VolumeWorker {
     await this.#wakeup.wait(0, signal);
     while (!signal.aborted) {
       const [next] = [...this.#targets].toSorted(([, a], [, b]) => a.dueAtMillis - b.dueAtMillis);
-      if (next === undefined && this.mounter.record.stagingPath === undefined) return finished();
+      if (next === undefined && this.mounter.record.stagingPath === undefined) {
+        finished();
+        break;
+      }
       const delayMillis = (next?.[1] ?? this.#unstaging).dueAtMillis - this.#nowMillis;
       if (delayMillis > 0) await this.#wakeup.wait(Math.ceil(delayMillis), signal);
       else if (next === undefined)
         await this.#attempt('UnmountDevice', this.#unstaging, () => this.mounter.unstage());
       else await this.#sync(...next);
     }
+    this.#clearErrors();
+  }
+
+  #subjectOf(operation: string): string {
+    return `${operation} of ${this.#name}`;
+  }
+
+  /** A change of the targets can end an operation without a success. One that still fails is published again. */
+  #clearErrors(): void {
+    for (const operation of Object.keys(eventReasons))
+      this.#context.platform.lastingErrors?.clear('CSI volumes', this.#subjectOf(operation));
   }
 
   get #nowMillis(): number {
@@ -201,6 +217,7 @@ export class VolumeWorker {
     });
     try {
       await work();
+      platform.lastingErrors?.clear('CSI volumes', this.#subjectOf(operation));
     } catch (error) {
       const problem = containFailure(platform, 'background-task', error, {
         task: operation,
@@ -226,6 +243,12 @@ export class VolumeWorker {
     if (this.#signal?.aborted === true) return;
     const { platform, events } = this.#context;
     const reason = eventReasons[operation];
+    if (reason !== undefined)
+      platform.lastingErrors?.publish({
+        component: 'CSI volumes',
+        object: this.#subjectOf(operation),
+        cause: problem,
+      });
     platform.logger.warn('CSI volume operation failed, retrying', { operation, volume: this.#name, problem });
     if (user !== undefined && reason !== undefined)
       events.record(
