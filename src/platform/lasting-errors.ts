@@ -110,7 +110,7 @@ export class LastingErrors {
       .filter(({ isLasting, endMillis }) => isLasting && nowMillis < endMillis)
       .map(({ failure: { object, cause, remedy = retriedRemedy }, firstMillis }) => ({
         component,
-        object,
+        object: redact(object),
         // Redacting a longer part keeps the cut from splitting a credential.
         cause: redact(cause.slice(0, 2 * textLengthMax)).slice(0, textLengthMax),
         remedy,

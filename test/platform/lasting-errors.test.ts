@@ -58,11 +58,16 @@ it.each([
   ['token abcdef.0123456789abcdef is unknown', 'token [redacted] is unknown'],
   ['mount -o user=me,password=pw,ro', 'mount -o user=me,password=[redacted],ro'],
   ['data: Invalid value: "p\\"w": too long', 'data: Invalid value: [redacted]: too long'],
+  ['mount -o pass=pw,ro', 'mount -o pass=[redacted],ro'],
+  ['an error on the server ("{\\"a\\":\\"pw\\"}") has', 'an error on the server ([redacted]) has'],
+  ["a:2: unknown anchor 'pw' referenced", 'a:2: unknown anchor [redacted] referenced'],
+  ['cannot decode !!str `pw` as a !!int', 'cannot decode !!str [redacted] as a !!int'],
+  [`Unexpected token 'p', "pw" is not valid JSON`, 'Unexpected token [redacted] is not valid JSON'],
   ['bad -----BEGIN PRIVATE KEY-----\nabc', 'bad [redacted]'],
 ])('removes the credential from %s', (cause, expected) => {
   const { errors } = setUp();
-  errors.publish({ ...failure, cause, isImmediate: true });
-  expect(errors.list()[0].cause).toBe(expected);
+  errors.publish({ ...failure, object: cause, cause, isImmediate: true });
+  expect(errors.list()[0]).toMatchObject({ object: expected, cause: expected });
 });
 
 it("lists a controller's key until it succeeds or the leadership ends", async () => {
