@@ -11,7 +11,7 @@ import type { LastingError } from '../platform/lasting-errors.ts';
 import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { lastingErrors } from '../platform/os/os-platform.ts';
-import { isProcessAlive } from '../platform/os/process/process-stat.ts';
+import { isProcessAlive, readProcessStat } from '../platform/os/process/process-stat.ts';
 import { isOfLocalCluster, type HostRole } from './data-directory.ts';
 
 const updateMillis = 2000;
@@ -22,6 +22,8 @@ export interface ProcessRecord {
   readonly directory: string;
   /** Absent after the process has failed. */
   readonly pid?: number;
+  /** Distinguishes a killed process from a later one with its PID. Absent without /proc. */
+  readonly startId?: string | undefined;
   /** Where the process listens once it has started. */
   readonly listen?: Address;
   /** The next process keeps this while it starts, so that a restart loop does not hide it. */
@@ -31,7 +33,7 @@ export interface ProcessRecord {
 
 export function processRecordPath(role: HostRole): string {
   const uid = process.getuid?.();
-  const directory = uid === 0 ? '/run' : (process.env['XDG_RUNTIME_DIR'] ?? `/run/user/${uid}`);
+  const directory = uid === 0 ? '/run' : process.env['XDG_RUNTIME_DIR'] || `/run/user/${uid}`;
   return join(directory, `drydock-${role}.json`);
 }
 
@@ -45,8 +47,8 @@ export function readProcessRecord(role: HostRole): ProcessRecord | undefined {
   }
 }
 
-export function isRunning({ pid }: ProcessRecord): boolean {
-  return pid !== undefined && isProcessAlive(pid, '');
+export function isRunning({ pid, startId = '' }: ProcessRecord): boolean {
+  return pid !== undefined && isProcessAlive(pid, startId);
 }
 
 /** Keeps the record while `run` runs the server or agent in `directory`. */
@@ -65,7 +67,11 @@ export async function withProcessRecord(
     if (JSON.stringify(next) !== JSON.stringify(record)) save(role, next);
     record = next;
   };
-  update({ pid: process.pid, failure: previous?.directory === directory ? previous.failure : undefined });
+  update({
+    pid: process.pid,
+    startId: readProcessStat(process.pid)?.startId,
+    failure: previous?.directory === directory ? previous.failure : undefined,
+  });
   const started = setTimeout(() => update({ failure: undefined }), startMillisMax).unref();
   const updates = setInterval(() => {
     update({

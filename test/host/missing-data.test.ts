@@ -1,9 +1,12 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import { UserError } from '../../src/base/user-error.ts';
 import { serverTable } from '../../src/cli/settings/server-table.ts';
+import { DiskProbe } from '../../src/host/disk-probe.ts';
+import { isRunning } from '../../src/host/process-record.ts';
 import {
   explainingMissingData,
   forgetMissingAgent,
@@ -16,7 +19,7 @@ import { loadOrPlan, prepareCertificates, savePlan } from '../../src/host/superv
 
 let root;
 beforeEach(() => void (root = mkdtempSync(`${tmpdir()}/missing-data-`)));
-afterEach(() => rmSync(root, { recursive: true }));
+afterEach(() => rmSync(root, { recursive: true, maxRetries: 3 }));
 
 const loadServer = (flags = {}) =>
   serverTable.load(
@@ -73,4 +76,26 @@ it('replaces no part of a local cluster, but lets its user delete all of it', as
   await expect(prepareCertificates(root, plan)).rejects.toThrow('signs service account tokens, is missing');
   rmSync(`${root}/server-1`, { recursive: true });
   expect(() => loadOrPlan(root, options)).toThrow('server-1 is missing');
+});
+
+it('does not take an empty mount point for a working disk, or write into it', async () => {
+  const stop = new AbortController();
+  const clock = { sleep: () => sleep(1, !stop.signal.aborted) };
+  const probe = new DiskProbe({ clock, logger: { error() {} } }, 'agent', root);
+  const problem = () => expect.poll(() => probe.problem, { timeout: 10_000 });
+  const running = probe.run(stop.signal);
+  try {
+    await problem().toContain('its data is missing');
+    expect(readdirSync(root)).toEqual([]);
+    writeFileSync(`${root}/agent.json`, '{}');
+    await problem().toBeUndefined();
+  } finally {
+    stop.abort();
+    await running;
+  }
+});
+
+it('does not take a later process with the same PID for a killed server', () => {
+  expect(isRunning({ pid: process.pid })).toBe(true);
+  expect(isRunning({ pid: process.pid, startId: 'earlier' })).toBe(false);
 });

@@ -88,7 +88,7 @@ export async function runAgent(
   const platform = await createComponentPlatform(nodeName, pkiDirectory);
   addNodeCertificateMetrics(platform, pkiDirectory);
   const proxyIdentity = await createComponentPlatform(nodeName, join(pkiDirectory, proxyComponent));
-  const diskProbe = new DiskProbe(platform, directory);
+  const diskProbe = new DiskProbe(platform, 'agent', directory);
   const agentId = (): string => ensureAgentId(directory);
   const reissue =
     options.reissueClientCertificate ??

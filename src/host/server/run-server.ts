@@ -116,7 +116,7 @@ export async function runServer(
             each,
           ),
     (each: AbortSignal) => backups.run(listening.promise, each),
-    (each: AbortSignal) => new DiskProbe(platform, directory).run(each),
+    (each: AbortSignal) => new DiskProbe(platform, 'server', directory).run(each),
     contained('manifests', (each) =>
       runManifestLoop(platform, client, join(directory, manifestsDirectory), each, {
         addonFiles: options.addons.map(addonManifestPath),
