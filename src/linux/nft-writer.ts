@@ -95,6 +95,7 @@ export class NftWriter {
     this.#next?.cancel();
     this.#repair?.cancel();
     await this.#working;
+    this.#platform.lastingErrors?.clear('nftables', this.#options.subject);
     await this.#saved?.close();
   }
 

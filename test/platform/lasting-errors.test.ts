@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { ApiError } from '../../src/api/meta/status.ts';
+import { PublishedKeys } from '../../src/apiserver/authentication/openid/published-keys.ts';
 import { Metrics } from '../../src/base/metrics.ts';
 import { Reflector } from '../../src/client/reflector.ts';
 import { WorkQueue } from '../../src/client/work-queue.ts';
@@ -153,6 +154,13 @@ const loops = {
 
 /** These are called on demand, so without a further call their errors expire. */
 const calls = {
+  'OIDC issuer'(platform, attempt) {
+    const url = 'https://issuer';
+    const body = Buffer.from(JSON.stringify({ issuer: url, jwks_uri: url, keys: [] }));
+    platform.network.http.request = () => attempt({ status: 200, headers: {}, body });
+    const keys = new PublishedKeys(platform, { url });
+    return () => keys.refresh();
+  },
   extender(platform, attempt) {
     platform.network.http.request = () => attempt({ status: 200, body: Buffer.from('{}') });
     const extenders = new Extenders(platform, [
@@ -196,7 +204,7 @@ describe.each(['succeeds', 'ends'])('an error is listed until its operation %s',
     await call();
     await after(15);
     await call();
-    expect(await after(0)).toEqual([expect.stringContaining('refused')]);
+    expect(await after(1)).toEqual([expect.stringContaining('refused')]);
     repair();
     await (outcome === 'ends' ? platform.clock.advance(360_000) : call());
     expect(await after(0)).toEqual([]);

@@ -9,6 +9,8 @@ import type { OpenIdIssuer } from './issuer.ts';
 const betweenFetchesMillis = 1_000;
 /** Older keys are fetched again, so that revoked keys stop being trusted. */
 const keysMillisMax = 3_600_000;
+/** How long a failed fetch is reported, because an issuer that was removed never succeeds. */
+const reportedMillis = 5 * 60_000;
 const wellKnownPath = '/.well-known/openid-configuration';
 
 /** Caches the signing keys that an issuer publishes (OpenID Connect Discovery 1.0 §4, RFC 7517). */
@@ -61,7 +63,12 @@ export class PublishedKeys {
       this.#fetchedMillis = this.#platform.clock.monotonicMillis();
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error;
-      this.#platform.lastingErrors?.publish({ component: 'OIDC keys', object: url, cause: error.message });
+      this.#platform.lastingErrors?.publish({
+        component: 'OIDC keys',
+        object: url,
+        cause: error.message,
+        lifetimeMillis: reportedMillis,
+      });
       this.#platform.logger.warn('failed to fetch OIDC signing keys', { issuer: url, error: error.message });
     }
   }
