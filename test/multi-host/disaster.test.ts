@@ -73,7 +73,10 @@ describe('servers that are nodes too', { ...requires('test-hosts'), timeout: 600
     expect((await client.resource(nodes).list()).items).toHaveLength(3);
     // The last restore needs a host whose name the snapshot lacks.
     await client.resource(nodes).delete(third.name);
-    expect(await drydock(first, 'status')).not.toContain('unreachable');
+    // A tunnel's error from the outage stays listed until its next attempt.
+    await expect
+      .poll(() => drydock(first, 'status'), { timeout: 45_000, interval: 2000 })
+      .not.toContain('unreachable');
   });
 
   it('are restored on empty hosts, at the same address and at another, and an agent keeps only the saved pods', async () => {
