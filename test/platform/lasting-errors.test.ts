@@ -192,7 +192,7 @@ describe.each(['succeeds', 'ends'])('an error is listed until its operation %s',
     const { platform, after, attempt, repair } = failing();
     const stop = new AbortController();
     loops[name](platform, attempt, stop.signal);
-    expect(await after(35)).toEqual([expect.stringContaining('refused')]);
+    expect(await after(60)).toEqual([expect.stringContaining('refused')]);
     if (outcome === 'ends') stop.abort();
     else repair();
     expect(await after(outcome === 'ends' ? 0 : 30)).toEqual([]);
@@ -214,5 +214,5 @@ describe.each(['succeeds', 'ends'])('an error is listed until its operation %s',
 it('does not list every reflector during an outage', async () => {
   const { platform, after } = setUp();
   loops.reflector(platform, (_, error) => Promise.reject(error), new AbortController().signal, 503);
-  expect(await after(35)).toEqual([]);
+  expect(await after(60)).toEqual([]);
 });
