@@ -698,10 +698,19 @@ export class EmbeddedRuntime implements Runtime {
   }
 
   #logOptions(container: ContainerRecord) {
-    const { disk, clock, logger, containment } = this.#platform;
+    const { disk, clock, logger, containment, lastingErrors } = this.#platform;
     const bounds = this.#options.logBounds ?? defaultLogBounds;
     const positionDirectory = this.#runDirectory(container);
-    return { disk, clock, logger, containment, bounds, positionDirectory, ...this.#logFile(container) };
+    return {
+      disk,
+      clock,
+      logger,
+      containment,
+      lastingErrors,
+      bounds,
+      positionDirectory,
+      ...this.#logFile(container),
+    };
   }
 }
 
