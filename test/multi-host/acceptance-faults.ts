@@ -1,4 +1,4 @@
-/** The faults that acceptance.test.ts injects in turn. `expected` is a failure that `check --cluster --json` lists. */
+/** The faults that acceptance.ts injects in turn. `expected` is a failure that `check --cluster --json` lists. */
 
 import { expect } from 'vitest';
 

@@ -1,4 +1,4 @@
-/** What the hosts of acceptance.test.ts run besides drydock, and the pods that call a Service by name. */
+/** What the hosts of acceptance.ts run besides drydock, and the pods that call a Service by name. */
 
 /**
  * Gives a host a firewall that allows only the documented ports, dnsmasq on all addresses, and a second interface.

@@ -1,4 +1,4 @@
-/** The tenant of acceptance.test.ts: its namespace, and a pod whose image has a device file. */
+/** The tenant of acceptance.ts: its namespace, and a pod whose image has a device file. */
 
 import { execFileSync } from 'node:child_process';
 import { chmodSync, closeSync, cpSync, openSync, readFileSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,4 @@
-# The workloads of acceptance.test.ts. Clients run on h2 and servers on h3, so that all traffic crosses hosts.
+# The workloads of acceptance.ts. Clients run on h2 and servers on h3, so that all traffic crosses hosts.
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: nginx }

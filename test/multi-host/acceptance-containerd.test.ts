@@ -1,0 +1,3 @@
+import { testAcceptance } from './acceptance.ts';
+
+testAcceptance('containerd');
