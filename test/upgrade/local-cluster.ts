@@ -1,0 +1,208 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
+
+import type { ApiClient } from '../../src/client/api-client.ts';
+import { createApiClient } from '../../src/client/http-api-client.ts';
+import { configMaps, pods, secrets } from '../../src/client/resources.ts';
+import { createOsPlatform } from '../../src/platform/os/os-platform.ts';
+import { loadTlsMaterial } from '../../src/platform/os/net/tls.ts';
+import { call } from '../e2e/etcd-tools.ts';
+import { Writer } from '../multi-host/test-cluster.ts';
+import { requires } from '../requirements.ts';
+import { isBefore, releases, Workspace, type Build } from './builds.ts';
+import { expectReleasedFields } from './json-fields.ts';
+import { filesContaining } from './stored-files.ts';
+
+const servers = ['server-1', 'server-2', 'server-3'];
+const agent = 'agent-1';
+const namespace = 'default';
+/** A bound for one step on a busy machine, not an expected duration. */
+const timeout = 90_000;
+const polling = { timeout, interval: 200 };
+
+/** Defines consecutive steps on one cluster. No other file may use its 30 ports or its loopback blocks. */
+export function testUpgrade(release, { basePort, loopbackBlock }) {
+  describe(
+    `a cluster created by release ${release.commit}`,
+    { ...requires('release'), timeout: 3 * timeout },
+    () => {
+      const lacksRevocations = isBefore(release, '5df562cb');
+      let workspace: Workspace;
+      /** Fails over among all servers. */
+      let client: ApiClient;
+      /** One client for each server. */
+      let serverClients: ApiClient[];
+      /** The kube-proxy certificate that the release issued. */
+      let releasedProxy;
+
+      const start = (name: string, build: Build) =>
+        workspace.start(name, build, name === agent ? 'agent' : 'server', '--data-dir', `cluster/${name}`);
+      const waitUntilServing = (index: number) =>
+        vi.waitFor(() => serverClients[index].resource(pods).list({ namespace }), polling);
+      const listConfigMaps = async (from: ApiClient) =>
+        (await from.resource(configMaps).list({ namespace })).items;
+
+      const certs = (...args: string[]) =>
+        workspace.run('current', 'certs', ...args, '--kubeconfig', 'cluster/kubeconfig');
+
+      /** Creates a pod and returns its container's status once it runs. */
+      async function runPod(name: string, schedulerName = 'default-scheduler') {
+        // The container exits by itself even if this process is killed before it can delete the pod.
+        const containers = [{ name: 'main', image: 'host', command: ['sleep', '900'] }];
+        const spec = { schedulerName, terminationGracePeriodSeconds: 1, containers };
+        const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name }, spec };
+        const options = { type: 'apply', fieldManager: 'test', namespace } as const;
+        await vi.waitFor(() => client.resource(pods).patch(name, pod, options), polling);
+        return await vi.waitFor(async () => {
+          const status = await readContainerStatus(name);
+          expect(status).toMatchObject({ ready: true });
+          return status;
+        }, polling);
+      }
+
+      async function readContainerStatus(name: string) {
+        return (await client.resource(pods).get(name, namespace)).status?.containerStatuses?.[0];
+      }
+
+      beforeAll(async () => {
+        workspace = new Workspace(release);
+        const addresses = ['--base-port', `${basePort}`, '--loopback-block', `${loopbackBlock}`];
+        await workspace.run('released', 'init', '--data-dir', 'cluster', '--agents', '1', ...addresses);
+        for (const name of [...servers, agent]) start(name, 'released');
+        const tls = await loadTlsMaterial(join(workspace.directory, 'cluster/pki/admin'));
+        releasedProxy = await loadTlsMaterial(join(workspace.directory, 'cluster', agent, 'pki/kube-proxy'));
+        const platform = createOsPlatform({ hostname: 'upgrade', tls });
+        const connect = (endpoints: typeof all) =>
+          createApiClient(platform, {
+            servers: endpoints,
+            tls: 'mutual',
+            userAgent: 'upgrade',
+            requestTimeoutMillis: 10_000,
+          });
+        const all = servers.map((_, index) => ({ host: '127.0.0.1', port: basePort + index }));
+        client = connect(all);
+        serverClients = all.map((endpoint) => connect([endpoint]));
+        for (const index of servers.keys()) await waitUntilServing(index);
+      }, 2 * timeout);
+
+      beforeEach(({ onTestFailed }) => onTestFailed(() => workspace.printLogs()));
+
+      afterAll(async () => {
+        try {
+          // Pods outlive their agent, so they are deleted while it still runs.
+          const listPods = async () => (await client.resource(pods).list({ namespace })).items;
+          for (const { metadata } of await listPods())
+            await client.resource(pods).delete(metadata.name, { namespace });
+          await vi.waitFor(async () => expect(await listPods()).toEqual([]), polling);
+        } finally {
+          await workspace.close();
+        }
+      }, 2 * timeout);
+
+      it('is upgraded one server at a time under writes, and loses no acknowledged write', async () => {
+        await runPod('before');
+        const revoke = () => certs('revoke', '--user', 'kim');
+        if (lacksRevocations) await expect(revoke()).rejects.toThrow('does not support revocations: upgrade');
+        else await vi.waitFor(revoke, polling);
+        const writer = new Writer(client, 'write');
+        try {
+          await writer.progress(20, timeout);
+          for (const [index, name] of servers.entries()) {
+            expect(await workspace.stop(name)).toBe(0);
+            // From the second server on, the remaining quorum needs an upgraded member to work with a released one.
+            await writer.progress(20, timeout);
+            start(name, 'current');
+            await waitUntilServing(index);
+            await writer.progress(20, timeout);
+          }
+        } finally {
+          await writer.stop();
+        }
+        const stored = await listConfigMaps(client);
+        expect(stored.map(({ metadata }) => metadata.name)).toEqual(
+          expect.arrayContaining(writer.acknowledged),
+        );
+        for (const serverClient of serverClients) expect(await listConfigMaps(serverClient)).toEqual(stored);
+      });
+
+      // Later releases encrypt Secrets from the start.
+      if (release === releases[0])
+        it('stores Secrets in plaintext until one command encrypts them and purges the files', async () => {
+          const data = { password: btoa('correct horse battery staple') };
+          const holders = () =>
+            servers.filter(
+              (name) => filesContaining(join(workspace.directory, 'cluster', name), data.password).length > 0,
+            );
+          await client.resource(secrets).create({ metadata: { name: 'login' }, data }, namespace);
+          await vi.waitFor(() => expect(holders()).toEqual(servers), polling);
+          const enable = () =>
+            workspace.run('current', 'secrets-encrypt', 'enable', '--kubeconfig', 'cluster/kubeconfig');
+          await vi.waitFor(async () => expect(await enable()).toContain('Secrets: enabled\n'), polling);
+          expect(holders()).toEqual([]);
+          for (const each of serverClients)
+            expect((await each.resource(secrets).get('login', namespace)).data).toEqual(data);
+        });
+
+      it('runs pods on the released agent, which is then upgraded without restarting them', async () => {
+        const { containerID, state } = (await runPod('on-released-agent'))!;
+        const expected = lacksRevocations ? `node ${agent} runs an earlier release` : 'kim';
+        await vi.waitFor(async () => expect(await certs('revocations')).toContain(expected), polling);
+        expect(await workspace.stop(agent)).toBe(0);
+        start(agent, 'current');
+        await runPod('on-current-agent');
+        expect(await readContainerStatus('on-released-agent')).toMatchObject({
+          containerID,
+          state,
+          restartCount: 0,
+        });
+        expect(await readContainerStatus('before')).toMatchObject({ ready: true, restartCount: 0 });
+      });
+
+      it('revokes a node, and with it the proxy certificates that do not name their node', async () => {
+        const proxy = join(workspace.directory, 'cluster', agent, 'pki/kube-proxy');
+        const statusWith = async (tls) =>
+          (await call(`https://127.0.0.1:${basePort + 2}/api`, { tls })).status;
+        expect(await statusWith(releasedProxy)).toBe(200);
+        await vi.waitFor(
+          async () =>
+            expect(await certs('revoke', '--node', 'lost')).toContain('3 of 3 servers and 1 of 1 nodes'),
+          polling,
+        );
+        expect(await statusWith(releasedProxy)).toBe(lacksRevocations ? 401 : 200);
+        await vi.waitFor(
+          async () => expect(await statusWith(await loadTlsMaterial(proxy))).toBe(200),
+          polling,
+        );
+      });
+
+      it.each(['status --data-dir cluster', 'explain pod before --kubeconfig cluster/kubeconfig'])(
+        'is described by `%s` with the JSON fields of the release',
+        (command) => expectReleasedFields([workspace], ...command.split(' ')),
+      );
+
+      it('yields a recording of the released scheduler that the current build replays identically', async () => {
+        const config = {
+          apiVersion: 'kubescheduler.config.k8s.io/v1',
+          kind: 'KubeSchedulerConfiguration',
+          profiles: [{ schedulerName: 'recorded' }],
+        };
+        writeFileSync(join(workspace.directory, 'scheduler.json'), JSON.stringify(config));
+        const flags = ['--kubeconfig=cluster/kubeconfig', '--secure-port=0', '--leader-elect=false'];
+        workspace.start(
+          'scheduler',
+          'released',
+          'scheduler',
+          ...flags,
+          '--config=scheduler.json',
+          '--recording=recording',
+        );
+        await Promise.all(['recorded-1', 'recorded-2'].map((name) => runPod(name, 'recorded')));
+        await workspace.stop('scheduler');
+        const replay = ['bench', 'again', 'recording', '--config=scheduler.json', '--json'];
+        const report = JSON.parse(await workspace.run('current', ...replay));
+        expect(report).toMatchObject({ decisions: 2, otherwise: 0, hashNow: report.hash });
+      });
+    },
+  );
+}
