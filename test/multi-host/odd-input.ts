@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
 
@@ -102,7 +102,9 @@ export function testOddInput(started) {
 
   it('a directory in the manifests directory', async () => {
     mkdirSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml'));
-    await cluster.processOf(server).waitForOutput('a.yaml: it is a directory');
+    const manifest = '{apiVersion: v1, kind: ConfigMap, metadata: {name: nested}}';
+    writeFileSync(server.pathOf('/var/lib/drydock/server/manifests/a.yaml/b.yaml'), manifest);
+    await cluster.processOf(server).waitForOutput('a.yaml/b.yaml objects=1');
   });
 
   it('odd strings in a pod', { timeout: 600_000 }, async () => {
