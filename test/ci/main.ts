@@ -18,7 +18,12 @@ async function runTiers({ scope, files }: Plan, steps: Steps): Promise<boolean> 
   const tiers = [
     () => (isWhole || !existsSync(join(root, 'node_modules')) ? [steps.run('npm ci')] : []),
     () => [steps.run('.ci/install-tools'), steps.run(isWhole ? 'npm test' : 'npm run build')],
-    () => [isWhole ? steps.run('npm start -- --once') : steps.test('unit', files)],
+    // Commands in later tests would find a cluster in the default directory. `npm ci` erases this one.
+    () => [
+      isWhole
+        ? steps.run('npm start -- --once --data-dir node_modules/.cache/cluster')
+        : steps.test('unit', files),
+    ],
     () => [steps.test('system', files), steps.test('slow', files)],
   ];
   for (const start of tiers) {

@@ -60,7 +60,7 @@ async function createServer(name, settings = {}) {
     },
     start: (...flags) => server.launch(...flags).waitForOutput('ready to serve client requests', 60_000),
     kill: undefined,
-    run: (...args) => runDrydock(args, { env, millisMax: 60_000 }),
+    run: (...args) => runDrydock(args, { cwd: root, env, millisMax: 60_000 }),
     async succeed(...args) {
       const { code, stdout, output } = await server.run(...args);
       expect(code, output).toBe(0);
