@@ -39,9 +39,10 @@ export default defineConfig({
         },
       },
       // Long simulations and searches. They have no real deadlines, so CI gives them what other tests leave.
+      // That is little for as long as test hosts are running.
       {
         extends: true,
-        test: { name: 'slow', include: [slow], testTimeout: 1_200_000, hookTimeout: 1_200_000 },
+        test: { name: 'slow', include: [slow], testTimeout: 3_000_000, hookTimeout: 3_000_000 },
       },
       // Real processes, hosts, browsers, outside programs or reference data.
       { extends: true, test: { name: 'system', include: system, exclude: [slow] } },
