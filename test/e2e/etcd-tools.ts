@@ -24,11 +24,12 @@ export function run(
   {
     millisMax = 30_000,
     env = process.env,
+    cwd,
     until,
-  }: { millisMax?: number; env?: NodeJS.ProcessEnv; until?: RegExp } = {},
+  }: { millisMax?: number; env?: NodeJS.ProcessEnv; cwd?: string; until?: RegExp } = {},
 ): Promise<CommandResult> {
   return new Promise((resolve_, reject) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
+    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env, cwd });
     let stdout = '';
     let output = '';
     child.stdout.on('data', (chunk: Buffer) => {
