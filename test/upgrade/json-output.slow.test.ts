@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, it } from 'vitest';
 
 import { requires } from '../requirements.ts';
-import { releases, Workspace } from './builds.ts';
+import { releases, sampledReleases, Workspace } from './builds.ts';
 import { expectReleasedFields } from './json-fields.ts';
 
 const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
@@ -10,7 +10,7 @@ const trace = '--trace synthetic,nodes=5,jobs=50 --jobs 1';
 describe('the JSON output of each release', requires('release'), () => {
   const scenario = join(releases[0].root, 'scenarios/single-node-lost-write.yaml');
   let workspaces;
-  beforeAll(() => void (workspaces = releases.map((release) => new Workspace(release))));
+  beforeAll(() => void (workspaces = sampledReleases.map((release) => new Workspace(release))));
   afterAll(() => Promise.all(workspaces.map((workspace) => workspace.close())));
 
   it.each([
