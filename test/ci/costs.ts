@@ -4,10 +4,10 @@ import { join } from 'node:path';
 
 import { root } from './projects.ts';
 
-/** The budget of all system and slow files. With `npm test`, it fills 50 minutes on two cores. */
-export const totalCpuSecondsMax = 4500;
-/** The budget of those in one rotation. With `npm test` and the installation of the tools, it fills 30 minutes. */
-export const rotationCpuSecondsMax = 1800;
+/** The budget of all system and slow files. Beyond it, the core and one turn would not fit into a rotation. */
+export const totalCpuSecondsMax = 6600;
+/** The budget of those in one rotation. With `npm test`, it takes just under 30 minutes on two cores. */
+export const rotationCpuSecondsMax = 2400;
 export const turnCount = 4;
 
 export interface Measurement {
