@@ -188,9 +188,9 @@ describe('members over mutual TLS', () => {
     await gateway(first, '/v3/kv/put', { key: base64('k'), value: base64('v') });
     const wrong = await createMember(optionsOf(2, stranger));
     const starting = wrong.start().catch((error: unknown) => String(error));
+    await expect.poll(() => wrong.output, { timeout: 60_000 }).toMatch(/no connection to peer, retrying/);
     await new Promise((resolve) => setTimeout(resolve, 3000));
     expect(wrong.output).not.toContain('ready to serve client requests');
-    expect(wrong.output).toMatch(/no connection to peer, retrying/);
     await wrong.stop();
     expect(await starting).toContain('exited with 0');
 
