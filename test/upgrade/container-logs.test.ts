@@ -35,7 +35,8 @@ describe('container logs on a node that is upgraded', { ...needs, timeout: 240_0
           .stdout;
       const run = (name) =>
         vi.waitFor(async () => {
-          const overrides = '--overrides={"spec":{"hostNetwork":true}}';
+          // This containerd has no CNI plugin, so the upgraded node is not Ready and the scheduler avoids it.
+          const overrides = `--overrides={"spec":{"hostNetwork":true,"nodeName":"${node.name}"}}`;
           const script = `while :; do echo ${name}; sleep 1; done`;
           await kubectl('run', name, `--image=${image}`, overrides, '--command', '--', 'sh', '-c', script);
           expect(await kubectl('logs', name)).toContain(name);
