@@ -1,5 +1,5 @@
 /**
- * Estimates which test files concern a change. The full import graph cannot tell, because nearly every test imports
+ * Estimates which test files concern a change. The full import graph is too broad, because nearly every test imports
  * the simulator or starts the whole program.
  */
 import { readFileSync } from 'node:fs';

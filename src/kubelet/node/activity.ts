@@ -17,7 +17,7 @@ const processesMax = 16;
 
 export interface PodActivity {
   readonly pod: Pod;
-  /** Empty for a pod in the host's network, whose traffic cannot be told from the node's. */
+  /** Empty for a pod in the host's network, whose traffic is counted with the node's. */
   readonly interfaces: readonly InterfaceTraffic[];
   readonly disks: readonly (DiskIo & { readonly name: string; readonly containerId: string })[];
   /** By container name. */
