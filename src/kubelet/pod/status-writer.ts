@@ -132,49 +132,53 @@ export class PodStatusWriter {
 
   /** Runs until the pod is deleted or `signal` aborts. */
   async run(signal: AbortSignal): Promise<void> {
-    let retryMillis = this.#timing.podStatusRetryMillis;
     const pod = `${this.#namespace}/${this.#name}`;
     try {
-      while (!signal.aborted) {
-        try {
-          await this.#delayFirstWrite(signal);
-          const holdMillis = this.#generationHoldMillis();
-          if (holdMillis > 0) {
-            await this.#wakeup.wait(holdMillis, signal);
-            continue;
-          }
-          if (await this.#writeOnce()) {
-            this.#platform.lastingErrors?.clear('pod status', pod);
-            retryMillis = this.#timing.podStatusRetryMillis;
-            continue;
-          }
-          if (this.#final && this.#uid !== undefined && !this.#isStatic) {
-            await this.#pods.delete(this.#name, {
-              namespace: this.#namespace,
-              gracePeriodSeconds: 0,
-              uid: this.#uid,
-            });
-            return;
-          }
-          this.#platform.lastingErrors?.clear('pod status', pod);
-          await this.#wakeup.wait(Number.POSITIVE_INFINITY, signal);
-        } catch (error) {
-          // The pod no longer exists. (After a UID conflict, the pod's worker stops this loop instead.)
-          if (isApiError(error, 'NotFound')) {
-            if (!this.#isStatic) return;
-            // The mirror pod will be recreated with a new UID.
-            this.#uid = undefined;
-            continue;
-          }
-          const problem = containFailure(this.#platform, 'pod-sync', error, { pod });
-          this.#platform.lastingErrors?.publish({ component: 'pod status', object: pod, cause: problem });
-          this.#platform.logger.warn('failed to update pod status, retrying', { pod, problem, retryMillis });
-          await this.#platform.clock.sleep(retryMillis, signal);
-          retryMillis = Math.min(retryMillis * 2, this.#timing.podStatusRetryMaxMillis);
-        }
-      }
+      await this.#writeUntilDeleted(pod, signal);
     } finally {
       this.#platform.lastingErrors?.clear('pod status', pod);
+    }
+  }
+
+  async #writeUntilDeleted(pod: string, signal: AbortSignal): Promise<void> {
+    let retryMillis = this.#timing.podStatusRetryMillis;
+    while (!signal.aborted) {
+      try {
+        await this.#delayFirstWrite(signal);
+        const holdMillis = this.#generationHoldMillis();
+        if (holdMillis > 0) {
+          await this.#wakeup.wait(holdMillis, signal);
+          continue;
+        }
+        if (await this.#writeOnce()) {
+          this.#platform.lastingErrors?.clear('pod status', pod);
+          retryMillis = this.#timing.podStatusRetryMillis;
+          continue;
+        }
+        if (this.#final && this.#uid !== undefined && !this.#isStatic) {
+          await this.#pods.delete(this.#name, {
+            namespace: this.#namespace,
+            gracePeriodSeconds: 0,
+            uid: this.#uid,
+          });
+          return;
+        }
+        this.#platform.lastingErrors?.clear('pod status', pod);
+        await this.#wakeup.wait(Number.POSITIVE_INFINITY, signal);
+      } catch (error) {
+        // The pod no longer exists. (After a UID conflict, the pod's worker stops this loop instead.)
+        if (isApiError(error, 'NotFound')) {
+          if (!this.#isStatic) return;
+          // The mirror pod will be recreated with a new UID.
+          this.#uid = undefined;
+          continue;
+        }
+        const problem = containFailure(this.#platform, 'pod-sync', error, { pod });
+        this.#platform.lastingErrors?.publish({ component: 'pod status', object: pod, cause: problem });
+        this.#platform.logger.warn('failed to update pod status, retrying', { pod, problem, retryMillis });
+        await this.#platform.clock.sleep(retryMillis, signal);
+        retryMillis = Math.min(retryMillis * 2, this.#timing.podStatusRetryMaxMillis);
+      }
     }
   }
 
