@@ -1,22 +1,19 @@
 /** Reports what this host's server and agent have recorded, which is known even if they do not respond. */
 
 import { existsSync } from 'node:fs';
-import { connect } from 'node:net';
 import { dirname, resolve } from 'node:path';
 
 import { humanDuration } from '../../api/formats/duration.ts';
 import { UserError } from '../../base/user-error.ts';
-import type { Address } from '../../platform/network.ts';
 import { agentDirectoryOf, expectedDataDirectory, holds, type HostRole } from '../data-directory.ts';
 import { isEnvironmentError } from '../environment-error.ts';
 import { machineName } from '../machine-address.ts';
 import { isRunning, processRecordPath, readProcessRecord, type ProcessRecord } from '../process-record.ts';
+import { isListening } from '../service.ts';
 import { setupRecordPath } from '../setup-record.ts';
 import { unitPath } from '../systemd.ts';
 import type { ClusterLocation } from './cluster-status.ts';
 import { findingOf, type Finding } from './finding.ts';
-
-const connectMillisMax = 1000;
 
 export async function findLocalProblems(location: ClusterLocation): Promise<readonly Finding[]> {
   const problems: Finding[] = [];
@@ -59,15 +56,6 @@ async function exitProblems(role: HostRole, record: ProcessRecord): Promise<read
       remedy: `correct that and start the ${role}, or delete ${processRecordPath(role)} if this host needs none`,
     },
   ];
-}
-
-async function isListening(address: Address): Promise<boolean> {
-  const socket = connect({ ...address, signal: AbortSignal.timeout(connectMillisMax) });
-  const isConnected = await new Promise<boolean>((settle) => {
-    socket.on('connect', () => settle(true)).on('error', () => settle(false));
-  });
-  socket.destroy();
-  return isConnected;
 }
 
 /** Throws the error for a cluster that cannot be queried. This host's own problems are its likely cause. */
