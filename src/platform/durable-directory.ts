@@ -37,7 +37,7 @@ async function syncIfReadable(disk: Disk, directory: string): Promise<void> {
 }
 
 /** Returns the parent of a path that has no trailing slash. The topmost parent of a relative path is `.`. */
-function parentOf(path: string): string {
+export function parentOf(path: string): string {
   const slash = path.lastIndexOf('/');
   if (slash < 0) return '.';
   return slash === 0 ? '/' : path.slice(0, slash);

@@ -7,11 +7,12 @@ import { mapOf } from '../../api/formats/json.ts';
 import { decodeUtf8, encodeUtf8 } from '../../base/bytes.ts';
 import { fnv1a64 } from '../../base/hash.ts';
 import type { Disk } from '../../platform/disk.ts';
-import { makeDurableDirectory } from '../../platform/durable-directory.ts';
+import { makeDurableDirectory, parentOf } from '../../platform/durable-directory.ts';
 import { DiskError } from '../../platform/errors.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { readDurableFile, removeIfExists, writeFileAtomically } from '../runtime/files.ts';
 import { findMountOf, readMountTable } from '../runtime/isolation/mount-table.ts';
+import { quote } from '../runtime/shell.ts';
 import { VolumeError, type VolumeDirectory } from './volume.ts';
 
 /** Identifies a directory. Device numbers cannot, because they change between boots. */
@@ -57,7 +58,8 @@ export class UsedDirectories {
     const recorded = await this.#read({ path: parent, owner: provisioner });
     if (recorded === undefined) return;
     let existing = parent;
-    while (existing !== '/' && !(await this.#platform.disk.exists(existing))) existing = parentOf(existing);
+    while (existing !== parentOf(existing) && !(await this.#platform.disk.exists(existing)))
+      existing = parentOf(existing);
     this.#requireMounted(parent, recorded, await this.#locate(existing));
   }
 
@@ -96,7 +98,7 @@ export class UsedDirectories {
 
   #missing(path: string, cause: string): VolumeError {
     return new VolumeError(
-      `the volume data in ${path} is missing: ${cause}. Mount its disk, or put the directory back. To continue without that data, run \`rm -f ${this.#fileOf(path)}; mkdir -p ${path}\` on the node`,
+      `the volume data in ${path} is missing: ${cause}. Mount its disk, or put the directory back. To continue without that data, run \`rm -f ${quote(this.#fileOf(path))}; mkdir -p ${quote(path)}\` on the node`,
     );
   }
 
@@ -130,7 +132,7 @@ export class UsedDirectories {
 }
 
 async function syncParents(disk: Disk, path: string): Promise<void> {
-  for (let child = path; child !== '/'; child = parentOf(child)) {
+  for (let child = path; child !== parentOf(child); child = parentOf(child)) {
     try {
       await disk.syncDirectory(parentOf(child));
     } catch (error) {
@@ -142,10 +144,6 @@ async function syncParents(disk: Disk, path: string): Promise<void> {
 
 function fileNameOf(path: string): string {
   return `${fnv1a64(path).toString(16)}.json`;
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, Math.max(0, path.lastIndexOf('/'))) || '/';
 }
 
 function isSame(a: Location, b: Location): boolean {

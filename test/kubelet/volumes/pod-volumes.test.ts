@@ -1,3 +1,4 @@
+import { execSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -455,7 +456,7 @@ it('rejects an empty directory in place of a used one, until its record is remov
   const root = mkdtempSync(`${tmpdir()}/used-`);
   onTestFinished(() => rmSync(root, { recursive: true }));
   const used = new UsedDirectories(createOsPlatform({ hostname: 'node' }), `${root}/used`);
-  const volume = { path: `${root}/disk`, owner: 'a' };
+  const volume = { path: `${root}/ann's disk`, owner: 'a' };
   mkdirSync(volume.path);
   await used.record(volume);
   await used.check(volume);
@@ -464,6 +465,7 @@ it('rejects an empty directory in place of a used one, until its record is remov
   const { message } = await used.check(volume).catch((error) => error);
   expect(message).toContain('an empty directory has taken its place');
   await used.check({ ...volume, owner: 'a later volume' });
-  rmSync(/rm -f (\S+);/.exec(message)[1]);
+  rmSync(volume.path, { recursive: true });
+  execSync(/`(rm -f .*)`/.exec(message)[1], { cwd: root });
   await used.check(volume, true);
 });

@@ -6,6 +6,7 @@
  * as mknod and setxattr.
  */
 
+import { parentOf } from '../../../platform/durable-directory.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { removeIfExists } from '../files.ts';
 import { RuntimeError } from '../runtime.ts';
@@ -80,10 +81,6 @@ export async function removeLayer({ disk, tools }: LayerUnpacker, layer: string)
     await tools.removeTree(draft);
   }
   await removeIfExists(disk, indexPathOf(layer));
-}
-
-function parentOf(layer: string): string {
-  return layer.slice(0, layer.lastIndexOf('/'));
 }
 
 function draftOf(layer: string): string {

@@ -2,6 +2,7 @@ import type { CsiDriver, VolumeAttachment } from '../../../api/types/storage.ts'
 import { entriesOf } from '../../../grpc/message-type.ts';
 import type { Sparse } from '../../../grpc/message-type.ts';
 import { grpcCode } from '../../../grpc/status.ts';
+import { parentOf } from '../../../platform/durable-directory.ts';
 import { problemOf } from '../../failures.ts';
 import { PluginError } from '../../plugins/plugin-client.ts';
 import type { MethodOf, RequestOf, ResponseOf } from '../../plugins/plugin-client.ts';
@@ -14,7 +15,7 @@ import type { CsiDrivers, Driver } from './drivers.ts';
 import { VolumeExpander } from './expansion.ts';
 import { usageUnit } from './messages.ts';
 import type { nodeService } from './messages.ts';
-import { parentOf, removeMountPoint, removeParents, stagingPathOf } from './paths.ts';
+import { removeMountPoint, removeParents, stagingPathOf } from './paths.ts';
 import { saveRecord } from './records.ts';
 import type { VolumeRecord } from './records.ts';
 import {

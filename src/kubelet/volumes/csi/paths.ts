@@ -1,6 +1,7 @@
 /** The paths of CSI volumes. They are those of the upstream kubelet, because some drivers parse them. */
 
 import { sha256Hex } from '../../../api/storage/attachment-name.ts';
+import { parentOf } from '../../../platform/durable-directory.ts';
 import { DiskError } from '../../../platform/errors.ts';
 import type { Platform } from '../../../platform/platform.ts';
 import { uidSegmentOf } from '../../pod/paths.ts';
@@ -28,10 +29,6 @@ export function stagingPathOf(root: string, use: VolumeUse): string {
   return isBlock(use)
     ? `${root}/${pluginDirectory}/volumeDevices/staging/${checkSegment(use.name)}`
     : `${root}/${pluginDirectory}/${checkSegment(use.source.driver)}/${sha256Hex(volumeHandleOf(use))}/globalmount`;
-}
-
-export function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/'));
 }
 
 /** Rejects with a DiskError if the path is still mounted, or is a directory with files. */
