@@ -35,6 +35,8 @@ export interface LeaderElectorOptions {
    */
   readonly identity: string;
   readonly timing?: LeaderElectionTiming;
+  /** If set, a candidate reads the lease at this interval and at its expiry, instead of at jittered retry periods. */
+  readonly standbyPeriodMillis?: number;
   /** Called after each attempt to acquire or renew the lease, with the error if the server rejected it. */
   readonly onAttempt?: (rejection: ApiError | undefined) => void;
 }
@@ -100,8 +102,8 @@ export class LeaderElector {
    * It then releases the lease, so that a successor need not wait.
    */
   async run(callbacks: LeaderCallbacks, signal: AbortSignal): Promise<void> {
-    const { clock, logger, random } = this.#platform;
-    const { renewDeadlineMillis, retryPeriodMillis } = this.#timing;
+    const { clock, logger } = this.#platform;
+    const { renewDeadlineMillis } = this.#timing;
     const logFields = { lease: this.#options.name, identity: this.#options.identity };
     while (!signal.aborted) {
       const sentAtMillis = clock.monotonicMillis();
@@ -113,8 +115,18 @@ export class LeaderElector {
         logger.info('stopped leading', logFields);
         return;
       }
-      await clock.sleep(retryPeriodMillis * (1 + retryJitter * random.float()), signal);
+      await clock.sleep(this.#standbyMillis(), signal);
     }
+  }
+
+  #standbyMillis(): number {
+    const { clock, random } = this.#platform;
+    const { retryPeriodMillis } = this.#timing;
+    const { standbyPeriodMillis } = this.#options;
+    if (standbyPeriodMillis === undefined) return retryPeriodMillis * (1 + retryJitter * random.float());
+    const durationMillis = (this.#observed?.spec.leaseDurationSeconds ?? 0) * 1000;
+    const remainingMillis = Math.ceil(this.#observedAtMillis + durationMillis - clock.monotonicMillis());
+    return remainingMillis > 0 ? Math.min(remainingMillis, standbyPeriodMillis) : standbyPeriodMillis;
   }
 
   async #lead(callbacks: LeaderCallbacks, acquiredAtMillis: number, signal: AbortSignal): Promise<void> {

@@ -11,7 +11,7 @@ const path = '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/schedul
 const timing = { leaseDurationMillis: 15_000, renewDeadlineMillis: 10_000, retryPeriodMillis: 2_000 };
 
 /** Creates candidates that share one clock and one server, each through its own port. */
-function setup(identities: readonly string[], seed = 1) {
+function setup(identities: readonly string[], seed = 1, more = {}) {
   const clock = new FakeClock();
   const http = new FakeHttp();
   const server = new FakeApiServer();
@@ -31,6 +31,7 @@ function setup(identities: readonly string[], seed = 1) {
       name: 'scheduler',
       identity,
       timing,
+      ...more,
     });
     const stop = new AbortController();
     const run = () =>
@@ -65,6 +66,22 @@ describe('LeaderElector', () => {
     expect(lease.spec).toMatchObject({ holderIdentity: 'a', leaseDurationSeconds: 15, leaseTransitions: 0 });
     expect(lease.spec.renewTime! > lease.spec.acquireTime!).toBe(true);
     for (const candidate of candidates) candidate.stop.abort();
+    await clock.advance(1);
+  });
+
+  it('with a standby period takes a lease exactly after the duration that its holder wrote', async () => {
+    const { clock, server, history, candidates } = setup(['a'], 1, { standbyPeriodMillis: 700 });
+    server.put('/apis/coordination.k8s.io/v1/leases', {
+      kind: 'Lease',
+      metadata: { namespace: 'kube-system', name: 'scheduler' },
+      spec: { holderIdentity: 'lost', leaseDurationSeconds: 20 },
+    });
+    void candidates[0].run();
+    await clock.advance(19_999);
+    expect(history).toEqual([]);
+    await clock.advance(2);
+    expect(history).toEqual(['a leads']);
+    candidates[0].stop.abort();
     await clock.advance(1);
   });
 

@@ -30,8 +30,8 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     await copyKubeconfig(servers[2], `https://${virtualIp}:6443`);
     // Without the announcement, the client would keep sending to the lost host for as long as this.
     await succeed(client.run('sysctl', ['net.ipv4.neigh.eth0.base_reachable_time_ms=3600000']));
-    const holders = async () => {
-      const up = servers.filter(({ isUp }) => isUp);
+    const holders = async (among = servers) => {
+      const up = among.filter(({ isUp }) => isUp);
       const outputs = await Promise.all(up.map((host) => succeed(host.run('ip', ['address']))));
       return up.filter((_, i) => outputs[i].includes(virtualIp));
     };
@@ -74,13 +74,13 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     await start(stopped, '--virtual-ip', virtualIp);
     await eventually(() => succeed(write('--request-timeout=5s')));
 
-    // The kernel takes the address from a server that was killed.
+    // The kernel takes the address from a server that was killed, and its successor waits for that.
     const [holder] = await holders();
     const pid = readFileSync(holder.pathOf(`${serverData}/pid`), 'utf8').trim();
     await succeed(holder.run('kill', ['-KILL', pid]));
-    await eventually(async () =>
-      expect(await holders()).toEqual([expect.toSatisfy((host) => host !== holder)]),
-    );
+    const successors = servers.filter((host) => host !== holder);
+    await eventually(async () => expect(await holders(successors)).toHaveLength(1));
+    expect(await holders([holder])).toEqual([]);
     await eventually(() => succeed(write('--request-timeout=5s')));
 
     // A full store rejects the renewals of the lease.

@@ -50,6 +50,17 @@ it('takes over from a failed server, but not from another cluster', async () => 
   expect(await guardOf(() => 'other-cluster').guard.mayAssign()).toBe(false);
 });
 
+it.each([
+  ['a host without power', () => 'none', 0, true],
+  ['a killed server', (at) => (at < 3 ? 'unknown' : 'none'), 3, true],
+  ['a server that is slow to remove it', (at) => (at < 1 ? 'this-cluster' : 'none'), 1, true],
+  ['another cluster', () => 'other-cluster', 0, false],
+])('does not share the address with %s', async (_name, holderAt, seconds, mayAssign) => {
+  const { guard, seen } = guardOf(holderAt);
+  expect(await guard.waitUntilReleased(new AbortController().signal)).toBe(mayAssign);
+  expect(seen.seconds).toBeCloseTo(seconds, 0);
+});
+
 it('recognizes a cluster by its CA', async () => {
   const root = mkdtempSync(`${tmpdir()}/virtual-ip-`);
   onTestFinished(() => rmSync(root, { recursive: true }));

@@ -10,6 +10,7 @@ const component = 'virtual-ip';
 const connectMillisMax = 200;
 const handshakeMillisMax = 1000;
 const retryMillis = 1000;
+const releasePollMillis = 100;
 /** A server of this cluster that was killed or hangs has lost the address by this time. */
 const lingerMillisMax = 10_000;
 /** Another cluster's address is unassigned for a few seconds whenever it moves, and must not be taken then. */
@@ -44,9 +45,24 @@ export class VirtualIpGuard {
     lastingErrors?.clear(component, this.#address);
   }
 
+  /** Like `mayAssign`, but first waits for the host of a killed or hanging server to drop the address. */
+  async waitUntilReleased(signal: AbortSignal): Promise<boolean> {
+    const { clock } = this.#platform;
+    const endMillis = clock.monotonicMillis() + lingerMillisMax;
+    do {
+      const holder = await this.#probe();
+      const isLingering = holder === 'this-cluster' || holder === 'unknown';
+      if (!isLingering || clock.monotonicMillis() >= endMillis) return this.#mayTakeFrom(holder);
+    } while (await clock.sleep(releasePollMillis, signal));
+    return false;
+  }
+
   /** Call this just before assigning the address. An unknown host is then the previous holder, whose server has failed. */
   async mayAssign(): Promise<boolean> {
-    const holder = await this.#probe();
+    return this.#mayTakeFrom(await this.#probe());
+  }
+
+  #mayTakeFrom(holder: Holder): boolean {
     if (holder === 'other-cluster') this.#block(holder);
     if (this.#isBlocked()) return false;
     this.#platform.lastingErrors?.clear(component, this.#address);

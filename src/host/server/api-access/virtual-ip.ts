@@ -25,15 +25,19 @@ import { Wakeup } from '../../../platform/wakeup.ts';
 import { probeHolder, VirtualIpGuard } from './virtual-ip-guard.ts';
 
 const lease = { namespace: 'kube-system', name: 'drydock-virtual-ip' };
-/** Shorter than the timing of other leases, because clients fail until the address has moved. */
+/**
+ * Shorter than the timing of other leases, because clients fail until the address has moved. Nothing fences an address,
+ * so a candidate always waits for the whole duration that the holder has written.
+ */
 const timing: LeaderElectionTiming = {
-  leaseDurationMillis: 4000,
-  renewDeadlineMillis: 3000,
+  leaseDurationMillis: 2000,
+  renewDeadlineMillis: 1800,
   retryPeriodMillis: 500,
 };
+const standbyPeriodMillis = 250;
 /** The kernel removes the address after this time, in case the server was killed or hangs. */
-const lifetimeSeconds = 8;
-const refreshMillis = 3000;
+const lifetimeSeconds = 4;
+const refreshMillis = 2000;
 /** How long a server that failed to assign the address leaves the lease to the others. */
 const failurePauseMillis = 10_000;
 /** How long a failed command is reported. This server does not try again while another one has the address. */
@@ -64,6 +68,10 @@ export function locateVirtualIp(text: string, interfaces = networkInterfaces()):
   if ([0, hostBits].includes(toInteger(address) & hostBits))
     return `it is the network or broadcast address of ${subnet.prefix}`;
   return { address, device: subnet.device };
+}
+
+function isAssigned(address: IpAddress): boolean {
+  return Object.values(networkInterfaces()).some((all) => all?.some((each) => each.address === address));
 }
 
 function toInteger(ipv4: string): number {
@@ -122,7 +130,9 @@ export async function runVirtualIp(
   );
   let hasFailed = false;
   const onStartedLeading = async (leading: AbortSignal): Promise<void> => {
-    if (!(await guard.mayAssign()) || leading.aborted) return;
+    // This host still has the address if the store was full, or if its server was killed a moment ago.
+    if (!isAssigned(address) && !(await guard.waitUntilReleased(leading))) return;
+    if (leading.aborted) return;
     logger.info('assigning the virtual IP', { address, device });
     try {
       do hasFailed = !(await attempt([assign, announce]));
@@ -143,7 +153,8 @@ export async function runVirtualIp(
     while (!stopping.aborted) {
       await guard.waitUntilUsable(stopping);
       // The identity need not be unique per process, so that a server that was killed resumes without waiting.
-      elector = new LeaderElector(platform, client, { ...lease, identity: hostname, timing, onAttempt });
+      const options = { ...lease, identity: hostname, timing, standbyPeriodMillis, onAttempt };
+      elector = new LeaderElector(platform, client, options);
       await elector.run({ onStartedLeading }, stopping);
       if (hasFailed) await clock.sleep(failurePauseMillis, stopping);
     }
