@@ -3,13 +3,14 @@ import { toHex } from '../base/bytes.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';
-import { LeaderElector } from '../client/leader-elector.ts';
+import { defaultLeaderElectionTiming, LeaderElector } from '../client/leader-elector.ts';
 import type { LeaderElectionTiming } from '../client/leader-elector.ts';
 import { runTogether } from '../client/run-together.ts';
 import { Informers } from '../client/shared-informer.ts';
 import { runContained } from '../platform/containment.ts';
 import type { Platform } from '../platform/platform.ts';
 import { managerAccount, type ClusterSettings, type Controller } from './controller.ts';
+import { StandbyHeartbeats } from './nodes/standby-heartbeats.ts';
 import { controllers } from './registry.ts';
 import { ControllerAccounts } from './service-accounts.ts';
 import { ServedObjects } from './served-objects.ts';
@@ -58,6 +59,8 @@ export interface ControllerManagerOptions extends ClusterSettings {
   readonly controllers?: readonly Controller[] | undefined;
   /** Whether each controller uses its own service account instead of `client`. Defaults to false. */
   readonly usesServiceAccounts?: boolean;
+  /** Whether a new leader continues the nodes' grace periods. Defaults to false, as in Kubernetes. */
+  readonly inheritsHeartbeats?: boolean;
 }
 
 export class ControllerManager {
@@ -87,17 +90,36 @@ export class ControllerManager {
         identity: this.#identity,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
-      await this.#elector.run(
-        { onStartedLeading: (leading, fencingToken) => this.#lead(leading, fencingToken) },
-        signal,
-      );
+      await this.#campaign(this.#elector, signal);
     }
+  }
+
+  /** Stands by until this candidate is elected, and then leads for one term. */
+  async #campaign(elector: LeaderElector, signal: AbortSignal): Promise<void> {
+    const { client, timing, inheritsHeartbeats = false, leaderElection } = this.#options;
+    const { renewDeadlineMillis } = leaderElection ?? defaultLeaderElectionTiming;
+    const standby = inheritsHeartbeats
+      ? new StandbyHeartbeats(this.#platform, renewDeadlineMillis)
+      : undefined;
+    const standingBy = new AbortController();
+    const onStartedLeading = (leading: AbortSignal, fencingToken: FencingToken): Promise<void> => {
+      standingBy.abort();
+      return this.#lead(leading, fencingToken, standby);
+    };
+    await Promise.all([
+      standby?.run(client, timing.informerBackoff, standingBy.signal),
+      elector.run({ onStartedLeading }, signal).finally(() => standingBy.abort()),
+    ]);
   }
 
   /**
    * Runs one leadership term. Each term builds new caches, because state from before the term may be stale.
    */
-  async #lead(signal: AbortSignal, fencingToken: FencingToken | undefined): Promise<void> {
+  async #lead(
+    signal: AbortSignal,
+    fencingToken: FencingToken | undefined,
+    standby?: StandbyHeartbeats,
+  ): Promise<void> {
     const platform = this.#platform;
     const {
       timing,
@@ -109,6 +131,7 @@ export class ControllerManager {
       protectsNodeNames,
       verifyRejoinProof,
       serviceLb,
+      findMovablePods,
     } = this.#options;
     const settings = {
       rootCa,
@@ -119,6 +142,7 @@ export class ControllerManager {
       protectsNodeNames,
       verifyRejoinProof,
       serviceLb,
+      findMovablePods,
     };
     // The fenced client stops reconciles that are in progress when leadership ends (M5).
     const client = createFencedClient(this.#options.client, signal, fencingToken);
@@ -143,7 +167,7 @@ export class ControllerManager {
             )
           : client;
       const context = { platform, client: controllerClient, informers, served, recorder, timing, logger };
-      const run = controller.start({ ...context, ...settings, controller: controller.name });
+      const run = controller.start({ ...context, ...settings, standby, controller: controller.name });
       return (each: AbortSignal) => runContained(platform, controller.name, run, each);
     });
     if (usesAccounts)

@@ -1,3 +1,5 @@
+import type { Node } from '../api/types/node.ts';
+import type { Pod } from '../api/types/pod.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { EventRecorder } from '../client/event-recorder.ts';
 import type { Informers } from '../client/shared-informer.ts';
@@ -5,6 +7,7 @@ import type { KeyRing, SignCertificate } from '../platform/credentials.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { Platform } from '../platform/platform.ts';
 import type { VerifyRejoinProof } from './certificates/rejoin-proof.ts';
+import type { StandbyHeartbeats } from './nodes/standby-heartbeats.ts';
 import type { ServedObjects } from './served-objects.ts';
 import type { ControllerTiming } from './timing.ts';
 
@@ -26,7 +29,15 @@ export interface ClusterSettings {
   readonly verifyRejoinProof?: VerifyRejoinProof | undefined;
   /** Gives Services of type LoadBalancer the nodes' addresses. */
   readonly serviceLb?: ServiceLbSettings | undefined;
+  /** Without it, the profile's eviction delay applies to all pods, and the cluster's own delay is not read. */
+  readonly findMovablePods?: FindMovablePods | undefined;
 }
+
+/** Returns the uids of a node's pods that the scheduler could place elsewhere. Rejects like an API request. */
+export type FindMovablePods = (
+  nodeName: string,
+  cluster: { readonly nodes: readonly Node[]; readonly pods: readonly Pod[] },
+) => Promise<ReadonlySet<string>>;
 
 interface ServiceLbSettings {
   /** Returns the ports that no Service gets, such as `6443/TCP`, each with its user. Rejects like an API request. */
@@ -42,6 +53,8 @@ export interface ControllerContext extends ClusterSettings {
   readonly served: ServedObjects;
   readonly recorder: EventRecorder;
   readonly timing: ControllerTiming;
+  /** What this process observed before it became the leader. */
+  readonly standby?: StandbyHeartbeats | undefined;
   /** The controller's name. */
   readonly controller: string;
   /** A logger that adds the controller's name to each line. */

@@ -13,6 +13,7 @@ export interface ControllerTiming {
   /**
    * The effective length of the default 300 s toleration of not-ready and unreachable nodes, which the
    * DefaultTolerationSeconds admission plugin adds. Tolerations of any other length apply as written.
+   * The cluster's eviction delay replaces it.
    */
   readonly evictionAfterMillis: number;
   /** Eviction rates per zone, in nodes per second. */

@@ -8,14 +8,14 @@ import { createApiClient } from '../../src/client/http-api-client.ts';
 import { ControllerManager } from '../../src/controllers/controller-manager.ts';
 import { fastControllerTiming } from '../../src/controllers/timing.ts';
 import type { ControllerTiming } from '../../src/controllers/timing.ts';
-import { FakeApiServer } from '../client/fake-api-server.ts';
+import { failure, FakeApiServer } from '../client/fake-api-server.ts';
 import { createFakePlatform, FakeClock, FakeHttp } from '../client/fake-platform.ts';
 import { node, ownedByWeb, pod, replicationController, service } from './builders.ts';
 
 const leaseTiming = { leaseDurationMillis: 4_000, renewDeadlineMillis: 3_000, retryPeriodMillis: 500 };
 
 /** Starts controller managers in a cluster without kubelets or a scheduler. The test simulates those. */
-function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
+function setup(managers = 1, timing: ControllerTiming = fastControllerTiming, more = {}) {
   const clock = new FakeClock();
   const http = new FakeHttp();
   const server = new FakeApiServer();
@@ -28,7 +28,7 @@ function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
       userAgent: 'test',
       requestTimeoutMillis: 1_000,
     });
-    const options = { client, identity: `manager-${port}`, timing, leaderElection: leaseTiming };
+    const options = { client, identity: `manager-${port}`, timing, leaderElection: leaseTiming, ...more };
     const stop = new AbortController();
     const running = new ControllerManager(platform, options).run(stop.signal);
     return { stop, running };
@@ -41,7 +41,10 @@ function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
       server.put('/apis/coordination.k8s.io/v1/leases', {
         kind: 'Lease',
         metadata: { namespace: 'kube-node-lease', name },
-        spec: { holderIdentity: name, renewTime: `${heartbeatCount}` },
+        spec: {
+          holderIdentity: name,
+          renewTime: new Date(Date.UTC(2027, 0, 1, 0, 0, heartbeatCount)).toISOString(),
+        },
       });
     }
   };
@@ -84,6 +87,63 @@ function setup(managers = 1, timing: ControllerTiming = fastControllerTiming) {
 
 const taintsOf = ({ spec }: Node): string[] =>
   (spec.taints ?? []).map(({ key, effect }) => `${key}:${effect}`);
+
+describe('a new leader', () => {
+  /** Returns a cluster whose grace period is 30 s, and in which n1 has been silent for 20 s. */
+  async function withSilentNode(inheritsHeartbeats = true) {
+    const cluster = setup(
+      2,
+      { ...fastControllerTiming, nodeMonitorGraceMillis: 30_000 },
+      { inheritsHeartbeats },
+    );
+    const { server, alive, addNode, pass, nodeOf } = cluster;
+    for (const name of ['n1', 'n2']) addNode(name);
+    await pass(3);
+    alive.delete('n1');
+    await pass(20);
+    const lease = server.get(
+      '/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/kube-controller-manager',
+    );
+    const leader = Number(/manager-(\d)/.exec(lease.spec.holderIdentity)[1]);
+    const expectUnreachableAfter = async (seconds) => {
+      await pass(seconds - 2);
+      expect(taintsOf(nodeOf('n1'))).toEqual([]);
+      await pass(6);
+      expect(taintsOf(nodeOf('n1'))).toHaveLength(2);
+      expect(taintsOf(nodeOf('n2'))).toEqual([]);
+      await cluster.end();
+    };
+    return { ...cluster, stopLeader: () => cluster.stops[leader].stop.abort(), expectUnreachableAfter };
+  }
+
+  it.each([
+    ['continues the grace periods', true, 10],
+    ['starts them again if it is to behave like Kubernetes', false, 30],
+  ])('%s', async (_name, inherits, seconds) => {
+    const { stopLeader, expectUnreachableAfter } = await withSilentNode(inherits);
+    stopLeader();
+    await expectUnreachableAfter(seconds);
+  });
+
+  it('grants the full grace period after a time without any renewal', async () => {
+    const { server, alive, pass, stopLeader, expectUnreachableAfter } = await withSilentNode();
+    alive.clear();
+    server.intercept = () => failure(503, 'ServiceUnavailable', 'no leader');
+    stopLeader();
+    await pass(15);
+    server.intercept = () => undefined;
+    alive.add('n2');
+    await expectUnreachableAfter(30);
+  });
+
+  it('counts a status that is newer than the Lease as a heartbeat', async () => {
+    const { server, nodeOf, stopLeader, expectUnreachableAfter } = await withSilentNode();
+    const conditions = [{ type: 'Ready', status: 'True', lastHeartbeatTime: '2027-01-01T00:00:23Z' }];
+    server.put('/api/v1/nodes', { ...nodeOf('n1'), status: { conditions } });
+    stopLeader();
+    await expectUnreachableAfter(30);
+  });
+});
 
 describe('the controllers together', () => {
   it('move pods from an unresponsive node to a healthy one', async () => {

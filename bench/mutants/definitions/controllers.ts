@@ -275,9 +275,8 @@ export const controllerMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/controllers/nodes/taint-eviction.ts',
-        find: 'timing.evictionAfterMillis);',
-        replace:
-          'timing.evictionAfterMillis) ?? (taints.length > 0 ? this.#since.get(key)?.limit : undefined);',
+        find: 'this.#delayMillis);',
+        replace: 'this.#delayMillis) ?? (taints.length > 0 ? this.#since.get(key)?.limit : undefined);',
       },
       {
         file: 'src/controllers/nodes/taint-eviction.ts',

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { UserError } from '../../base/user-error.ts';
 import { queryBackups } from '../../host/admin/backup-status.ts';
 import { findClusterProblems } from '../../host/admin/cluster-problems.ts';
+import { evictionProblems } from '../../host/admin/eviction-delay.ts';
 import { findLocalProblems, throwWithLocalProblems } from '../../host/admin/local-problems.ts';
 import { addAdministratorOption, localKubeconfigHelp } from '../flags/administrator-option.ts';
 import { statusText } from '../output/status-text.ts';
@@ -49,11 +50,12 @@ export function addStatusCommand(program: Command): void {
         return;
       }
       const reached = isSilent ? [] : locations.map(({ apiListen }) => apiListen);
-      const [work, snapshots, problems] = await Promise.all([
+      const [work, snapshots, found] = await Promise.all([
         isSilent || lostQuorum !== undefined ? undefined : queryWorkloads(platform, locations),
         admin && queryBackups(platform, reached),
         findClusterProblems(cluster, local),
       ]);
+      const problems = [...evictionProblems(work?.eviction), ...found];
       // Unless a problem explains why the servers cannot be queried, the error itself is more useful.
       if (failure !== undefined && problems.every(({ what }) => what === 'server' || what === 'API'))
         throw failure;

@@ -49,6 +49,7 @@ function summaryText({ servers, work, lostQuorum, snapshots = [], problems }: Cl
     ([level, count]) => `${level} on ${count} ${count === 1 ? 'node' : 'nodes'}`,
   );
   if (levels.length > 0) parts.push(`Container isolation: ${levels.join(', ')}`);
+  if (work.eviction !== undefined) parts.push(`Eviction delay: ${work.eviction.delaySeconds} s`);
   if (snapshots.length > 0) parts.push(snapshotsText(snapshots));
   if (tunnelled.length > 0) {
     const more = tunnelled.length - rowsMax;

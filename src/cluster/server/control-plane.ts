@@ -15,6 +15,8 @@ import { NetworkError } from '../../platform/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { DecisionRecord } from '../../scheduler/cycle/decision-record.ts';
+import { findMovablePods } from '../../scheduler/driver/dry-run.ts';
+import { defaultPolicy } from '../../scheduler/policies/registry.ts';
 import { Scheduler, type SchedulerOptions } from '../../scheduler/scheduler.ts';
 import type { EncryptionAdapters } from '../encryption/cluster-keys.ts';
 import { openSecretsEncryption, type SecretsEncryption } from '../encryption/secrets-encryption.ts';
@@ -90,6 +92,11 @@ export interface ControlPlaneAdapters
   readonly scheduler?: ConfiguredScheduler | undefined;
   /** Leaves Services of type LoadBalancer to another controller. Defaults to false. */
   readonly disablesServiceLb?: boolean;
+  /**
+   * Evicts all pods after the profile's delay, and restarts the nodes' grace periods with each leader, so that a
+   * simulation predicts Kubernetes. Defaults to false.
+   */
+  readonly hasKubernetesEviction?: boolean;
   /** Omits the default StorageClass. Defaults to false. */
   readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -289,6 +296,7 @@ async function runComponents(
   { settings, store }: Server,
   {
     disablesServiceLb = false,
+    hasKubernetesEviction = false,
     identities,
     observeClient = (client) => client,
     openDecisionLog,
@@ -318,12 +326,18 @@ async function runComponents(
     schedule,
     ...(onDecision !== undefined && { onDecision }),
   });
+  let reader: ApiClient | undefined;
+  const dryRunClient = (): ApiClient => (reader ??= clientOf(identities['kube-scheduler'], settings));
   const createControllers = (): ControllerManager =>
     new ControllerManager(metrics.platformOf('kube-controller-manager', platform), {
       ...candidateOf('kube-controller-manager'),
       timing,
       controllers,
       usesServiceAccounts: true,
+      inheritsHeartbeats: !hasKubernetesEviction,
+      findMovablePods: hasKubernetesEviction
+        ? undefined
+        : (node, cluster) => findMovablePods(platform, dryRunClient(), node, cluster, defaultPolicy),
       rootCa: rootKeys === undefined ? rootCa : caBundleOf(rootKeys.current),
       tokenKeys,
       isReplacedToken: rootKeys?.isReplacedToken,

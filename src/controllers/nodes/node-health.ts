@@ -1,3 +1,4 @@
+import { parseTime } from '../../api/formats/time.ts';
 import { isPlannedStop } from '../../api/nodes/planned-stop.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { Condition } from '../../api/types/meta.ts';
@@ -8,6 +9,9 @@ export const unreachableTaint = 'node.kubernetes.io/unreachable';
 
 /** The shortest grace period after a planned stop of the kubelet. It is the default grace period of Kubernetes. */
 const plannedStopGraceMillis = 50_000;
+
+/** What every node has left under a new leader, because its kubelet may have been connected to the lost server. */
+const reconnectMillis = 3000;
 
 /** A node's last heartbeat, and when it was observed by the local monotonic clock. */
 export interface Heartbeat {
@@ -34,6 +38,23 @@ export function observeHeartbeat(
   return before?.uid === uid && before.fingerprint === fingerprint
     ? before
     : { uid, fingerprint, seenMillis: nowMillis, isPlannedStop: isPlannedStop(lease) };
+}
+
+/** Backdates a new leader's first observation of a node to `leaseSeenMillis`, when it first saw this Lease. */
+export function backdateHeartbeat(
+  first: Heartbeat,
+  node: Node,
+  lease: Lease,
+  leaseSeenMillis: number,
+  { graceMillis }: HealthLimits,
+): Heartbeat {
+  // A later status is a heartbeat too. Both timestamps are from the node's own clock.
+  const reportedMillis = parseTime(conditionOf(node, 'Ready')?.lastHeartbeatTime ?? '');
+  const renewedMillis = parseTime(lease.spec.renewTime ?? '');
+  if (reportedMillis === undefined || renewedMillis === undefined) return first;
+  const lastMillis = leaseSeenMillis + Math.max(0, reportedMillis - renewedMillis);
+  const silentMillis = Math.min(first.seenMillis - lastMillis, graceMillis - reconnectMillis);
+  return silentMillis > 0 ? { ...first, seenMillis: first.seenMillis - silentMillis } : first;
 }
 
 export interface HealthLimits {

@@ -11,6 +11,7 @@ import type { Controller, ControllerContext } from '../controller.ts';
 import { byNode } from '../indexes.ts';
 import { EvictionLimiter } from './eviction-limiter.ts';
 import {
+  backdateHeartbeat,
   isUnresponsive,
   missingPressureTaints,
   nextTaints,
@@ -78,7 +79,7 @@ class NodeMonitor {
   }
 
   async checkAll(): Promise<void> {
-    const { platform, timing } = this.#context;
+    const { platform, timing, standby } = this.#context;
     const nowMillis = platform.clock.monotonicMillis();
     const limits = {
       graceMillis: timing.nodeMonitorGraceMillis,
@@ -91,7 +92,12 @@ class NodeMonitor {
       const { name } = node.metadata;
       try {
         const lease = this.#leaseLister.get(`${heartbeatNamespace}/${name}`);
-        const heartbeat = observeHeartbeat(this.#heartbeats.get(name), node, lease, nowMillis);
+        const before = this.#heartbeats.get(name);
+        let heartbeat = observeHeartbeat(before, node, lease, nowMillis);
+        if (before === undefined && lease !== undefined) {
+          const sinceMillis = standby?.unchangedSinceMillis(lease) ?? nowMillis;
+          heartbeat = backdateHeartbeat(heartbeat, node, lease, sinceMillis, limits);
+        }
         if (isUnresponsive(node, heartbeat, nowMillis, limits)) unresponsive.add(name);
         heartbeats.set(name, heartbeat);
         nodes.push(node);

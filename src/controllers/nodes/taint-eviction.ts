@@ -1,7 +1,8 @@
-import type { Node } from '../../api/types/node.ts';
+import { failoverConfigMap, parseFailoverSettings } from '../../api/nodes/failover-settings.ts';
+import type { Node, Taint } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Indexer } from '../../client/informer.ts';
-import { nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
+import { configMaps, nodes as nodeResource, pods as podResource } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { Controller, ControllerContext } from '../controller.ts';
 import { byNode } from '../indexes.ts';
@@ -9,12 +10,17 @@ import { isPodTerminating } from '../../api/pods/state.ts';
 import { disruptPod } from '../pod-disruption.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { enqueueFrom } from '../triggers.ts';
-import { minTolerationMillis } from './tolerations.ts';
+import { hasEvictionTaint } from './node-health.ts';
+import { pinnedRecheckMillis, PinnedPods } from './pinned-pods.ts';
+import { defaultTolerationSeconds, minTolerationMillis } from './tolerations.ts';
 
 const workers = 8;
 const cause = { reason: 'DeletionByTaintManager', message: 'Taint manager: deleting due to NoExecute taint' };
 
-/** Deletes pods that do not tolerate their node's NoExecute taints, or whose toleration has expired. */
+/**
+ * Deletes pods that do not tolerate their node's NoExecute taints, or whose toleration has expired. The eviction delay
+ * replaces the default toleration, but does not shorten it for a pod that could run on no other node.
+ */
 export const taintEviction: Controller = reconcilingController(
   'taint-eviction-controller',
   workers,
@@ -32,9 +38,13 @@ class TaintEvictor {
   readonly #podLister: Indexer<Pod>;
   /** When each pod was first observed on a tainted node, by pod key and the local monotonic clock. */
   readonly #since = new Map<string, { readonly uid: string; readonly millis: number }>();
+  readonly #pinned: PinnedPods | undefined;
+  #delayMillis: number;
+  /** Grows with each change of a node's taints or of their delay. */
+  #changeCount = 0;
 
   constructor(context: ControllerContext, queue: WorkQueue) {
-    const { informers } = context;
+    const { informers, timing, findMovablePods } = context;
     this.#context = context;
     this.#queue = queue;
     const nodes = informers.get(nodeResource);
@@ -47,16 +57,20 @@ class TaintEvictor {
         if (JSON.stringify(before.spec.taints) !== JSON.stringify(after.spec.taints)) this.#addPodsOf(after);
       },
     });
+    this.#delayMillis = timing.evictionAfterMillis;
+    if (findMovablePods === undefined) return;
+    this.#pinned = new PinnedPods(context, findMovablePods);
+    this.#followDelay();
   }
 
   async reconcile(key: string): Promise<void> {
     const pod = this.#podLister.get(key);
     const taints = this.#nodeLister.get(pod?.spec.nodeName ?? '')?.spec.taints ?? [];
-    const { platform, timing, recorder } = this.#context;
+    const { platform, recorder } = this.#context;
     const millis =
       pod === undefined || isPodTerminating(pod)
         ? undefined
-        : minTolerationMillis(pod.spec.tolerations ?? [], taints, timing.evictionAfterMillis);
+        : minTolerationMillis(pod.spec.tolerations ?? [], taints, this.#delayMillis);
     if (pod === undefined || millis === undefined) {
       this.#since.delete(key);
       return;
@@ -68,11 +82,38 @@ class TaintEvictor {
     this.#since.set(key, since);
     const remainingMillis = since.millis + millis - nowMillis;
     if (remainingMillis > 0) return this.#queue.addAfter(key, remainingMillis);
+    const earlyMillis = since.millis + kubernetesTolerationMillis(pod, taints) - nowMillis;
+    if (this.#pinned !== undefined && earlyMillis > 0) {
+      this.#queue.addAfter(key, Math.min(earlyMillis, pinnedRecheckMillis));
+      const changesBefore = this.#changeCount;
+      if (await this.#pinned.has(pod)) return;
+      // The node may have returned during the search.
+      if (this.#changeCount !== changesBefore || this.#podLister.get(key) !== pod)
+        return this.#queue.add(key);
+    }
     recorder.record(pod, 'Normal', 'TaintManagerEviction', `Marking for deletion Pod ${key}`);
     await disruptPod(this.#context, pod, { cause });
   }
 
+  #followDelay(): void {
+    const { informers, timing, logger } = this.#context;
+    const { namespace, name } = failoverConfigMap;
+    const informer = informers.get(configMaps, { namespace, fieldSelector: `metadata.name=${name}` });
+    const update = (): void => {
+      const settings = parseFailoverSettings(informer.lister.get(`${namespace}/${name}`)?.data);
+      for (const problem of settings.problems) logger.warn('invalid failover setting', { problem });
+      this.#delayMillis = settings.evictionDelayMillis ?? timing.evictionAfterMillis;
+      for (const node of this.#nodeLister.list().filter(hasEvictionTaint)) this.#addPodsOf(node);
+    };
+    informer.addHandler({ added: update, updated: update, deleted: update });
+  }
+
   #addPodsOf(node: Node): void {
+    this.#changeCount++;
     for (const key of this.#podLister.indexKeys(byNode, node.metadata.name)) this.#queue.add(key);
   }
+}
+
+function kubernetesTolerationMillis({ spec }: Pod, taints: readonly Taint[]): number {
+  return minTolerationMillis(spec.tolerations ?? [], taints, defaultTolerationSeconds * 1000) ?? 0;
 }

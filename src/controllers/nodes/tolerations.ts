@@ -3,7 +3,7 @@ import type { Taint, Toleration } from '../../api/types/node.ts';
 import { notReadyTaint, unreachableTaint } from './node-health.ts';
 
 /** The toleration that the DefaultTolerationSeconds admission plugin adds. */
-const defaultTolerationSeconds = 300;
+export const defaultTolerationSeconds = 300;
 
 /**
  * Returns how long a pod may stay on a node with these taints: 0 means evict now, and undefined means

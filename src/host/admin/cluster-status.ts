@@ -42,6 +42,7 @@ import { readServerConfig } from '../server/open-server.ts';
 import { fetchMemberStatus } from '../../cluster/server/member-status.ts';
 import { loadKubeconfig } from '../files/kubeconfig-file.ts';
 import { addressOfUrl } from '../kubeconfig/cluster-transport.ts';
+import { queryEviction, type EvictionStatus } from './eviction-delay.ts';
 import type { Finding } from './finding.ts';
 
 /** Timeout for the tunnel status request. A server may first have to probe its nodes. */
@@ -71,6 +72,7 @@ interface WorkloadSummary {
   /** Nodes whose kubelet at least one server can reach only through the agent's tunnel. */
   readonly tunnelled: readonly string[];
   readonly pods: Readonly<Record<PodState, number>>;
+  readonly eviction: EvictionStatus | undefined;
   /** Rollouts that are not complete. */
   readonly rollouts: readonly Rollout[];
   /** Pods that need an operator's attention, with the reason. */
@@ -233,13 +235,14 @@ export async function queryWorkloads(
   const listAll = async <T extends ApiObject>(ref: ResourceRef<T>): Promise<readonly T[]> =>
     (await client.resource(ref).list()).items;
   try {
-    const [tunnelled, nodes, pods, deployments, statefulSets, daemonSets] = await Promise.all([
+    const [tunnelled, nodes, pods, deployments, statefulSets, daemonSets, eviction] = await Promise.all([
       queryTunnelledNodes(platform, locations),
       listAll(resources.nodes),
       listAll(resources.pods),
       listAll(resources.deployments),
       listAll(resources.statefulSets),
       listAll(resources.daemonSets),
+      queryEviction(client),
     ]);
     const rollouts = [
       ...deployments.map(deploymentRollout),
@@ -257,6 +260,7 @@ export async function queryWorkloads(
       ),
       tunnelled,
       pods: countPodStates(pods),
+      eviction,
       rollouts: rollouts.filter(({ state }) => state !== 'done'),
       needing: pods.filter(needsAttention).map((pod) => ({ pod: keyOf(pod), why: notRunningReason(pod) })),
     };

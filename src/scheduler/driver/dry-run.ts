@@ -32,15 +32,74 @@ export async function dryRunSchedule(
   client: ApiClient,
   pod: Pod,
   profile: Profile,
-  { known, signal: callerSignal }: { readonly known?: ClusterState; readonly signal?: AbortSignal } = {},
+  { known, signal }: { readonly known?: ClusterState; readonly signal?: AbortSignal } = {},
 ): Promise<DecisionRecord> {
+  const { nodes, pods } = known ?? (await listAll(client));
+  const others = pods.filter(({ metadata }) => metadata.uid !== pod.metadata.uid);
+  const cache = await loadCache(platform, client, { nodes, pods: others }, profile, signal);
+  const view = new PodViews().of(unbound(pod));
+  const cycle = new SchedulingCycle({ ...profile, sampling: 'all' }, () => 0);
+  const decision = cycle.decide(view, cache.snapshot(), { explain: true });
+  return buildDecisionRecord(
+    view,
+    decision,
+    {
+      number: 0,
+      atMillis: platform.clock.monotonicMillis(),
+      generation: cache.generation,
+      nodeCount: nodes.length,
+    },
+    { scoredMax: Infinity, rejectedMax: Infinity },
+  );
+}
+
+/**
+ * Returns the uids of a node's pods whose replacement would fit on another node, if need be by preemption. Each pod
+ * is tried alone. Rejects with NetworkError or ApiError.
+ */
+export async function findMovablePods(
+  platform: Platform,
+  client: ApiClient,
+  nodeName: string,
+  { nodes, pods }: ClusterState,
+  profile: Profile,
+): Promise<ReadonlySet<string>> {
+  const others = pods.filter(({ spec }) => spec.nodeName !== nodeName);
+  const snapshot = (await loadCache(platform, client, { nodes, pods: others }, profile)).snapshot();
+  const cycle = new SchedulingCycle({ ...profile, sampling: 'all' }, () => 0);
+  const views = new PodViews();
+  const isMovable = (pod: Pod): boolean => {
+    // A replacement gets new ephemeral volumes.
+    const volumes = (pod.spec.volumes ?? []).filter((volume) => volume['ephemeral'] === undefined);
+    const view = views.of(unbound({ ...pod, spec: { ...pod.spec, volumes } }));
+    const decision = cycle.decide(view, snapshot);
+    return decision.type === 'scheduled'
+      ? cycle.feasible(view, snapshot).some(({ name }) => name !== nodeName)
+      : cycle.runPostFilters(view, snapshot, decision) !== undefined;
+  };
+  const movable = pods.filter((pod) => pod.spec.nodeName === nodeName && isMovable(pod));
+  return new Set(movable.map(({ metadata }) => metadata.uid));
+}
+
+function unbound(pod: Pod): Pod {
+  const { nodeName: _node, ...spec } = pod.spec;
+  const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
+  return { ...pod, spec, status };
+}
+
+/** Returns a cache with these nodes and pods, and with the other objects that the profile's plugins use. */
+async function loadCache(
+  platform: Platform,
+  client: ApiClient,
+  { nodes, pods }: ClusterState,
+  profile: Profile,
+  callerSignal?: AbortSignal,
+): Promise<SchedulerCache> {
   const cache = new SchedulerCache();
   const views = new PodViews();
-  const { nodes, pods } = known ?? (await listAll(client));
   for (const node of nodes) cache.setNode(node);
   for (const other of pods) {
-    if (other.spec.nodeName === undefined || other.metadata.uid === pod.metadata.uid || isPodTerminal(other))
-      continue;
+    if (other.spec.nodeName === undefined || isPodTerminal(other)) continue;
     cache.confirm(views.of(other));
   }
   const uses = profile.plugins.flatMap(({ plugin }) => plugin.uses ?? []);
@@ -71,22 +130,7 @@ export async function dryRunSchedule(
   callerSignal?.removeEventListener('abort', abort);
   if (failures.length > 0) throw failures[0];
   if (callerSignal?.aborted === true) throw timeout('timed out reading the cluster state for scheduling');
-  const { nodeName: _node, ...spec } = pod.spec;
-  const { nominatedNodeName: _nominated, ...status } = pod.status ?? {};
-  const view = views.of({ ...pod, spec, status });
-  const cycle = new SchedulingCycle({ ...profile, sampling: 'all' }, () => 0);
-  const decision = cycle.decide(view, cache.snapshot(), { explain: true });
-  return buildDecisionRecord(
-    view,
-    decision,
-    {
-      number: 0,
-      atMillis: platform.clock.monotonicMillis(),
-      generation: cache.generation,
-      nodeCount: nodes.length,
-    },
-    { scoredMax: Infinity, rejectedMax: Infinity },
-  );
+  return cache;
 }
 
 async function listAll(client: ApiClient): Promise<ClusterState> {

@@ -1,0 +1,27 @@
+/** The cluster-wide settings for the loss of a node, which an administrator can change at any time. */
+
+import { parseDurationMillis } from '../../base/duration.ts';
+
+export const failoverConfigMap = { namespace: 'kube-system', name: 'drydock-failover' } as const;
+
+const delayKey = 'eviction-delay';
+const knownKeys = [delayKey];
+const delayHoursMax = 24;
+
+export interface FailoverSettings {
+  /** Replaces the delay of the failover profile. */
+  readonly evictionDelayMillis: number | undefined;
+  /** Why keys are ignored. */
+  readonly problems: readonly string[];
+}
+
+export function parseFailoverSettings(data: Readonly<Record<string, string>> = {}): FailoverSettings {
+  const problems = Object.keys(data)
+    .filter((key) => !knownKeys.includes(key))
+    .map((key) => `ignoring the unknown key ${key}: expected ${knownKeys.join(' or ')}`);
+  const millis = parseDurationMillis(data[delayKey]?.trim() ?? '');
+  const isValid = millis !== undefined && millis >= 0 && millis <= delayHoursMax * 3_600_000;
+  if (delayKey in data && !isValid)
+    problems.push(`ignoring ${delayKey}: expected a duration from 0s to ${delayHoursMax}h, such as 30s`);
+  return { evictionDelayMillis: isValid ? millis : undefined, problems };
+}
