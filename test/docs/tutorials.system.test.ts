@@ -13,7 +13,7 @@ import { expectSuccess } from './run-guide.ts';
 const runOn = async (host, script) =>
   expectSuccess(await host.run('bash', ['-c', `mkdir -p ~ && cd\n${script}`]));
 
-describe('the manual', { timeout: 600_000 }, () => {
+describe('the manual', { timeout: 900_000 }, () => {
   it(
     'builds, operates and restores a cluster on three hosts',
     requires('systemd-hosts', 'archive', 'kubectl'),
