@@ -30,7 +30,9 @@ import { HealthHandler } from './health-handler.ts';
 import { KubeletClient } from './kubelets/kubelet-client.ts';
 import type { KubeletClientOptions } from './kubelets/kubelet-client.ts';
 import { withServiceRouting } from './kubelets/service-routing.ts';
-import { countedAddresses, leasedAddresses } from './registration/endpoint-addresses.ts';
+import type { HeartbeatReceiver } from './kubelets/tunnels.ts';
+import { countedAddresses, leasedAddresses, releaseAddress } from './registration/endpoint-addresses.ts';
+import { EndpointReconciler } from './registration/endpoint-reconciler.ts';
 import { maintainRegistration } from './registration/registration.ts';
 import type { RegistrationOptions } from './registration/registration.ts';
 import { Registries } from './registry/registries.ts';
@@ -89,6 +91,8 @@ export interface ApiServerOptions
   readonly version?: string;
   /** Overrides how kubelets are reached. */
   readonly kubelets?: Omit<KubeletClientOptions, 'tls'>;
+  /** If unset, agents send no heartbeats through their tunnels. */
+  readonly heartbeats?: HeartbeatReceiver | undefined;
   /**
    * Sends requests for webhooks and aggregated APIs to an endpoint instead of the Service's ClusterIP, so that
    * this host needs no proxy. Defaults to false.
@@ -135,6 +139,7 @@ export class ApiServer {
   readonly #router: Router;
   readonly #chain: HandlerChain;
   readonly #abort = new AbortController();
+  readonly #stopPresence = new AbortController();
   #listener: Listener | undefined;
   #isBootstrapped = false;
   #isRetiring = false;
@@ -144,7 +149,7 @@ export class ApiServer {
     this.#options = options;
     const { version = defaultVersion, authorizationMode = ['Node', 'RBAC'], authorizationWebhook } = options;
     const trust = options.tls === 'none' ? 'none' : 'mutual';
-    const kubelets = new KubeletClient(platform, { ...options.kubelets, tls: trust });
+    const kubelets = new KubeletClient(platform, { ...options.kubelets, tls: trust }, options.heartbeats);
     const routed =
       options.routesToEndpoints === true
         ? withServiceRouting(platform, () => new CachedObjects(this.#registries), kubelets.tunnels)
@@ -250,9 +255,27 @@ export class ApiServer {
     this.#isRetiring = true;
   }
 
+  get cachedObjects(): CachedObjects {
+    return new CachedObjects(this.#registries);
+  }
+
+  /**
+   * Removes a server from the `kubernetes` Service, or returns false if no other one would remain. Another server
+   * adds itself again if it runs, but this one does not. Rejects with ApiError or EtcdError.
+   */
+  async withdrawEndpoint(host: string): Promise<boolean> {
+    const { etcd, advertise } = this.#options;
+    if (host === advertise.host) this.#stopPresence.abort();
+    const others = await releaseAddress(etcd, host);
+    if (others.length === 0) return false;
+    await new EndpointReconciler(() => Promise.resolve(others), this.#registries, advertise).reconcile();
+    return true;
+  }
+
   /** Ends all watches and stops listening. Idempotent. */
   async stop(): Promise<void> {
     this.#abort.abort();
+    this.#stopPresence.abort();
     this.#registries.stop();
     await this.#listener?.close();
     await this.#audit?.stop();
@@ -335,6 +358,8 @@ export class ApiServer {
           ? leasedAddresses(etcd)
           : countedAddresses(serviceEndpoints);
     const presence = { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses };
-    this.#runInBackground('presence', (each) => maintainRegistration(this.#platform, presence, each));
+    const announce = (each: AbortSignal): Promise<void> =>
+      maintainRegistration(this.#platform, presence, each);
+    void runContained(this.#platform, 'presence', announce, this.#stopPresence.signal);
   }
 }

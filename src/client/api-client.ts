@@ -1,5 +1,6 @@
 import type { FencingToken } from '../api/meta/fencing-token.ts';
 import type { ApiList, ApiObject, NewObject, WatchEvent } from '../api/types/meta.ts';
+import type { Address } from '../platform/network.ts';
 
 /**
  * client/ is how every component talks to the API server. It follows client-go's design and names, depends
@@ -115,4 +116,6 @@ export interface ApiClient {
    * lease renewal that times out also moves this client's watches to the next server.
    */
   withTimeout?(timeoutMillis: number): ApiClient;
+  /** Ends all requests and watches on the servers that are lost, and continues with `next`. */
+  leaveServers?(isLost: (server: Address) => boolean, next: Address): void;
 }

@@ -89,6 +89,7 @@ export function createApiClient(platform: Platform, options: ApiClientOptions): 
           extraHeaders,
           other,
         ),
+      leaveServers: (isLost, next) => route.pool.leave(isLost, next),
       withTimeout: (timeoutMillis) => clientWith({ ...route, timeoutMillis }, extraHeaders, token),
     };
   };

@@ -7,6 +7,7 @@ import { formatMicroTime } from '../api/formats/time.ts';
 import type { Lease } from '../api/types/coordination.ts';
 import { NetworkError } from '../platform/errors.ts';
 import type { Platform } from '../platform/platform.ts';
+import type { Wakeup } from '../platform/wakeup.ts';
 import type { ApiClient, ResourceClient } from './api-client.ts';
 import { LeaderElectionMetrics } from './client-metrics.ts';
 import { leases } from './resources.ts';
@@ -26,6 +27,16 @@ export const defaultLeaderElectionTiming: LeaderElectionTiming = {
   retryPeriodMillis: 2_000,
 };
 
+/** Lets a candidate take a lease before it expires, if its holder is lost and has fenced all its writes. */
+export interface EarlyTakeover {
+  isLost(holder: string): boolean;
+  /** Notified when a holder may have been lost. */
+  readonly wakeup: Wakeup;
+}
+
+/** Its value is the holder's identity, because a successor that is not fenced leaves the annotation in place. */
+const fencedHolderAnnotation = 'drydock.dev/fenced-holder';
+
 export interface LeaderElectorOptions {
   readonly namespace: string;
   readonly name: string;
@@ -37,6 +48,8 @@ export interface LeaderElectorOptions {
   readonly timing?: LeaderElectionTiming;
   /** If set, a candidate reads the lease at this interval and at its expiry, instead of at jittered retry periods. */
   readonly standbyPeriodMillis?: number;
+  /** Setting it declares that all writes of this candidate carry the fencing token. */
+  readonly takeover?: EarlyTakeover | undefined;
   /** Called after each attempt to acquire or renew the lease, with the error if the server rejected it. */
   readonly onAttempt?: (rejection: ApiError | undefined) => void;
 }
@@ -63,7 +76,8 @@ const leaseTimeoutMillisMin = 1000;
  * Elects one leader at a time with a Lease (client-go's leaderelection). It never compares the clocks of
  * different hosts. A candidate waits until it has observed the lease unchanged for the lease duration, and a
  * leader measures its deadline from before it sent its last renewal. The leader therefore stops before
- * another takes over, provided that the clocks run at nearly the same rate.
+ * another takes over, provided that the clocks run at nearly the same rate. Only with `takeover` can two
+ * leaders overlap, and the API server then rejects the writes of the earlier one.
  */
 export class LeaderElector {
   readonly #platform: Platform;
@@ -115,7 +129,8 @@ export class LeaderElector {
         logger.info('stopped leading', logFields);
         return;
       }
-      await clock.sleep(this.#standbyMillis(), signal);
+      const delayMillis = this.#standbyMillis();
+      await (this.#options.takeover?.wakeup.wait(delayMillis, signal) ?? clock.sleep(delayMillis, signal));
     }
   }
 
@@ -237,6 +252,8 @@ export class LeaderElector {
   #mayTake(lease: Lease): boolean {
     const holder = lease.spec.holderIdentity ?? '';
     if (holder === '' || holder === this.#options.identity) return true;
+    const isFenced = lease.metadata.annotations?.[fencedHolderAnnotation] === holder;
+    if (isFenced && this.#options.takeover?.isLost(holder) === true) return true;
     if (this.#observed === undefined || !isSameRecord(this.#observed, lease)) return false;
     const durationMillis = (lease.spec.leaseDurationSeconds ?? 0) * 1000;
     return this.#platform.clock.monotonicMillis() - this.#observedAtMillis >= durationMillis;
@@ -255,7 +272,7 @@ export class LeaderElector {
     return this.#leases.create({
       apiVersion: 'coordination.k8s.io/v1',
       kind: 'Lease',
-      metadata: { namespace, name },
+      metadata: { namespace, name, ...this.#declareFencing() },
       spec: {
         holderIdentity: identity,
         leaseDurationSeconds: this.#leaseDurationSeconds,
@@ -277,6 +294,7 @@ export class LeaderElector {
     const transitions = lease.spec.leaseTransitions ?? 0;
     return {
       ...lease,
+      metadata: { ...lease.metadata, ...this.#declareFencing(lease) },
       spec: {
         ...lease.spec,
         holderIdentity: identity,
@@ -286,6 +304,12 @@ export class LeaderElector {
         leaseTransitions: ours ? transitions : transitions + 1,
       },
     };
+  }
+
+  #declareFencing(lease?: Lease): Pick<Lease['metadata'], 'annotations'> {
+    const { takeover, identity } = this.#options;
+    if (takeover === undefined) return {};
+    return { annotations: { ...lease?.metadata.annotations, [fencedHolderAnnotation]: identity } };
   }
 
   async #release(lease: Lease): Promise<void> {

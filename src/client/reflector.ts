@@ -9,6 +9,7 @@ import { runInSlices } from '../platform/step-pacer.ts';
 import type { ApiClient, ResourceClient, ResourceRef } from './api-client.ts';
 import { Backoff, reflectorBackoff } from './backoff.ts';
 import type { BackoffOptions } from './backoff.ts';
+import { serverLostMessage } from './server-pool.ts';
 
 /** Selects the objects that a reflector watches. Unset fields match everything. */
 export interface Selection {
@@ -91,6 +92,7 @@ export class Reflector<T extends ApiObject> {
         else if (await this.#watch(this.#resumeFrom, signal)) continue;
         else await this.#platform.clock.sleep(this.#backoff.nextMillis(), signal);
       } catch (error) {
+        if (error instanceof NetworkError && error.message === serverLostMessage) continue;
         this.#failed(error, signal);
         await this.#platform.clock.sleep(this.#backoff.nextMillis(), signal);
       }

@@ -33,6 +33,9 @@ export interface StreamResponse {
   readonly body: AsyncIterable<Uint8Array>;
 }
 
+/** The message of the error with which `leave` ends requests. They can be repeated at once. */
+export const serverLostMessage = 'the cluster has lost this API server';
+
 const bodyBytesMax = 512 * 1024 * 1024;
 
 /** Flow control exempts this path, and the server responds to it without its store. */
@@ -118,6 +121,16 @@ export class ServerPool {
       if (stream.endedByCaller && error instanceof NetworkError) return { status: 200, body: nothing() };
       this.#metrics?.observe(server, request.method, undefined);
       throw this.#streamFailure(server, stream, error);
+    }
+  }
+
+  /** Ends all requests and streams on the servers that are lost, and continues with `next`. */
+  leave(isLost: (server: Address) => boolean, next: Address): void {
+    if (isLost(this.#current)) this.#failOver(this.#current, serverLostMessage, next);
+    for (const [server, watchdog] of this.#watchdogs) {
+      if (server === this.#current || !isLost(server)) continue;
+      watchdog.breakRequests(serverLostMessage);
+      watchdog.breakWatches(serverLostMessage);
     }
   }
 
@@ -256,9 +269,9 @@ export class ServerPool {
    * Fails over from `server`. If many requests fail together, only the first does so, or they would skip a
    * healthy server.
    */
-  #failOver(server: Address, reason: string): void {
+  #failOver(server: Address, reason: string, preferred?: Address): void {
     const servers = this.#servers();
-    const next = must(servers[(servers.indexOf(server) + 1) % servers.length]);
+    const next = preferred ?? must(servers[(servers.indexOf(server) + 1) % servers.length]);
     if (server !== this.#current || next === server) return;
     this.#current = next;
     const { host, port } = next;

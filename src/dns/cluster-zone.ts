@@ -1,5 +1,6 @@
 import { groupByService } from '../api/services/endpoint-slices.ts';
 import { ipOf, ipText } from '../api/formats/ip.ts';
+import { isSuspectEndpoint } from '../api/services/suspect-addresses.ts';
 import type { Endpoint, EndpointSlice, Service } from '../api/types/service.ts';
 import type { Indexer } from '../client/informer.ts';
 import { anyType, recordTypes } from './dns-message.ts';
@@ -146,7 +147,9 @@ export class ClusterZone {
       const named = inner.length === 1 ? endpoints.filter((endpoint) => endpoint.label === first) : [];
       return named.length > 0 ? named.map(({ ip }) => addressRecord(name, ip)) : undefined;
     }
-    const served = endpoints.flatMap(({ label, ports }) =>
+    const trusted = endpoints.filter(({ isSuspect }) => !isSuspect);
+    const listed = trusted.length > 0 ? trusted : endpoints;
+    const served = listed.flatMap(({ label, ports }) =>
       ports
         .filter((port) => isPort(inner, port.name, port.protocol))
         .map(
@@ -155,7 +158,7 @@ export class ClusterZone {
         ),
     );
     if (first === undefined) {
-      const ips = [...new Set(endpoints.map(({ ip }) => ip))];
+      const ips = [...new Set(listed.map(({ ip }) => ip))];
       return [...ips.map((ip) => addressRecord(name, ip)), ...served];
     }
     if (served.length === 0) return undefined;
@@ -195,15 +198,18 @@ export class ClusterZone {
 interface NamedEndpoint {
   readonly ip: string;
   readonly label: string;
+  /** A suspect endpoint keeps its own name, but the Service's names omit it. */
+  readonly isSuspect: boolean;
   readonly ports: NonNullable<EndpointSlice['ports']>;
 }
 
-function readyEndpointsOf({ endpoints, ports }: EndpointSlice): readonly NamedEndpoint[] {
-  return (endpoints ?? [])
-    .filter(isReady)
-    .flatMap(({ addresses, hostname }) =>
-      addresses.slice(0, 1).map((ip) => ({ ip, label: hostname ?? labelOf(ip), ports: ports ?? [] })),
-    );
+function readyEndpointsOf(slice: EndpointSlice): readonly NamedEndpoint[] {
+  return (slice.endpoints ?? []).flatMap((endpoint) => {
+    const [ip] = endpoint.addresses;
+    const isSuspect = isSuspectEndpoint(slice, endpoint);
+    if (ip === undefined || !(isReady(endpoint) || isSuspect)) return [];
+    return [{ ip, label: endpoint.hostname ?? labelOf(ip), isSuspect, ports: slice.ports ?? [] }];
+  });
 }
 
 function buildResponse(type: number, zone: string, records: readonly DnsRecord[]): DnsResponse {

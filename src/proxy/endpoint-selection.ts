@@ -1,3 +1,4 @@
+import { isSuspectEndpoint } from '../api/services/suspect-addresses.ts';
 import type { Endpoint, EndpointSlice } from '../api/types/service.ts';
 import { compareStrings } from '../base/order.ts';
 import { isIpv6, parseIpAddress, parsePort } from '../linux/command-values.ts';
@@ -37,7 +38,10 @@ export function selectEndpoints(
   const isOnThisNode = ({ endpoint }: Candidate): boolean => endpoint.nodeName === topology.nodeName;
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
     // An absent `ready` condition counts as true.
-    const ready = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
+    const trusted = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
+    // A suspect node that is alive must keep serving the policy Local.
+    const ready =
+      trusted.length > 0 ? trusted : from.filter(({ slice, endpoint }) => isSuspectEndpoint(slice, endpoint));
     const chosen =
       ready.length > 0
         ? near(ready)
@@ -58,6 +62,7 @@ export function selectEndpoints(
 
 interface Candidate extends Pick<ProxyEndpoint, 'ip' | 'port'> {
   readonly endpoint: Endpoint;
+  readonly slice: EndpointSlice;
 }
 
 /** Returns the endpoints of a slice that serve the port and have a valid address of the slice's family. */
@@ -76,7 +81,8 @@ function candidatesOf(
   return (slice.endpoints ?? []).flatMap((endpoint) => {
     const [address] = endpoint.addresses;
     const ip = parseIpAddress(address);
-    if (ip !== undefined && isIpv6(ip) === (slice.addressType === 'IPv6')) return [{ ip, port, endpoint }];
+    if (ip !== undefined && isIpv6(ip) === (slice.addressType === 'IPv6'))
+      return [{ ip, port, endpoint, slice }];
     skip('endpoint address', address, `not an ${slice.addressType} address`);
     return [];
   });

@@ -1,3 +1,4 @@
+import { isSuspectEndpoint } from '../api/services/suspect-addresses.ts';
 import type { EndpointSlice, Service } from '../api/types/service.ts';
 import { groupByService } from '../api/services/endpoint-slices.ts';
 import { encodeUtf8 } from '../base/bytes.ts';
@@ -24,8 +25,12 @@ export function healthChecksOf(
   return new Map(
     checked.map(({ metadata: { namespace = '', name }, spec }) => {
       const local = (slicesByService.get(`${namespace}/${name}`) ?? [])
-        .flatMap(({ endpoints }) => endpoints ?? [])
-        .filter((endpoint) => endpoint.nodeName === nodeName && endpoint.conditions?.ready !== false);
+        .flatMap((slice) =>
+          (slice.endpoints ?? []).filter(
+            (endpoint) => endpoint.conditions?.ready !== false || isSuspectEndpoint(slice, endpoint),
+          ),
+        )
+        .filter((endpoint) => endpoint.nodeName === nodeName);
       const localEndpoints = new Set(local.map(({ addresses }) => addresses[0])).size;
       return [spec.healthCheckNodePort!, { namespace, name, localEndpoints }];
     }),

@@ -1,3 +1,4 @@
+import { servedIngressOf } from '../api/services/suspect-addresses.ts';
 import { compareStrings } from '../base/order.ts';
 import type { EndpointSlice, Service, ServicePort } from '../api/types/service.ts';
 import { groupByService } from '../api/services/endpoint-slices.ts';
@@ -168,7 +169,7 @@ function externalAccessOf(
     spec.loadBalancerSourceRanges ?? (annotated === '' ? [] : annotated.split(','));
   const isOfFamily = (address: IpAddress | IpPrefix): boolean => isIpv6(address) === isIpv6(clusterIP);
   // With ipMode Proxy, traffic must pass through the load balancer, so its address is not intercepted.
-  const ingress = (spec.type === 'LoadBalancer' ? (status?.loadBalancer?.ingress ?? []) : []).flatMap(
+  const ingress = (spec.type === 'LoadBalancer' ? servedIngressOf(status) : []).flatMap(
     ({ ip, ipMode, ports }) => {
       const isServed = ports?.some((each) => each.port === port && each.protocol === protocol) ?? true;
       if (ip === undefined || ipMode === 'Proxy' || !isServed) return [];

@@ -22,6 +22,7 @@
  * - S7: An exception in a scheduling or binding cycle returns its pods to the queue with backoff.
  */
 
+import { isNodeSuspect } from '../api/nodes/node-state.ts';
 import { must } from '../base/assert.ts';
 import { toHex } from '../base/bytes.ts';
 import { defineLimit } from '../base/limits.ts';
@@ -34,7 +35,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import { EventRecorder } from '../client/event-recorder.ts';
 import { createFencedClient } from '../client/fenced-client.ts';
 import type { Informer } from '../client/informer.ts';
-import { LeaderElector, type LeaderElectionTiming } from '../client/leader-elector.ts';
+import { LeaderElector, type EarlyTakeover, type LeaderElectionTiming } from '../client/leader-elector.ts';
 import * as resources from '../client/resources.ts';
 import { runTogether } from '../client/run-together.ts';
 import { createInformer } from '../client/shared-informer.ts';
@@ -69,6 +70,7 @@ export interface SchedulerOptions
   /** Identifies this candidate in leader election. */
   readonly identity: string;
   readonly leaderElection?: LeaderElectionTiming;
+  readonly takeover?: EarlyTakeover | undefined;
   /**
    * Defaults to kube-system/kube-scheduler. `none` disables leader election, so this must be the only
    * instance.
@@ -112,10 +114,14 @@ export class Scheduler {
       lease = { namespace: 'kube-system', name: 'kube-scheduler' },
     } = this.#options;
     if (lease === 'none') return this.#lead(signal, undefined);
+    const { takeover, schedule, extenders = [] } = this.#options;
+    // Another program's bindings carry no fencing token.
+    const isFenced = schedule === undefined && extenders.every(({ bindVerb = '' }) => bindVerb === '');
     while (!signal.aborted) {
       const elector = new LeaderElector(this.#platform, client, {
         ...lease,
         identity: this.#identity,
+        takeover: isFenced ? takeover : undefined,
         ...(leaderElection === undefined ? {} : { timing: leaderElection }),
       });
       await elector.run(
@@ -460,6 +466,7 @@ function affectsScheduling(before: Node, after: Node): boolean {
     equalJson(before.metadata.labels, after.metadata.labels) &&
     equalJson(before.spec.taints, after.spec.taints) &&
     before.spec.unschedulable === after.spec.unschedulable &&
+    isNodeSuspect(before) === isNodeSuspect(after) &&
     equalJson(before.status?.allocatable, after.status?.allocatable) &&
     equalJson(before.status?.images, after.status?.images)
   );

@@ -5,12 +5,15 @@ import { parseDurationMillis } from '../../base/duration.ts';
 export const failoverConfigMap = { namespace: 'kube-system', name: 'drydock-failover' } as const;
 
 const delayKey = 'eviction-delay';
-const knownKeys = [delayKey];
+const suspicionKey = 'suspicion';
+const knownKeys = [delayKey, suspicionKey];
 const delayHoursMax = 24;
 
 export interface FailoverSettings {
   /** Replaces the delay of the failover profile. */
   readonly evictionDelayMillis: number | undefined;
+  /** Whether silent hosts are left to Kubernetes' timers. */
+  readonly isSuspicionOff: boolean;
   /** Why keys are ignored. */
   readonly problems: readonly string[];
 }
@@ -23,5 +26,8 @@ export function parseFailoverSettings(data: Readonly<Record<string, string>> = {
   const isValid = millis !== undefined && millis >= 0 && millis <= delayHoursMax * 3_600_000;
   if (delayKey in data && !isValid)
     problems.push(`ignoring ${delayKey}: expected a duration from 0s to ${delayHoursMax}h, such as 30s`);
-  return { evictionDelayMillis: isValid ? millis : undefined, problems };
+  const suspicion = data[suspicionKey]?.trim() ?? 'on';
+  if (suspicion !== 'on' && suspicion !== 'off')
+    problems.push(`ignoring ${suspicionKey}: expected on or off`);
+  return { evictionDelayMillis: isValid ? millis : undefined, isSuspicionOff: suspicion === 'off', problems };
 }

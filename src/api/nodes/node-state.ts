@@ -9,3 +9,16 @@ export function isNodeReady({ status }: Node): boolean {
 export function isOutOfService(node: Node): boolean {
   return (node.spec.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/out-of-service');
 }
+
+/** The condition that a node has while its host is silent (docs/design/suspicion.md). */
+export const suspectConditionType = 'drydock.dev/Suspect';
+
+export function isNodeSuspect({ status }: Pick<Node, 'status'>): boolean {
+  return status?.conditions?.find(({ type }) => type === suspectConditionType)?.status === 'True';
+}
+
+export function withoutSuspicion(node: Node): Node {
+  if (!isNodeSuspect(node)) return node;
+  const conditions = (node.status?.conditions ?? []).filter(({ type }) => type !== suspectConditionType);
+  return { ...node, status: { ...node.status, conditions } };
+}

@@ -11,7 +11,7 @@ import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../platform/streams.ts';
 import { TimedCache } from '../timed-cache.ts';
 import { kubeletAddress, knownKubeletAddress } from './kubelet-address.ts';
-import { ignoreEvents, Tunnels } from './tunnels.ts';
+import { ignoreEvents, Tunnels, type HeartbeatReceiver } from './tunnels.ts';
 
 /** The maximum length of a kubelet's error response that is passed on to the client. */
 const errorBytesMax = 4_096;
@@ -65,8 +65,8 @@ export class KubeletClient {
   /** The addresses whose ports were recently found closed. */
   readonly #closed: TimedCache<true>;
 
-  constructor(platform: Platform, options: KubeletClientOptions) {
-    this.tunnels = new Tunnels(platform.clock);
+  constructor(platform: Platform, options: KubeletClientOptions, heartbeats?: HeartbeatReceiver) {
+    this.tunnels = new Tunnels(platform.clock, heartbeats);
     this.#platform = platform;
     this.#options = options;
     this.#closed = new TimedCache(platform.clock);

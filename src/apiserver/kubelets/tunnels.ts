@@ -4,6 +4,7 @@ import { emptyBytes } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HttpResponse, HttpServerRequest } from '../../platform/http.ts';
 import type { ByteStream, Dial, StreamEvents } from '../../platform/streams.ts';
+import { heartbeatsHeader, heartbeatsVersion } from '../../streaming/tunnel-heartbeats.ts';
 import { openToTarget, tunnelTargetsHeader } from '../../streaming/tunnel-target.ts';
 import { Yamux } from '../../streaming/yamux.ts';
 import { nodeOf } from '../authentication/well-known-users.ts';
@@ -24,19 +25,30 @@ export const ignoreEvents: StreamEvents = {
   closed: () => {},
 };
 
+/** Receives the heartbeats of the nodes. A node's name comes from its certificate. */
+export interface HeartbeatReceiver {
+  /** The interval for an agent that connects now. */
+  readonly intervalMillis: number;
+  receive(node: string, stream: ByteStream, intervalMillis: number): StreamEvents;
+  /** Called when an agent connects that sends no heartbeats. */
+  exempt(node: string): void;
+}
+
 /**
  * The tunnels that agents hold open to this server. Each leads only to the kubelet and the pods of the node whose
  * certificate the agent presented.
  */
 export class Tunnels {
   readonly #clock: Clock;
+  readonly #heartbeats: HeartbeatReceiver | undefined;
   /** Keyed by node name. */
   readonly #tunnels = new Map<
     string,
     { readonly tunnel: Yamux; readonly dial: Dial; readonly dialPod: Dial | undefined }
   >();
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, heartbeats?: HeartbeatReceiver) {
+    this.#heartbeats = heartbeats;
     this.#clock = clock;
   }
 
@@ -50,15 +62,23 @@ export class Tunnels {
     if (node === undefined) throw badRequest(`only nodes can open a tunnel: ${name} is not a node`);
     if (headers['upgrade']?.toLowerCase() !== tunnelProtocol)
       throw badRequest(`a tunnel request requires the header "upgrade: ${tunnelProtocol}"`);
+    const receiver = headers[heartbeatsHeader] === heartbeatsVersion ? this.#heartbeats : undefined;
+    if (receiver === undefined) this.#heartbeats?.exempt(node);
+    const intervalMillis = receiver?.intervalMillis ?? 0;
     return {
       status: 101,
-      headers: { connection: 'Upgrade', upgrade: tunnelProtocol },
+      headers: {
+        connection: 'Upgrade',
+        upgrade: tunnelProtocol,
+        ...(receiver && { [heartbeatsHeader]: String(intervalMillis) }),
+      },
       body: emptyBytes,
       upgrade: (stream) => {
         const tunnel = new Yamux(stream, 'server', this.#clock, {
-          // Only the server may open streams.
-          opened: (unexpected) => {
-            unexpected.destroy();
+          // An agent may open only its heartbeat stream.
+          opened: (opened) => {
+            if (receiver !== undefined) return receiver.receive(node, opened, intervalMillis);
+            opened.destroy();
             return ignoreEvents;
           },
           closed: () => {

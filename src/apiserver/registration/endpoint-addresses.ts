@@ -39,6 +39,14 @@ export function leasedAddresses(etcd: EtcdClient): EndpointAddresses {
   };
 }
 
+/** Ends the lease of the server at `host`, unless it is the last one. Returns the other servers' addresses. */
+export async function releaseAddress(etcd: EtcdClient, host: string): Promise<readonly string[]> {
+  const { kvs } = await etcd.range({ key: leasesPrefix, rangeEnd: prefixEnd(leasesPrefix), keysOnly: true });
+  const others = kvs.map(({ key }) => key.slice(leasesPrefix.length)).filter((each) => each !== host);
+  if (others.length > 0) await etcd.deleteRange({ key: leasesPrefix + host });
+  return others;
+}
+
 /**
  * The master-count reconciler, which does not check liveness. Beyond `serversMax`, it drops the addresses
  * that follow this server's in sort order.

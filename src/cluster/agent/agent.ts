@@ -15,18 +15,20 @@ import { Kubelet } from '../../kubelet/kubelet.ts';
 import type { PodNetwork } from '../../kubelet/runtime/pod-network.ts';
 import { runContained } from '../../platform/containment.ts';
 import { DiskError, NetworkError } from '../../platform/errors.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ProxyBackend } from '../../proxy/proxy-backend.ts';
 import { mapServiceAddress } from '../../proxy/service-address.ts';
 import { ServiceProxy } from '../../proxy/service-proxy.ts';
 import { runWithStatusPages } from '../../proxy/status-pages.ts';
+import { formatAddress } from '../address.ts';
 import { apiServerSlices } from '../api-servers.ts';
 import { hasExternalCni } from '../cluster-network.ts';
 import { reservedAddressCheck } from '../reserved-ports.ts';
 import { AgentRevocations, type AgentRevocationAdapters } from '../revocation/agent-revocations.ts';
 import type { AgentSettings } from '../settings.ts';
 import { timingOf } from '../timing.ts';
-import { KnownServers, type ServerList } from './known-servers.ts';
+import { hasAddress, KnownServers, type ServerList } from './known-servers.ts';
 import { runAgentMaintenance, type MaintenanceAdapters } from './maintenance.ts';
 import { openAgentNetwork, type NetworkAdapters } from './network.ts';
 import { applyNodeMetadata, type NodeMetadata } from './node-metadata.ts';
@@ -74,6 +76,8 @@ export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
   readonly kubeletTiming?: Partial<KubeletTiming> | undefined;
   /** Whether to open tunnels through which API servers can reach the kubelet. */
   readonly opensTunnels: boolean;
+  /** Whether the tunnels carry heartbeats, without which the node never becomes suspect. Defaults to false. */
+  readonly sendsHeartbeats?: boolean;
   /** Returns the ID with which the agent claims its Node. It must survive restarts. */
   agentId(): string;
   /** Persists the API servers, so that the agent finds them after a restart. */
@@ -164,12 +168,19 @@ export async function startAgent(
     };
     return runRegisteredNode(platform, clients.registration, claim, node, each);
   };
+  const serverLost = (address: string, reporter: Address): void => {
+    // An address that no server advertises, such as a virtual IP, may lead to the lost one.
+    const isAffected = (server: Address): boolean =>
+      formatAddress(server) === address || !hasAddress(servers.list.apiServers, server);
+    for (const client of [asNode, asProxy]) client.leaveServers?.(isAffected, reporter);
+  };
   const runTunnels = (each: AbortSignal): Promise<void> =>
     maintainTunnels(
       platform,
       {
         servers: () => servers.list.apiServers,
         kubelet: kubeletListen,
+        heartbeats: adapters.sendsHeartbeats === true ? { serverLost } : undefined,
         podCidr: podNetwork === 'cluster' ? () => settings.clusterCidr ?? currentPodCidr : undefined,
       },
       each,

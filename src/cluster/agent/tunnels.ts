@@ -10,13 +10,18 @@ import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
 import type { ByteStream, StreamEvents } from '../../platform/streams.ts';
 import { Relay } from '../../proxy/relay.ts';
+import { heartbeatMillis, heartbeatsHeader, heartbeatsVersion } from '../../streaming/tunnel-heartbeats.ts';
 import { acceptTarget, replyToTarget, tunnelTargetsHeader } from '../../streaming/tunnel-target.ts';
 import { Yamux } from '../../streaming/yamux.ts';
 import { formatAddress } from '../address.ts';
+import { startHeartbeats } from './heartbeats.ts';
 
 /** How often the list of API servers is checked for changes. */
-const pollMillis = 5_000;
-const backoffLimits = { baseMillis: 1_000, maxMillis: 30_000 };
+const pollMillis = 1_000;
+/** The limit is short, because a suspect node stays suspect until it has a tunnel again. */
+const backoffLimits = { baseMillis: 1_000, maxMillis: 5_000 };
+/** The reason with which the tunnels are aborted when the agent stops. */
+const plannedStop = 'the agent is stopping';
 /** The timeout for connecting to the kubelet or to a pod, which both run on this host. */
 const connectMillis = 5_000;
 
@@ -30,6 +35,13 @@ export interface TunnelOptions {
    * addresses, because those also reach the host's own services.
    */
   readonly podCidr?: (() => string) | undefined;
+  /** If absent, the agent sends no heartbeats, and its node never becomes suspect. */
+  readonly heartbeats?: HeartbeatEvents | undefined;
+}
+
+interface HeartbeatEvents {
+  /** Called when `reporter`, which has a quorum, has lost the server at `address` (`HOST:PORT`). */
+  serverLost(address: string, reporter: Address): void;
 }
 
 /**
@@ -63,7 +75,7 @@ export async function maintainTunnels(
     }
     await platform.clock.sleep(pollMillis, signal);
   }
-  for (const tunnel of tunnels.values()) tunnel.abort();
+  for (const tunnel of tunnels.values()) tunnel.abort(plannedStop);
 }
 
 /** Maintains the tunnel to one server, and reconnects with backoff. */
@@ -141,23 +153,35 @@ async function serveTunnel(
     connection: 'Upgrade',
     upgrade: tunnelProtocol,
     ...(options.podCidr !== undefined && { [tunnelTargetsHeader.name]: tunnelTargetsHeader.value }),
+    ...(options.heartbeats !== undefined && { [heartbeatsHeader]: heartbeatsVersion }),
   };
   const request = { method: 'GET', path: tunnelPath, headers, body: emptyBytes };
   const closed = deferred<string>();
-  let close = (): void => {};
+  let tunnel: Yamux | undefined;
+  let announceStop: (() => void) | undefined;
+  const close = (): void => {
+    if (signal.reason === plannedStop) announceStop?.();
+    tunnel?.close();
+  };
+  // It is added before the request's own listener, which would close the connection first.
+  signal.addEventListener('abort', close);
   try {
-    const { status } = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
-      const tunnel = new Yamux(stream, 'client', clock, {
+    const response = await network.http.request(server, request, { tls: 'mutual', signal }, (stream) => {
+      tunnel = new Yamux(stream, 'client', clock, {
         opened: (incoming) =>
           acceptTarget(incoming, (target) => relayTo(platform, options, incoming, target)),
         closed: (reason) => closed.resolve(reason),
       });
-      close = () => tunnel.close();
-      signal.addEventListener('abort', close);
       return tunnel;
     });
+    const { status } = response;
     if (status !== 101) return `unexpected status ${status}: the server may be older than this agent`;
     opened();
+    const intervalMillis = Number(response.headers[heartbeatsHeader]);
+    if (tunnel !== undefined && intervalMillis >= heartbeatMillis && !signal.aborted)
+      announceStop = startHeartbeats(clock, tunnel, intervalMillis, (address) =>
+        options.heartbeats?.serverLost(address, server),
+      );
     return await closed.promise;
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;

@@ -27,6 +27,7 @@ import { findReservedPorts } from '../reserved-ports.ts';
 import { withGuardedServers } from '../revocation/guarded-network.ts';
 import { ServerRevocations, type ServerRevocationAdapters } from '../revocation/server-revocations.ts';
 import { tokenIssuerOf, type ServerComponent, type ServerSettings } from '../settings.ts';
+import { HostMonitor } from '../suspicion/host-monitor.ts';
 import { timingOf } from '../timing.ts';
 import { clusterBootstrapObjects, jobResizing, nodeTrustReaders } from './bootstrap-objects.ts';
 import { ComponentMetrics } from './component-metrics.ts';
@@ -40,6 +41,8 @@ import { nodeUser } from '../../apiserver/authentication/well-known-users.ts';
 
 /** `drydock status` must respond promptly even if the store has no quorum. */
 const membersTimeoutMillis = 3000;
+/** The host monitor decides nothing while it waits for a write. */
+const monitorTimeoutMillis = 2000;
 /** How long a shutdown waits for the scheduler and the controllers to release their leases. */
 const releaseMillisMax = 500;
 
@@ -97,6 +100,8 @@ export interface ControlPlaneAdapters
    * simulation predicts Kubernetes. Defaults to false.
    */
   readonly hasKubernetesEviction?: boolean;
+  /** Whether the server reacts to silent hosts within seconds. Defaults to false, as in Kubernetes. */
+  readonly suspectsHosts?: boolean;
   /** Omits the default StorageClass. Defaults to false. */
   readonly disablesLocalStorage?: boolean;
   /** Wraps a component's API client, so that the caller can observe it. */
@@ -114,6 +119,12 @@ interface Server {
   /** The address on which the API server listens. */
   readonly listen: Address;
   readonly store: ServerStore;
+}
+
+/** The parts that the API server and the components share. */
+interface SharedParts {
+  readonly metrics: ComponentMetrics;
+  readonly monitor: HostMonitor | undefined;
 }
 
 /**
@@ -151,11 +162,20 @@ export async function runControlPlane(
   if (stop.signal.aborted) return await closeStore(server, await stopped.promise);
 
   const metrics = new ComponentMetrics(platform, store);
+  const monitor =
+    adapters.suspectsHosts === true
+      ? new HostMonitor(
+          platform,
+          settings,
+          store.administration,
+          clientOf(platform, settings, monitorTimeoutMillis),
+        )
+      : undefined;
   const { apiServer, encryption, trust } = await startApiServer(
     platform,
     server,
     adapters,
-    metrics,
+    { metrics, monitor },
     stop.signal,
   ).catch(async (error: unknown) => {
     stop.abort();
@@ -168,11 +188,13 @@ export async function runControlPlane(
     void encryption.failed.then(requestStop);
     void runContained(platform, 'key-rotation', encryption.run, stop.signal);
   }
+  if (monitor !== undefined)
+    void runContained(platform, 'host-monitor', (each) => monitor.run(apiServer, each), stop.signal);
   adapters.onListening?.();
   platform.logger.info('ready to serve client requests', { port: settings.apiListen.port });
 
   if (adapters.componentsGate !== undefined) await Promise.race([adapters.componentsGate, stopped.promise]);
-  const running = runComponents(platform, server, adapters, { trust, metrics }, stop.signal);
+  const running = runComponents(platform, server, adapters, { trust, metrics, monitor }, stop.signal);
   const failure = await Promise.race([
     stopped.promise,
     running.then(() => 'the scheduler and controllers exited'),
@@ -180,7 +202,11 @@ export async function runControlPlane(
   stop.abort();
   // The components release their leases through the API server, so it stops after them. If the other servers stop at the
   // same time, the release cannot be committed, and the successor waits for the lease to expire instead.
-  if (failure === undefined) await Promise.race([running, platform.clock.sleep(releaseMillisMax)]);
+  if (failure === undefined) {
+    const released = Promise.race([running, platform.clock.sleep(releaseMillisMax)]);
+    if (monitor !== undefined) await monitor.leave(apiServer);
+    await released;
+  }
   await apiServer.stop();
   await closeStore(server, failure);
 }
@@ -196,7 +222,7 @@ async function startApiServer(
   platform: Platform,
   { settings, listen, store }: Server,
   adapters: ControlPlaneAdapters,
-  metrics: ComponentMetrics,
+  { metrics, monitor }: SharedParts,
   signal: AbortSignal,
 ): Promise<{
   readonly apiServer: ApiServer;
@@ -258,7 +284,9 @@ async function startApiServer(
         void runContained(platform, 'ca-rotation', (each) => new ServerRotation(rotation).run(each), signal);
     },
     revocations: revocations?.gate,
+    heartbeats: monitor?.records,
     extraHandler: async (request, user) =>
+      monitor?.handle(request) ??
       (await encryption?.handle(request)) ??
       (revocations && (await revocations.handle(request, request.identity ?? credentialOf(user)))) ??
       (rotationService && (await rotationService.handle(request))) ??
@@ -307,7 +335,7 @@ async function runComponents(
     rootKeys,
     tokenKeys,
   }: ControlPlaneAdapters,
-  { trust, metrics }: { readonly trust: ServerTrust | undefined; readonly metrics: ComponentMetrics },
+  { trust, metrics, monitor }: SharedParts & { readonly trust: ServerTrust | undefined },
   signal: AbortSignal,
 ): Promise<void> {
   const { leaderElection, controllers: timing } = timingOf[settings.failover];
@@ -318,6 +346,7 @@ async function runComponents(
     ),
     identity: settings.name,
     leaderElection,
+    takeover: monitor?.createTakeover(),
   });
   const onDecision = openDecisionLog();
   const scheduler = new Scheduler(metrics.platformOf('kube-scheduler', platform), {

@@ -4,12 +4,20 @@ import type { MetricFamily } from '../../base/metrics-text.ts';
 import type { EtcdClient } from '../../etcd/client/client.ts';
 import type { Member } from '../../etcd/member/member.ts';
 import type { MemberOptions } from '../../etcd/member/options.ts';
+import { addressOf } from '../../etcd/membership/cluster.ts';
 import type { ClusterMember } from '../../etcd/membership/membership.ts';
 import type { MemberId } from '../../raft/types.ts';
 import { serverUser } from '../settings.ts';
 
 /** The member options that follow from a server's settings. The environment adds the data directory and backend. */
 export type ServerMemberOptions = Omit<MemberOptions, 'dataDirectory' | 'backends' | 'observer'>;
+
+/** Another voter, and for how long this server's member has waited for a Raft message from it. */
+export interface PeerContact {
+  readonly name: string;
+  readonly host: string;
+  readonly silentMillis: number;
+}
 
 /** Reads and changes the store's membership. All methods reject with an EtcdError. */
 export interface StoreMembership {
@@ -22,6 +30,8 @@ export interface StoreMembership {
   promote(id: MemberId): Promise<void>;
   /** Reports whether this member is a voter according to its own state, which needs no quorum. */
   isVoter(): Promise<boolean>;
+  /** Returns this member's own view, which needs no quorum. */
+  contacts(): Promise<{ readonly isLeader: boolean; readonly peers: readonly PeerContact[] }>;
 }
 
 export interface ServerStore {
@@ -48,6 +58,15 @@ export function membershipOf(member: Member): StoreMembership {
     remove: (id) => member.memberRemove(id),
     promote: (id) => member.memberPromote(id),
     isVoter: () => Promise.resolve(member.members().some(({ id, learner }) => id === member.id && !learner)),
+    contacts() {
+      const voters = member.members().filter(({ id, learner }) => id !== member.id && !learner);
+      const peers = voters.map((voter) => ({
+        name: serverNameOf(voter),
+        host: addressOf(voter.peerUrls[0] ?? '')?.host ?? '',
+        silentMillis: member.silentMillis(voter.id),
+      }));
+      return Promise.resolve({ isLeader: member.leading, peers });
+    },
   };
 }
 

@@ -12,7 +12,7 @@ import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
 import { recheckCreation } from '../triggers.ts';
-import { portsOf } from './endpointslice-decision.ts';
+import { hasOwnName, podsToAvoid, portsOf } from './endpointslice-decision.ts';
 import { ServiceTracker } from './service-tracker.ts';
 
 const workers = 5;
@@ -58,7 +58,7 @@ export const endpoints: Controller = reconcilingController(
         return;
       }
       const { name, namespace = '' } = service.metadata;
-      const { subsets, isTruncated } = subsetsOf(service, services.podsOf(service));
+      const { subsets, isTruncated } = subsetsOf(service, services.podsOf(service), services.isOnSuspectNode);
       const { [overCapacity]: _before, ...others } = existing?.metadata.annotations ?? {};
       const annotations = { ...others, ...(isTruncated && { [overCapacity]: 'truncated' }) };
       const labels = { ...inheritedLabels(service), [endpointsManagedByLabel]: endpointsManagedBy };
@@ -93,9 +93,11 @@ function isSame(a: Endpoints, b: NewObject<Endpoints>): boolean {
 function subsetsOf(
   service: Service,
   pods: readonly Pod[],
+  isOnSuspectNode: (pod: Pod) => boolean,
 ): { readonly subsets: readonly EndpointSubset[]; readonly isTruncated: boolean } {
   const publishNotReady = service.spec.publishNotReadyAddresses === true;
   const family = ipOf(service.spec.clusterIP ?? '')?.family ?? service.spec.ipFamilies?.[0] ?? 'IPv4';
+  const avoided = podsToAvoid(service, pods, family, isOnSuspectNode);
   const found: { readonly isReady: boolean; readonly subset: EndpointSubset }[] = [];
   for (const pod of pods) {
     const ips = pod.status?.podIPs?.map((each) => each.ip) ?? [pod.status?.podIP ?? ''];
@@ -113,7 +115,8 @@ function subsetsOf(
       ...(nodeName !== undefined && { nodeName }),
       targetRef: { kind: 'Pod', namespace, name, uid },
     };
-    const isReady = publishNotReady || isPodReady(pod);
+    const isWithdrawn = avoided.has(pod) && !hasOwnName(service, pod);
+    const isReady = publishNotReady || (isPodReady(pod) && !isWithdrawn);
     found.push({ isReady, subset: { [isReady ? 'addresses' : 'notReadyAddresses']: [address], ports } });
   }
   const kept = found.toSorted((a, b) => Number(b.isReady) - Number(a.isReady)).slice(0, addressesMax);

@@ -21,7 +21,7 @@ export const managedBy = 'endpointslice-controller.k8s.io';
 export type ZoneOf = (nodeName: string) => string | undefined;
 
 /** Returns the zone that each ready endpoint of one IP family serves. It omits those that get no hint. */
-type AssignZones = (ready: readonly Endpoint[]) => ReadonlyMap<Endpoint, string>;
+export type AssignZones = (ready: readonly Endpoint[]) => ReadonlyMap<Endpoint, string>;
 
 /**
  * Returns the minimal changes that make the Service's managed `slices` match its pods. Each IP family, and
@@ -33,6 +33,7 @@ export function reconcileSlices(
   slices: readonly EndpointSlice[],
   zoneOf: ZoneOf = () => undefined,
   assignZones: AssignZones = () => new Map(),
+  isOnSuspectNode: (pod: Pod) => boolean = () => false,
 ): SliceChanges {
   const families = familiesOf(service);
   const selected = pods.filter(({ metadata }) => selectsLabels(service.spec.selector, metadata.labels));
@@ -40,10 +41,14 @@ export function reconcileSlices(
     string,
     { readonly addressType: IpFamily; readonly ports: SlicePorts; readonly endpoints: Map<string, Endpoint> }
   >();
+  const suspectAddresses = new Set<string>();
   for (const addressType of families) {
+    const avoided = podsToAvoid(service, selected, addressType, isOnSuspectNode);
     for (const pod of selected) {
-      const endpoint = endpointOf(service, pod, addressType, zoneOf);
+      const isWithdrawn = avoided.has(pod) && !hasOwnName(service, pod);
+      const endpoint = endpointOf(service, pod, addressType, zoneOf, isWithdrawn);
       if (endpoint === undefined) continue;
+      if (avoided.has(pod)) suspectAddresses.add(endpoint.addresses[0]!);
       const ports = portsOf(service, pod);
       const key = groupKey({ addressType, ports });
       const group = groups.get(key) ?? { addressType, ports, endpoints: new Map<string, Endpoint>() };
@@ -61,9 +66,37 @@ export function reconcileSlices(
     labels: labelsOf(service),
     owner: controllerReference(service),
     placeholderTypes: families,
+    suspectAddresses,
     keyOf: ({ targetRef }: Endpoint): string => targetRef?.uid ?? '',
   };
   return sliceChanges(template, [...groups.values()], slices);
+}
+
+/** Returns the ready pods on suspect nodes for which each port has a ready substitute on another node. */
+export function podsToAvoid(
+  service: Service,
+  pods: readonly Pod[],
+  family: IpFamily,
+  isOnSuspectNode: (pod: Pod) => boolean,
+): ReadonlySet<Pod> {
+  const { publishNotReadyAddresses, internalTrafficPolicy, type = 'ClusterIP' } = service.spec;
+  const isNodeLocal = internalTrafficPolicy === 'Local' && type === 'ClusterIP';
+  if (publishNotReadyAddresses === true || isNodeLocal || !pods.some(isOnSuspectNode)) return new Set();
+  const ready = pods.filter(
+    (pod) => endpointOf(service, pod, family, () => undefined, false)?.conditions?.ready === true,
+  );
+  const portNamesOf = (pod: Pod): readonly string[] => portsOf(service, pod).map(({ name = '' }) => name);
+  const substitutes = ready.filter((pod) => !isOnSuspectNode(pod));
+  if (substitutes.length === 0) return new Set();
+  const served = new Set(substitutes.flatMap(portNamesOf));
+  return new Set(
+    ready.filter((pod) => isOnSuspectNode(pod) && portNamesOf(pod).every((name) => served.has(name))),
+  );
+}
+
+/** Such an endpoint stays ready, because no other pod can stand in for a DNS name such as `web-0.web`. */
+export function hasOwnName({ metadata, spec }: Service, pod: Pod): boolean {
+  return spec.clusterIP === 'None' && pod.spec.hostname !== undefined && pod.spec.subdomain === metadata.name;
 }
 
 function addZoneHints(
@@ -107,7 +140,13 @@ function familiesOf({ spec }: Service): readonly IpFamily[] {
   return [ipOf(spec.clusterIP ?? '')?.family ?? 'IPv4'];
 }
 
-function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf): Endpoint | undefined {
+function endpointOf(
+  service: Service,
+  pod: Pod,
+  family: IpFamily,
+  zoneOf: ZoneOf,
+  isWithdrawn: boolean,
+): Endpoint | undefined {
   const ips = pod.status?.podIPs?.map(({ ip }) => ip) ?? [pod.status?.podIP ?? ''];
   const address = ips.find((ip) => ipOf(ip)?.family === family);
   if (address === undefined || isPodTerminal(pod)) return undefined;
@@ -115,7 +154,8 @@ function endpointOf(service: Service, pod: Pod, family: IpFamily, zoneOf: ZoneOf
   const { nodeName, hostname, subdomain } = pod.spec;
   const terminating = isPodTerminating(pod);
   const publishNotReady = service.spec.publishNotReadyAddresses === true;
-  const serving = isPodReady(pod);
+  // Some ingress controllers read `serving` instead of `ready`.
+  const serving = isPodReady(pod) && !isWithdrawn;
   const ready = publishNotReady || (serving && !terminating);
   const zone = nodeName === undefined ? undefined : zoneOf(nodeName);
   const hints = ready && !hasAutoTopology(service) ? hintsOf(service, nodeName, zone) : undefined;

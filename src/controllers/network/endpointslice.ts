@@ -3,7 +3,7 @@ import type { ObjectKey } from '../../client/informer.ts';
 import { nodes as nodeResource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { managedBy, reconcileSlices } from './endpointslice-decision.ts';
+import { managedBy, reconcileSlices, type AssignZones } from './endpointslice-decision.ts';
 import { ManagedSlices } from './managed-slices.ts';
 import { ServiceTracker } from './service-tracker.ts';
 import { allocateZones, hasAutoTopology, zoneCapacityOf, zoneLabel } from './zone-allocation.ts';
@@ -42,12 +42,14 @@ export const endpointSlice: Controller = reconcilingController(
       else autoServices.delete(key);
       const existing = slices.of(key);
       if (existing === undefined) return await slices.retry(key);
-      const changes = reconcileSlices(service, services.podsOf(service), existing, zoneOf, (ready) => {
+      const assignZones: AssignZones = (ready) => {
         const zones = allocateZones(ready, nodes.list());
         if (zones.ok) return zones.value;
         context.recorder.record(service, 'Warning', 'TopologyAwareHintsDisabled', zones.error);
         return new Map();
-      });
+      };
+      const pods = services.podsOf(service);
+      const changes = reconcileSlices(service, pods, existing, zoneOf, assignZones, services.isOnSuspectNode);
       await slices.write(key, changes);
     };
   },

@@ -1,4 +1,5 @@
 import { isApiError } from '../../api/meta/status.ts';
+import { suspectEndpointsAnnotation } from '../../api/services/suspect-addresses.ts';
 import type { EndpointSlice } from '../../api/types/service.ts';
 import { keyOf, type Indexer, type ObjectKey } from '../../client/informer.ts';
 import { endpointSlices } from '../../client/resources.ts';
@@ -67,7 +68,9 @@ export class ManagedSlices {
 
   async write(key: ObjectKey, changes: SliceChanges): Promise<void> {
     const client = this.#context.client.resource(endpointSlices);
-    for (const slice of changes.update) await client.update(slice);
+    // Suspect endpoints leave only after their substitutes have been written.
+    const emptied = changes.update.filter(hasOnlySuspectEndpoints);
+    for (const slice of changes.update) if (!emptied.includes(slice)) await client.update(slice);
     if (changes.create.length > 0) this.#expectations.expectCreations(key, changes.create.length);
     let created = 0;
     try {
@@ -76,6 +79,7 @@ export class ManagedSlices {
       for (; created < changes.create.length; created++) this.#expectations.creationObserved(key);
     }
     if (changes.create.length > 0) this.#queue.addAfter(key, recheckMillis);
+    for (const slice of emptied) await client.update(slice);
     for (const { metadata } of changes.delete) {
       const { name, namespace = '', uid, resourceVersion } = metadata;
       try {
@@ -99,4 +103,11 @@ export class ManagedSlices {
     if (labels[managedByLabel] !== this.#managedBy) return undefined;
     return `${namespace}/${labels[serviceNameLabel] ?? ''}`;
   }
+}
+
+function hasOnlySuspectEndpoints({ metadata, endpoints }: EndpointSlice): boolean {
+  return (
+    metadata.annotations?.[suspectEndpointsAnnotation] !== undefined &&
+    (endpoints ?? []).every(({ conditions }) => conditions?.ready === false)
+  );
 }

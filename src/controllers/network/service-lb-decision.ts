@@ -3,13 +3,14 @@
  * so a port can belong to only one of them.
  */
 
-import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { isPodTerminal } from '../../api/pods/state.ts';
 import { groupByService } from '../../api/services/endpoint-slices.ts';
+import { isSuspectEndpoint } from '../../api/services/suspect-addresses.ts';
 import type { Condition } from '../../api/types/meta.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
-import type { EndpointSlice, LoadBalancerIngress, Service } from '../../api/types/service.ts';
+import type { Endpoint, EndpointSlice, LoadBalancerIngress, Service } from '../../api/types/service.ts';
 import { formatIp, parseIp } from '../../base/ip.ts';
 import { compareStrings } from '../../base/order.ts';
 import { keyOf } from '../../client/informer.ts';
@@ -37,6 +38,8 @@ export interface Assignment {
   readonly service: Service;
   /** Empty while the Service is pending. */
   readonly ingress: readonly LoadBalancerIngress[];
+  /** The addresses that `ingress` omits because their nodes are suspect. */
+  readonly suspectIps?: readonly string[];
   readonly reason: 'Assigned' | 'PortUnavailable' | 'NoNodes' | 'NoLocalEndpoints';
   readonly message: string;
 }
@@ -145,16 +148,31 @@ function assignNodes(
   // The proxies serve only the listed ports, so a port that is added later waits for this controller's check.
   const granted = ports.map(({ port, protocol = 'TCP' }) => ({ port, protocol }));
   const ips = [...new Set(nodes.flatMap(usableAddresses))].toSorted(compareStrings);
-  const ingress = ips.map((ip) => ({ ip, ipMode: 'VIP' as const, ports: granted }));
-  return { service, ingress, reason: 'Assigned', message: "the Service is served on the nodes' addresses" };
+  const trusted = new Set(nodes.filter((node) => !isNodeSuspect(node)).flatMap(usableAddresses));
+  const suspectIps = trusted.size === 0 ? [] : ips.filter((ip) => !trusted.has(ip));
+  const ingress = ips
+    .filter((ip) => !suspectIps.includes(ip))
+    .map((ip) => ({ ip, ipMode: 'VIP' as const, ports: granted }));
+  return {
+    service,
+    ingress,
+    suspectIps,
+    reason: 'Assigned',
+    message: "the Service is served on the nodes' addresses",
+  };
 }
 
 /** Terminating endpoints count while they serve, because the proxy uses them if a node has no ready one. */
 function nodesWithEndpoints(slices: readonly EndpointSlice[]): ReadonlySet<string | undefined> {
+  const isServing = ({ conditions }: Endpoint): boolean =>
+    conditions?.ready !== false || conditions.serving === true;
   return new Set(
     slices
-      .flatMap(({ endpoints }) => endpoints ?? [])
-      .filter(({ conditions }) => conditions?.ready !== false || conditions.serving === true)
+      .flatMap((slice) =>
+        (slice.endpoints ?? []).filter(
+          (endpoint) => isServing(endpoint) || isSuspectEndpoint(slice, endpoint),
+        ),
+      )
       .map(({ nodeName }) => nodeName),
   );
 }

@@ -1,7 +1,9 @@
 import { equalJson } from '../../api/formats/json.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import { withCondition } from '../../api/meta/conditions.ts';
+import { isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { byService } from '../../api/services/endpoint-slices.ts';
+import { suspectAddressesCondition } from '../../api/services/suspect-addresses.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Service } from '../../api/types/service.ts';
 import { keyOf, type Informer } from '../../client/informer.ts';
@@ -58,7 +60,11 @@ export const serviceLb: Controller = reconcilingController(
       updated: (_before, service) => serviceChanged(service),
       deleted: changed,
     });
-    const nodeLister = onChangeOf(informers.get(nodes), addressesOf, changed);
+    const nodeLister = onChangeOf(
+      informers.get(nodes),
+      (node) => addressesOf(node).map((ip) => [ip, isNodeSuspect(node)]),
+      changed,
+    );
     const podLister = onChangeOf(
       informers.get(pods),
       (pod) => hostPortKeysOf(pod).map((port) => [pod.spec.nodeName, port]),
@@ -157,17 +163,24 @@ type ServiceStatus = NonNullable<Service['status']>;
 
 function assigned(
   status: ServiceStatus,
-  { ingress, reason, message }: Assignment,
+  { ingress, suspectIps = [], reason, message }: Assignment,
   now: string,
 ): ServiceStatus {
   const isReady = ingress.length > 0;
   const condition = { type: conditionType, status: isReady ? 'True' : 'False', reason, message } as const;
-  return { ...withCondition(status, condition, now), loadBalancer: isReady ? { ingress } : {} };
+  const suspect = { type: suspectAddressesCondition, status: 'True', reason: 'NodeSuspect' } as const;
+  const withSuspects =
+    suspectIps.length > 0
+      ? withCondition(status, { ...suspect, message: suspectIps.join(',') }, now)
+      : { ...status, conditions: (status.conditions ?? []).filter(({ type }) => type !== suspect.type) };
+  return { ...withCondition(withSuspects, condition, now), loadBalancer: isReady ? { ingress } : {} };
 }
 
 /** Addresses without a list of ports are another controller's, which has already taken the Service over. */
 function withdrawn({ status: { conditions = [], ...rest } = {} }: Service): ServiceStatus {
-  const others = conditions.filter(({ type }) => type !== conditionType);
+  const others = conditions.filter(
+    ({ type }) => type !== conditionType && type !== suspectAddressesCondition,
+  );
   const ingress = (rest.loadBalancer?.ingress ?? []).filter(({ ports }) => ports === undefined);
   return {
     ...rest,

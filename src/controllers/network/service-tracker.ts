@@ -1,11 +1,13 @@
+import { isNodeSuspect } from '../../api/nodes/node-state.ts';
+import type { Node } from '../../api/types/node.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Service } from '../../api/types/service.ts';
 import { keyOf } from '../../client/informer.ts';
 import type { Indexer, ObjectKey } from '../../client/informer.ts';
-import { pods as podResource, services } from '../../client/resources.ts';
+import { nodes, pods as podResource, services } from '../../client/resources.ts';
 import type { WorkQueue } from '../../client/work-queue.ts';
 import type { ControllerContext } from '../controller.ts';
-import { bySelector, findCandidates, findSelectors } from '../indexes.ts';
+import { byNode, bySelector, findCandidates, findSelectors } from '../indexes.ts';
 import { selectsLabels } from '../ownership.ts';
 import { equalJson } from '../../api/formats/json.ts';
 
@@ -13,11 +15,12 @@ const byPodSelector = bySelector<Service>(({ spec }) => spec.selector);
 
 /**
  * Tracks the Services that select pods. A Service is enqueued when it changes, and when a pod changes that it
- * selects or used to select.
+ * selects or used to select, or the suspicion of that pod's node.
  */
 export class ServiceTracker {
   readonly #services: Indexer<Service>;
   readonly #pods: Indexer<Pod>;
+  readonly #nodes: Indexer<Node>;
 
   constructor({ informers }: ControllerContext, queue: WorkQueue, onDelete: (key: ObjectKey) => void) {
     const serviceInformer = informers.get(services);
@@ -42,7 +45,20 @@ export class ServiceTracker {
       },
       deleted: addServicesOf,
     });
+    const nodeInformer = informers.get(nodes);
+    this.#nodes = nodeInformer.lister;
+    const nodeChanged = ({ metadata }: Node, affectsSuspicion: boolean): void => {
+      if (affectsSuspicion) for (const pod of this.#pods.byIndex(byNode, metadata.name)) addServicesOf(pod);
+    };
+    nodeInformer.addHandler({
+      added: (node) => nodeChanged(node, isNodeSuspect(node)),
+      updated: (before, node) => nodeChanged(node, isNodeSuspect(before) !== isNodeSuspect(node)),
+      deleted: (node) => nodeChanged(node, isNodeSuspect(node)),
+    });
   }
+
+  readonly isOnSuspectNode = ({ spec }: Pod): boolean =>
+    isNodeSuspect(this.#nodes.get(spec.nodeName ?? '') ?? {});
 
   /** Returns the Service, or undefined if it does not exist or its endpoints are not derived from pods. */
   get(key: ObjectKey): Service | undefined {

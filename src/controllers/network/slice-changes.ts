@@ -1,3 +1,4 @@
+import { suspectEndpointsAnnotation } from '../../api/services/suspect-addresses.ts';
 import { defineLimit } from '../../base/limits.ts';
 import { equalJson } from '../../api/formats/json.ts';
 import type { NewObject, OwnerReference } from '../../api/types/meta.ts';
@@ -33,6 +34,8 @@ export interface SliceTemplate {
   readonly owner: OwnerReference;
   /** Address types that always have a slice, even an empty placeholder. */
   readonly placeholderTypes: readonly AddressType[];
+  /** The endpoints that clients should avoid. Defaults to none. */
+  readonly suspectAddresses?: ReadonlySet<string>;
   keyOf(endpoint: Endpoint): string;
 }
 
@@ -92,15 +95,23 @@ export function sliceChanges(
   for (const { slice, endpoints } of drafts) {
     const { labels } = template;
     const ownerReferences = [template.owner];
-    const metadata = { ...slice.metadata, labels, ownerReferences };
+    const metadataFor = (own: EndpointSlice['endpoints']): EndpointSlice['metadata'] => ({
+      ...slice.metadata,
+      labels,
+      ownerReferences,
+      ...annotate(template, own ?? [], slice.metadata.annotations),
+    });
     if (endpoints.length === 0 && !missing.delete(slice.addressType)) {
       // One update replaces a creation and a deletion, so that clients never see both slices.
       const index = create.findIndex(({ addressType }) => addressType === slice.addressType);
-      if (index === -1) remove.push(slice);
-      else update.push({ ...create.splice(index, 1)[0]!, metadata });
+      const [created] = index === -1 ? [] : create.splice(index, 1);
+      if (created === undefined) remove.push(slice);
+      else update.push({ ...created, metadata: metadataFor(created.endpoints) });
       continue;
     }
+    const metadata = metadataFor(endpoints);
     const isSame =
+      equalJson(slice.metadata.annotations, metadata.annotations) &&
       equalJson(slice.endpoints ?? [], endpoints) &&
       equalJson(slice.metadata.labels, labels) &&
       equalJson(slice.metadata.ownerReferences, ownerReferences);
@@ -110,15 +121,36 @@ export function sliceChanges(
   return { create, update, delete: remove };
 }
 
+/** Returns the annotations of a slice with `endpoints`, or nothing if it neither has nor had suspect ones. */
+function annotate(
+  { suspectAddresses }: SliceTemplate,
+  endpoints: readonly Endpoint[],
+  { [suspectEndpointsAnnotation]: before, ...others }: Readonly<Record<string, string>> = {},
+): Pick<EndpointSlice['metadata'], 'annotations'> {
+  const suspect = endpoints
+    .flatMap(({ addresses }) => addresses)
+    .filter((ip) => suspectAddresses?.has(ip) === true);
+  if (suspect.length > 0)
+    return { annotations: { ...others, [suspectEndpointsAnnotation]: suspect.join(',') } };
+  return before === undefined ? {} : { annotations: others };
+}
+
 function newSlice(
-  { service, namespace, labels, owner }: SliceTemplate,
+  template: SliceTemplate,
   { addressType, ports }: Pick<SliceGroup, 'addressType' | 'ports'>,
   endpoints: readonly Endpoint[],
 ): NewObject<EndpointSlice> {
+  const { service, namespace, labels, owner } = template;
   return {
     apiVersion: 'discovery.k8s.io/v1',
     kind: 'EndpointSlice',
-    metadata: { generateName: `${service}-`, namespace, labels, ownerReferences: [owner] },
+    metadata: {
+      generateName: `${service}-`,
+      namespace,
+      labels,
+      ownerReferences: [owner],
+      ...annotate(template, endpoints),
+    },
     addressType,
     endpoints,
     ports,

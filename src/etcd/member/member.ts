@@ -323,6 +323,11 @@ export class Member implements EtcdServer {
     return this.#transport.peers.isConnected(member);
   }
 
+  /** Returns for how long this member has waited for a Raft message from another one. */
+  silentMillis(member: MemberId): number {
+    return this.#transport.silentMillis(member);
+  }
+
   header(): ResponseHeader {
     return {
       clusterId: this.clusterId,

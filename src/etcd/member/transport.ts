@@ -42,6 +42,9 @@ export class Transport {
   readonly #bootstrappedAlone: boolean;
   readonly #discovery: PeerDiscovery;
   readonly #moved: MovedPeers;
+  /** When the last Raft message arrived from each member, and from a leader, on the monotonic clock. */
+  readonly #receivedAtMillis = new Map<MemberId, number>();
+  #followedAtMillis: number;
   readonly #emptyLogGuard: EmptyLogGuard;
 
   constructor(
@@ -57,6 +60,7 @@ export class Transport {
     this.#raft = raft;
     this.#bootstrappedAlone = startup.identity.bootstrappedAlone === true;
     this.#discovery = this.#createDiscovery(startup.initialPeers);
+    this.#followedAtMillis = this.#context.platform.clock.monotonicMillis();
     this.#moved = this.#createMovedPeers(handler);
     this.#emptyLogGuard = this.#createEmptyLogGuard();
     this.peers = this.#createPeers(handler);
@@ -83,6 +87,8 @@ export class Transport {
       }
     }
     this.peers.setMembers(peers);
+    for (const member of this.#receivedAtMillis.keys())
+      if (!peers.has(member)) this.#receivedAtMillis.delete(member);
     this.#moved.reconcile();
   }
 
@@ -110,6 +116,12 @@ export class Transport {
     if (point !== undefined) faults.reach(point);
   }
 
+  /** The time as a follower does not count, because followers send each other nothing. */
+  silentMillis(member: MemberId): number {
+    const sinceMillis = Math.max(this.#receivedAtMillis.get(member) ?? -Infinity, this.#followedAtMillis);
+    return this.#context.platform.clock.monotonicMillis() - sinceMillis;
+  }
+
   #receive(from: MemberId, envelope: PeerMessage): void {
     this.#context.platform.faults.reach('peers.received');
     if (envelope.type !== 'raft') {
@@ -129,6 +141,9 @@ export class Transport {
       return;
     }
     node.step(message);
+    const nowMillis = this.#context.platform.clock.monotonicMillis();
+    this.#receivedAtMillis.set(from, nowMillis);
+    if (from === node.leader) this.#followedAtMillis = nowMillis;
     this.#raft.queueDrive();
   }
 

@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 
 import { ApiError } from '../../api/meta/status.ts';
-import { isNodeReady } from '../../api/nodes/node-state.ts';
+import { isNodeReady, suspectConditionType } from '../../api/nodes/node-state.ts';
 import type { Node } from '../../api/types/node.ts';
 import { compareStrings } from '../../base/order.ts';
 import { inParallel } from '../../base/parallel.ts';
@@ -28,6 +28,7 @@ const concurrentNodesMax = 64;
 const badConditions = new Map<string, Pick<Finding, 'verdict' | 'remedy'>>([
   ['ClusterDNSUnavailable', { verdict: 'failed', remedy: 'remove that cause; the agent retries by itself' }],
   ['NetworkUnavailable', { verdict: 'failed', remedy: "see the log of the node's network plugin" }],
+  [suspectConditionType, { verdict: 'lacking', remedy: "check that host's power, network, load and agent" }],
   ['DiskPressure', { verdict: 'lacking', remedy: 'free disk space on that host' }],
   ['MemoryPressure', { verdict: 'lacking', remedy: 'add memory to that host, or move pods away' }],
   ['PIDPressure', { verdict: 'lacking', remedy: 'stop processes on that host, or raise kernel.pid_max' }],

@@ -150,6 +150,7 @@ export async function runAgent(
       socketsIn: (namespacePath) => osNamespaceSockets(namespacePath, searchPath),
       upstreamDnsServers: (own) => upstreamServers(own, options.resolvConf),
       opensTunnels: true,
+      sendsHeartbeats: true,
       certificates: nodeCertificateFiles(pkiDirectory),
       // The CA of `drydock up` cannot be rotated.
       trust: config.registration === 'planned' ? undefined : nodeTrustFiles(pkiDirectory),

@@ -69,6 +69,7 @@ export function prepareControlPlane(host: ControlPlaneHost): {
     revocations: host.revocations,
     disablesServiceLb: host.disablesServiceLb ?? false,
     disablesLocalStorage: host.disablesLocalStorage ?? false,
+    suspectsHosts: true,
     rootCa: readPkiFile(tlsFiles.ca),
     openTrust: (client, listServers) =>
       openServerTrust(platform, { config, clusterCa: currentCa, client, listServers }),

@@ -33,6 +33,7 @@ export const administrationMethods = [
   'remove',
   'promote',
   'isVoter',
+  'contacts',
   'collectMetrics',
   'listErrors',
   'saveSnapshot',

@@ -24,6 +24,7 @@ import {
   type Verdict,
 } from '../framework.ts';
 import { mayPreempt } from '../plugins/default-preemption.ts';
+import { suspected } from '../plugins/node-unschedulable.ts';
 import { competingNominees, type NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { QueueRules } from '../queue.ts';
@@ -251,6 +252,12 @@ export class SchedulingCycle implements QueueRules {
     if (!this.mayPreempt(pod.shape, snapshot)) return undefined;
     const { resolvable } = decision;
     const filters = this.#cycleFilters(pod, snapshot, []);
+    // A suspicion may be wrong, so a pod that fits on a suspect node waits for it instead of evicting others.
+    const isOnlySuspect = (node: NodeView): boolean =>
+      node.isSuspect === true &&
+      this.#filters.every((plugin) => (plugin.filter(pod.shape, node) ?? suspected) === suspected) &&
+      firstRejection(filters, node) === undefined;
+    if (snapshot.nodes.some(isOnlySuspect)) return undefined;
     const trial: Trial = {
       snapshot,
       resolvable,
@@ -282,6 +289,8 @@ export class SchedulingCycle implements QueueRules {
     const freesRoom = event.type === 'pod-left' && event.pod.shape.priority >= shape.priority;
     const node = freesRoom || event.type === 'node-changed' ? event.node : undefined;
     if (node === undefined) return false;
+    // The pod may have waited for this node, which is now tainted.
+    if (node.isSuspect === true) return true;
     for (const pod of node.pods.values()) {
       if (pod.shape.priority < shape.priority)
         return this.#evaluators.of(shape).rejectionOf(node)?.rejection.unresolvable !== true;

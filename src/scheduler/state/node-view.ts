@@ -1,3 +1,4 @@
+import { isNodeSuspect } from '../../api/nodes/node-state.ts';
 import { assert } from '../../base/assert.ts';
 import type { Node, Taint } from '../../api/types/node.ts';
 import { amountNamed, listedAmounts, RunningTotal, type Amounts, type CpuAndMemory } from './amounts.ts';
@@ -10,6 +11,8 @@ export interface NodeView {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
+  /** Whether the node's host has fallen silent. */
+  readonly isSuspect?: boolean;
   /** Size in bytes of each image on the node, keyed by each of its names. */
   readonly images: ReadonlyMap<string, number>;
   readonly allocatable: Amounts;
@@ -41,6 +44,7 @@ export class NodeInfo implements NodeView {
   labels: Readonly<Record<string, string>> = {};
   taints: readonly Taint[] = [];
   unschedulable = false;
+  isSuspect = false;
   images: ReadonlyMap<string, number> = new Map();
   allocatable = zeroAmounts;
   podCountMax = 0;
@@ -70,6 +74,7 @@ export class NodeInfo implements NodeView {
     copy.labels = view.labels;
     copy.taints = view.taints;
     copy.unschedulable = view.unschedulable;
+    copy.isSuspect = view.isSuspect;
     copy.images = view.images;
     copy.allocatable = view.allocatable;
     copy.podCountMax = view.podCountMax;
@@ -89,6 +94,7 @@ export class NodeInfo implements NodeView {
     this.labels = metadata.labels ?? {};
     this.taints = spec.taints ?? [];
     this.unschedulable = spec.unschedulable === true;
+    this.isSuspect = status !== undefined && isNodeSuspect({ status });
     this.images = new Map(
       (status?.images ?? []).flatMap(({ names = [], sizeBytes = 0 }) =>
         names.map((name) => [name, sizeBytes]),

@@ -1,3 +1,5 @@
+import { isNodeReady, isNodeSuspect, withoutSuspicion } from '../../../api/nodes/node-state.ts';
+import type { Node } from '../../../api/types/node.ts';
 import { must } from '../../../base/assert.ts';
 import { compareStrings } from '../../../base/order.ts';
 import { isPodTerminal } from '../../../api/pods/state.ts';
@@ -87,6 +89,9 @@ export class JobAdmission {
   readonly #deadlines = new Map<PodJob, number>();
   readonly #reports: WaitingReports;
   readonly #clock: PolicyClock;
+  /** The nodes that are suspect but still Ready. */
+  readonly #suspectNodes = new Set<string>();
+  readonly #mayPreempt: boolean;
   /** True until the first `decide`, while the driver lists the existing pods. */
   #isListing = true;
 
@@ -97,6 +102,7 @@ export class JobAdmission {
     this.#options = options;
     this.#schedulerName = schedulerName;
     this.#policyName = profile.name;
+    this.#mayPreempt = profile.queue?.schedule !== undefined;
     this.#scheduler = new JobScheduler({ profile, seed, preemption, speedModel, pools, warn });
     this.#reports = new WaitingReports(this.#scheduler, profile.name);
     this.#clock = new PolicyClock(
@@ -146,10 +152,11 @@ export class JobAdmission {
       case 'decide':
         return this.#decide();
       case 'node':
-        cluster.setNode(input.node);
+        this.#onNode(input.node);
         break;
       case 'node-gone':
         cluster.removeNode(input.name);
+        this.#suspectNodes.delete(input.name);
         break;
       case 'object':
         cluster.setObject(input.kind, input.name, input.value);
@@ -160,6 +167,14 @@ export class JobAdmission {
         break;
     }
     return this.#stepCore(input);
+  }
+
+  #onNode(node: Node): void {
+    const isInDoubt = isNodeSuspect(node) && isNodeReady(node);
+    if (isInDoubt) this.#suspectNodes.add(node.metadata.name);
+    else this.#suspectNodes.delete(node.metadata.name);
+    // A policy could react to the lost capacity by preempting jobs. The core still binds no pod to the node.
+    this.#scheduler.cluster.setNode(isInDoubt && this.#mayPreempt ? withoutSuspicion(node) : node);
   }
 
   #onPod(pod: Pod, isGone: boolean): void {
@@ -481,6 +496,8 @@ export class JobAdmission {
     }
     if (job.awaitsPods) return this.#withdraw(job, 'cancelled');
     const hasBoundPods = [...job.members].some(({ view }) => view.nodeName !== undefined);
+    if (hasBoundPods && job.slots?.some(({ node }) => this.#suspectNodes.has(node)) === true)
+      return this.#setDeadline(job, rejectedMillisMax);
     const cost = hasBoundPods ? restartFromZero : freeOfCost;
     this.#scheduler.requeue(job.spec, this.#clock.toPolicy(), cost);
     this.#stop(job, cost);

@@ -1,0 +1,45 @@
+import { decodeUtf8 } from '../../base/bytes.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import { ignoredEvents } from '../../platform/streams.ts';
+import { heartbeatByte, plannedStopByte } from '../../streaming/tunnel-heartbeats.ts';
+import type { Yamux } from '../../streaming/yamux.ts';
+
+const lineLengthMax = 512;
+const heartbeat = Uint8Array.of(heartbeatByte);
+
+/**
+ * Sends heartbeats until the tunnel closes, and passes on the addresses of the servers that its server has lost.
+ * Returns a function that announces a planned stop. @throws NetworkError if the tunnel is closed
+ */
+export function startHeartbeats(
+  clock: Clock,
+  tunnel: Yamux,
+  intervalMillis: number,
+  serverLost: (address: string) => void,
+): () => void {
+  let timer: Timer | undefined;
+  let partialLine = '';
+  let isWritable = true;
+  const stream = tunnel.open({
+    ...ignoredEvents,
+    data(bytes) {
+      const lines = (partialLine + decodeUtf8(bytes)).split('\n');
+      partialLine = lines.pop()!.slice(0, lineLengthMax);
+      for (const line of lines) serverLost(line);
+    },
+    drained: () => void (isWritable = true),
+    closed: () => timer?.cancel(),
+  });
+  const send = (): void => {
+    // All agents send at the same wall-clock times, because waking up costs a server more than reading a byte.
+    const untilNextMillis = intervalMillis - (clock.wallMillis() % intervalMillis);
+    const hasFiredEarly = untilNextMillis < intervalMillis / 10;
+    timer = clock.setTimer(untilNextMillis + (hasFiredEarly ? intervalMillis : 0), send);
+    if (isWritable) isWritable = stream.write(heartbeat);
+  };
+  send();
+  return () => {
+    timer?.cancel();
+    stream.write(Uint8Array.of(plannedStopByte));
+  };
+}
