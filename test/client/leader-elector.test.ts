@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { Lease } from '../../src/api/types/coordination.ts';
 import { createApiClient } from '../../src/client/http-api-client.ts';
 import { LeaderElector } from '../../src/client/leader-elector.ts';
+import { Wakeup } from '../../src/platform/wakeup.ts';
 import { FakeApiServer, failure } from './fake-api-server.ts';
 import { createFakePlatform, FakeClock, FakeHttp, FakeRandom } from './fake-platform.ts';
 
@@ -67,6 +68,30 @@ describe('LeaderElector', () => {
     expect(lease.spec.renewTime! > lease.spec.acquireTime!).toBe(true);
     for (const candidate of candidates) candidate.stop.abort();
     await clock.advance(1);
+  });
+
+  it.each([
+    ['that is fenced', 'old', 'a'],
+    ['that is not fenced', undefined, 'old'],
+    ['whose predecessor was fenced', 'older', 'old'],
+  ])('takes a lease early only if it is safe: a lost holder %s', async (_, fenced, holder) => {
+    const takeover = { isLost: () => false };
+    const { clock, server, candidates } = setup(['a'], 1, { takeover });
+    takeover.wakeup = new Wakeup(clock);
+    const key = 'drydock.dev/fenced-holder';
+    server.put('/apis/coordination.k8s.io/v1/leases', {
+      metadata: { namespace: 'kube-system', name: 'scheduler', annotations: { [key]: fenced } },
+      spec: { holderIdentity: 'old', leaseDurationSeconds: 15 },
+    });
+    void candidates[0].run();
+    await clock.advance(1000);
+    expect(server.get(path).spec.holderIdentity).toBe('old');
+    takeover.isLost = (identity) => identity === 'old';
+    takeover.wakeup.notify();
+    await clock.advance(1);
+    expect(server.get(path).spec.holderIdentity).toBe(holder);
+    await clock.advance(20_000);
+    expect(server.get(path).metadata.annotations[key]).toBe('a');
   });
 
   it('with a standby period takes a lease exactly after the duration that its holder wrote', async () => {

@@ -25,7 +25,7 @@ function setup() {
     void informer.run(new AbortController().signal);
     await platform.clock.advance(millis);
   };
-  return { platform, http, server, informer, put, run };
+  return { platform, http, client, server, informer, put, run };
 }
 
 /** Serves 1200 objects in pages. Continue tokens are offsets. */
@@ -52,6 +52,15 @@ const queriesOf = (http) =>
   http.requests.filter((request) => !request.includes('watch')).map((request) => request.split('?')[1]);
 
 describe('a reflector', () => {
+  it('continues its watch on another server at once when its own is reported lost', async () => {
+    const { platform, http, client, server, run } = setup();
+    http.handlers.set(2, server.handle);
+    await run(0);
+    client.leaveServers(({ port }) => port === 1, { host: 's', port: 2 });
+    await platform.clock.advance(0);
+    expect(http.requests.at(-1)).toMatch(/^2 GET .*watch=true/);
+  });
+
   it('lists in pages', async () => {
     const { http, server, informer, run } = setup();
     http.handlers.set(1, pagedServer(server));

@@ -177,7 +177,7 @@ async function serveTunnel(
     const { status } = response;
     if (status !== 101) return `unexpected status ${status}: the server may be older than this agent`;
     opened();
-    const intervalMillis = Number(response.headers[heartbeatsHeader]);
+    const intervalMillis = options.heartbeats === undefined ? 0 : Number(response.headers[heartbeatsHeader]);
     if (tunnel !== undefined && intervalMillis >= heartbeatMillis && !signal.aborted)
       announceStop = startHeartbeats(clock, tunnel, intervalMillis, (address) =>
         options.heartbeats?.serverLost(address, server),

@@ -83,7 +83,7 @@ export function areMostSilent(nodes: readonly NodeEvidence[]): boolean {
   return isMost(silent.length, ready.length);
 }
 
-/** Reports whether a node could become suspect, as far as this server alone can tell. */
+/** Reports whether a node could become suspect, by the evidence of this server alone. */
 export function isUnheard({ isReady, suspectMillis, contact }: NodeEvidence): boolean {
   return isReady && suspectMillis === undefined && (contact?.ageMillis ?? Infinity) >= nodeSilenceMillis;
 }

@@ -11,6 +11,8 @@ import { lateMillis, nodeSilenceMillis, type Contact, type NodeEvidence } from '
 const frequentNodesMax = 32;
 /** After a reboot, the kubelet needs this long to report that the node's pods are not ready yet. */
 const startupMillis = 4000;
+/** An agent that has been stopped for longer is not merely restarting, and its host may be off. */
+const plannedStopMillisMax = 30_000;
 /** A suspicion that begins this soon after the previous one has ended counts as flapping. */
 const flapMillis = 300_000;
 
@@ -20,7 +22,8 @@ class NodeRecord {
   receivedAtMillis: number | undefined;
   /** How much longer than `heartbeatMillis` the agent's interval is. It does not count as silence. */
   slackMillis = 0;
-  isExempt = false;
+  /** For how long after the last contact the silence means nothing. */
+  exemptMillis = 0;
   steadySinceMillis = 0;
   suspectSinceMillis: number | undefined;
   clearedAtMillis = -Infinity;
@@ -32,7 +35,7 @@ class NodeRecord {
   contactAt(nowMillis: number): Contact | undefined {
     if (this.receivedAtMillis === undefined) return undefined;
     const ageMillis = Math.max(0, nowMillis - this.receivedAtMillis - this.slackMillis);
-    return { ageMillis, isExempt: this.isExempt };
+    return { ageMillis, isExempt: ageMillis < this.exemptMillis };
   }
 
   observeSuspicion(isSuspect: boolean, nowMillis: number): void {
@@ -66,7 +69,7 @@ export class NodeRecords implements HeartbeatReceiver {
     const record = this.#recordOf(node);
     record.stream?.destroy();
     record.receivedAtMillis = this.#clock.monotonicMillis();
-    record.isExempt = true;
+    record.exemptMillis = Infinity;
   }
 
   receive(node: string, stream: ByteStream, intervalMillis: number): StreamEvents {
@@ -82,7 +85,7 @@ export class NodeRecords implements HeartbeatReceiver {
         if ((record.contactAt(nowMillis)?.ageMillis ?? 0) >= nodeSilenceMillis)
           record.steadySinceMillis = Math.max(record.steadySinceMillis, nowMillis);
         record.receivedAtMillis = nowMillis;
-        record.isExempt = bytes.at(-1) === plannedStopByte;
+        record.exemptMillis = bytes.at(-1) === plannedStopByte ? plannedStopMillisMax : 0;
       },
       closed: () => {
         if (record.stream === stream) record.stream = undefined;

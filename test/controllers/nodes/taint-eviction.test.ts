@@ -94,7 +94,10 @@ describe('the eviction delay', () => {
     ...['', '30', '-1s', '25h'].map((text) => ({ 'eviction-delay': text })),
     { evictionDelay: '30s' },
   ])('reports %j', (data) =>
-    expect(parseFailoverSettings(data)).toEqual({ problems: [expect.stringContaining('eviction-delay')] }),
+    expect(parseFailoverSettings(data)).toEqual({
+      isSuspicionOff: false,
+      problems: [expect.stringContaining('eviction-delay')],
+    }),
   );
 });
 
