@@ -56,7 +56,7 @@ const capacityDefault = { cpu: '4', memory: '8Gi', pods: '110', 'ephemeral-stora
 interface AgentHostOptions
   extends
     Pick<AgentSettings, 'failover' | 'apiServers'>,
-    Pick<AgentAdapters, 'kubeletTiming'>,
+    Pick<AgentAdapters, 'kubeletTiming' | 'opensTunnels'>,
     Pick<ServerObservers, 'observeClient'> {
   readonly release: Release;
   readonly revokes: boolean;
@@ -72,6 +72,7 @@ export class AgentHost {
   readonly host: Host;
   readonly #world: World;
   readonly #revokes: boolean;
+  readonly #opensTunnels: boolean;
   readonly #cloud: Cloud | undefined;
   readonly #facts: FactSink | undefined;
   readonly #observeClient: ServerObservers['observeClient'];
@@ -97,6 +98,7 @@ export class AgentHost {
       cloud,
       release,
       revokes,
+      opensTunnels,
       rotatesCa,
       failover,
       apiServers,
@@ -118,6 +120,7 @@ export class AgentHost {
     });
     this.#world = world;
     this.#revokes = revokes;
+    this.#opensTunnels = opensTunnels;
     this.#cloud = cloud;
     this.#facts = facts;
     this.#observeClient = observeClient;
@@ -210,7 +213,8 @@ export class AgentHost {
       datagrams: differences.datagrams.value,
       upstreamDnsServers: () => differences.upstreamDnsServers.value,
       kubeletTiming: this.#kubeletTiming,
-      opensTunnels: differences.tunnels.value,
+      opensTunnels: this.#opensTunnels,
+      sendsHeartbeats: this.#opensTunnels && host.release === 'newer',
       certificates: this.#certificates,
       trust: host.release === 'newer' ? this.#trust?.open(platform) : undefined,
       agentId: () => host.name,

@@ -4,6 +4,8 @@ export interface ClusterHealth {
   readonly fault: string | undefined;
   /** Whether a fault is active, or a server has started or stopped since the last sample. */
   readonly hasOutage: boolean;
+  /** Whether the scenario perturbs requests at any time. */
+  readonly isPerturbed: boolean;
   /** When a fault was last active, or a host last started or stopped. */
   readonly disturbedAtMillis: number | undefined;
   /** The time until which a perturbation has delayed, or will delay, the events of an informer. */

@@ -1,5 +1,6 @@
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
+import { ContactLog } from './contacts.ts';
 import { Exemptions } from './exemptions.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
 import { PodNetworkFaults } from './chaos/pod-network-faults.ts';
@@ -51,6 +52,7 @@ type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 't
  */
 export class ClusterState {
   readonly history = new ObjectHistory();
+  readonly contacts = new ContactLog();
   readonly exemptions = new Exemptions();
   /** By `namespace/resource`, when a request last ended with a status that admission can cause. */
   readonly rejectedAtMillis = new Map<string, number>();

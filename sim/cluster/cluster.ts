@@ -71,6 +71,10 @@ export interface ClusterOptions extends Omit<StoreHostsOptions, 'isStoreOnly'>, 
   readonly revokes?: boolean;
   /** Whether API servers log audit events. Defaults to false. */
   readonly audits?: boolean;
+  /** Whether servers of the newer release suspect silent hosts. Defaults to `differences.suspicion`. */
+  readonly suspicion?: boolean | undefined;
+  /** Whether each agent runs on the machine of the server with its number. Defaults to false. */
+  readonly sharesHosts?: boolean;
 }
 
 /** The servers and agents of a World, each on its own host. */
@@ -87,6 +91,7 @@ export class Cluster {
   readonly #isStoreOnly: boolean;
   readonly #revokes: boolean;
   readonly #audits: boolean;
+  readonly #suspicion: boolean;
   readonly #rootKeys = new Map<Host, SimulatedRootKeys>();
   readonly #failover: FailoverProfile;
   readonly #observers: ServerObservers;
@@ -134,6 +139,7 @@ export class Cluster {
     this.#policy = options.policy;
     this.#revokes = options.revokes ?? differences.revocations.value;
     this.#audits = options.audits === true;
+    this.#suspicion = options.suspicion ?? differences.suspicion.value;
     this.#observers = { observeClient, observeStore, onDecision };
     this.network = new ServiceNetwork(world, options.state ?? new ClusterState(), options.infers === true);
     this.behaviours = options.behaviours ?? [];
@@ -142,6 +148,7 @@ export class Cluster {
     const agent = {
       cloud: options.cloud,
       revokes: this.#revokes,
+      opensTunnels: this.#suspicion,
       release: options.release,
       rotatesCa: options.rotatesCa === true,
       failover: this.#failover,
@@ -156,6 +163,8 @@ export class Cluster {
       (_, i) => new AgentHost(world, i, { ...agent, template: options.nodes?.[i] }),
     );
     this.agents = this.#agentHosts.map(({ host }) => host);
+    if (options.sharesHosts === true)
+      for (const [i, server] of this.servers.entries()) this.agents[i]?.shareMachine(server);
   }
 
   get servers(): readonly Host[] {
@@ -179,6 +188,7 @@ export class Cluster {
         observers: this.#observers,
         policy: this.#policy,
         audits: this.#audits,
+        suspicion: this.#suspicion,
         revokes: this.#revokes,
       };
       host.boot(

@@ -87,10 +87,11 @@ export const differences = {
     reason:
       "No container runs the code of a webhook. traffic/modelled-webhooks.ts responds at its Service's cluster IP.",
   },
-  tunnels: {
+  suspicion: {
     value: false,
     reason:
-      'Simulated HTTP requests are objects, not bytes, so an API server cannot send one through a tunnel.',
+      'Unless a scenario sets `suspicion`, it predicts Kubernetes: a lost host is noticed only by its Leases, and there are ' +
+      'no tunnels. With it, tunnels carry only heartbeats, because simulated HTTP requests are objects, not bytes.',
   },
   proxyMode: {
     value: 'userspace',

@@ -45,6 +45,7 @@ export class HealthSampler {
     return {
       fault,
       hasOutage,
+      isPerturbed: perturbationsOf(this.#world) !== undefined,
       disturbedAtMillis: this.#disturbedAtMillis,
       informersLagUntilMillis: Math.max(
         perturbationsOf(this.#world)?.lagsUntilMillis ?? 0,
@@ -74,7 +75,7 @@ export class HealthSampler {
   }
 }
 
-function hostFault(
+export function hostFault(
   { name, isUp, pausedUntilMillis, disk, clock, points }: Host,
   nowMillis: number,
 ): string | undefined {

@@ -20,6 +20,7 @@ import type { ApiRequest } from './api-request.ts';
 import type { ClusterHealth } from './cluster-health.ts';
 import type { ClusterModel } from './cluster-model.ts';
 import { ClusterState, type ContainerProcess } from './cluster-state.ts';
+import type { Contacts } from './contacts.ts';
 import type { ApplicationReport } from './service-report.ts';
 import type { Violation } from './violation.ts';
 import type { BackupFact } from './backup/backup-facts.ts';
@@ -335,7 +336,12 @@ export type ClusterFact =
   /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
   | { readonly type: 'tick' }
   /** Follows every `tick`. */
-  | { readonly type: 'health-sampled'; readonly health: ClusterHealth; readonly model: ClusterModel }
+  | {
+      readonly type: 'health-sampled';
+      readonly health: ClusterHealth;
+      readonly model: ClusterModel;
+      readonly contacts?: Contacts;
+    }
   /** The scenario's own expectations are met, and the run continues until the cluster has converged. */
   | { readonly type: 'settle-started'; readonly model: ClusterModel }
   /** The scheduler on `host` requested a binding. `guestRequest` is set if it is a guest. */
@@ -468,6 +474,8 @@ export class ObservationBus implements FactSink {
     else if (fact.type === 'container-changed')
       this.state.applyContainer(fact.process, fact.change === 'ended');
     else if (fact.type === 'request-ended') this.state.applyResponse(fact.path, fact.status ?? 0, atMillis);
+    else if (fact.type === 'health-sampled' && fact.contacts)
+      this.state.contacts.add(fact.contacts, atMillis);
     this.deliver(observation);
   }
 

@@ -71,6 +71,7 @@ interface SimulatedServer {
   readonly join: JoinCommand;
   readonly revokes: boolean;
   readonly audits: boolean;
+  readonly suspicion: boolean;
   /** Undefined unless the scenario rotates the CA. */
   readonly keyFiles: SimulatedRootKeys | undefined;
   readonly policy: PolicySource | undefined;
@@ -209,6 +210,7 @@ async function openLeanStore(
     administration: {
       members: () => Promise.resolve(member.members()),
       isVoter: () => Promise.resolve(true),
+      contacts: () => Promise.resolve({ isLeader: true, peers: [] }),
       add: reject,
       remove: reject,
       promote: reject,
@@ -235,7 +237,7 @@ function encryptionAdapters(
 
 function controlPlaneAdapters(
   platform: Platform,
-  { world, host, store, observers, policy, replacements, keyFiles, audits }: SimulatedServer,
+  { world, host, store, observers, policy, replacements, keyFiles, audits, suspicion }: SimulatedServer,
   rootKeys: ServerKeys | undefined,
 ): ControlPlaneAdapters {
   const identityOf = (component: ServerComponent): Platform =>
@@ -248,6 +250,7 @@ function controlPlaneAdapters(
       'kube-scheduler': identityOf('kube-scheduler'),
       'kube-controller-manager': identityOf('kube-controller-manager'),
     },
+    ...(suspicion && host.release === 'newer' ? { suspectsHosts: true } : { hasKubernetesEviction: true }),
     rootKeys,
     tokenKeys: rootKeys?.tokenKeys ?? differences.tokenKeys.value,
     secretsEncryption:

@@ -82,9 +82,14 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   moves = 0;
   /** The release that the next boot starts. */
   release: Release = 'newer';
+  /** Whether a graceful shutdown was requested since the last boot. */
+  isStopRequested = false;
+  machine: Host = this;
   readonly processes: ProcessTable;
   readonly serviceRules = new ServiceRules();
   readonly #world: HostWorld;
+  /** The other host on the same machine. */
+  #sibling: Host | undefined;
   #main: HostMain | undefined;
   #incarnation: Incarnation | undefined;
   #platform: Platform | undefined;
@@ -104,6 +109,13 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.disk = new HostDisk(options.disk, loop, random.stream(`disk/${name}`), hits);
     this.points = new HostFaultPoints(name, random, hits);
     this.processes = new ProcessTable(this);
+  }
+
+  /** Moves this host to the machine of `other`. They share power, pauses and links, but not a disk or a clock. */
+  shareMachine(other: Host): void {
+    this.machine = other;
+    this.#sibling = other;
+    other.#sibling = this;
   }
 
   get hasPower(): boolean {
@@ -161,6 +173,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     assert(!this.isUp, () => `${this.name} is already up`);
     this.#main = main;
     this.#epoch++;
+    this.isStopRequested = false;
     this.#hasPower = true;
     const incarnation = new Incarnation(this.name, this, this.#world.loop);
     const platform = this.#intercept(this.platformOf(incarnation), this.identity);
@@ -180,6 +193,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** Requests a graceful shutdown. The main process runs until it finishes, is killed or crashes. */
   stop(): void {
     const stopping = this.#stopping;
+    this.isStopRequested ||= this.isUp;
     this.#incarnation?.after(0, 'stop', () => stopping?.abort());
   }
 
@@ -217,6 +231,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     this.disk.losePower();
     this.serviceRules.clear();
     this.#release();
+    this.#sibling?.crash({ silently });
   }
 
   /** Lets the host run `events` (>= 0) more events, then cuts its power in place of the next one. */
@@ -234,12 +249,14 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   restart(): void {
     if (this.isUp) this.crash();
     this.boot(must(this.#main, () => `${this.name} never booted`));
+    if (this.#sibling?.hasPower === false) this.#sibling.restart();
   }
 
   /** Freezes the host for `forMillis` while time advances, like SIGSTOP or a stalled VM. */
   pause(forMillis: number): void {
     this.#world.hits.hit('pause');
     this.#pausedUntilMillis = Math.max(this.#pausedUntilMillis, this.#world.loop.nowMillis + forMillis);
+    if (this.#sibling !== undefined) this.#sibling.#pausedUntilMillis = this.#pausedUntilMillis;
   }
 
   install(release: Release): void {

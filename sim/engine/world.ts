@@ -190,7 +190,7 @@ export class World {
   /** Cuts every path between a host in `group` and a host outside it. */
   partition(group: readonly Host[]): void {
     for (const a of group) {
-      for (const b of this.hosts) if (!group.includes(b)) this.cut(a, b);
+      for (const b of this.hosts) if (!group.some(({ machine }) => machine === b.machine)) this.cut(a, b);
     }
   }
 

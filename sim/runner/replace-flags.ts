@@ -55,12 +55,13 @@ export function replacesScheduler({ replace = '' }: ReplaceFlags): boolean {
 }
 
 /**
- * Removes from a generated scenario the settings that only drydock's scheduler has, if that is replaced, and the
+ * Removes from a generated scenario the settings that only the replaced components have, and the
  * `api` workload, which is expensive and tests only the API server.
  */
 export function adaptToReplacement(scenario: RawScenario, flags: ReplaceFlags): RawScenario {
   if (flags.replace === undefined) return scenario;
-  const { policy: _policy, placement: _placement, ...cluster } = scenario.cluster;
+  const { suspicion: _suspicion, ...withPolicy } = scenario.cluster;
+  const { policy: _policy, placement: _placement, ...cluster } = withPolicy;
   const { api: _api, ...workload } = scenario.workload ?? {};
-  return { ...scenario, ...(replacesScheduler(flags) && { cluster }), workload };
+  return { ...scenario, cluster: replacesScheduler(flags) ? cluster : withPolicy, workload };
 }

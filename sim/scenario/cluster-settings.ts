@@ -59,6 +59,8 @@ const table = {
     ...choice(['fast', 'default'], '`fast`, or `default` for the default timeouts of Kubernetes'),
     ...basic,
   },
+  suspicion: { ...flag, essential: true },
+  'shared-hosts': { ...flag, lean: true },
   release: { ...value<Release>(releaseSchema), real: true, lean: true },
   policy: {
     ...value<string>({

@@ -1,3 +1,4 @@
+import { failoverConfigMap } from '../../src/api/nodes/failover-settings.ts';
 import type { YamlPath } from '../../src/api/yaml/node.ts';
 import type { RawScenario } from './raw-scenario.ts';
 import { isLeanLimit, isStoreLimit } from '../cluster/limits.ts';
@@ -29,6 +30,11 @@ export function* ineffectiveSettings(
     yield [['cluster', 'secrets-encryption'], 'a store-only cluster has no Secrets'];
   if (scope.isStoreOnly && cluster.audit === true)
     yield [['cluster', 'audit'], 'a store-only cluster has no API server'];
+  if (
+    cluster.suspicion !== true &&
+    scope.objects?.some(({ metadata }) => metadata.name === failoverConfigMap.name)
+  )
+    yield [[failoverConfigMap.name], 'this ConfigMap is read only with `suspicion: true` in cluster'];
   for (const name of Object.keys(cluster.limits ?? {})) {
     if (scope.isStoreOnly && !isStoreLimit(name))
       yield [['cluster', 'limits', name], 'a store-only cluster does not run that component'];

@@ -58,7 +58,11 @@ function* needsOf(raw: RawScenario): Iterable<Need> {
   if ((typeof servers === 'number' ? servers : servers.reduce((sum, { count = 1 }) => sum + count, 0)) > 1)
     yield [['cluster', 'servers'], 'it has more than one server'];
   for (const key of Object.keys(cluster))
-    if (clusterSettings[key]?.lean !== true) yield [['cluster', key], "it configures the store's members"];
+    if (clusterSettings[key]?.lean !== true)
+      yield [
+        ['cluster', key],
+        key === 'suspicion' ? 'it relies on Raft' : "it configures the store's members",
+      ];
   for (const name of storeWorkloads) if (name in workload) yield [['workload', name], 'it tests the store'];
   if (workload.compact?.defragment === true)
     yield [['workload', 'compact', 'defragment'], "it uses the store's disk"];

@@ -38,6 +38,8 @@ export function createObservedCluster(
     ...(isControllerTest(scenario.timeline) && { kubeletTiming: controllerTestTiming }),
     rotatesCa: scenario.timeline.some(({ action }) => action === rotateCa),
     audits: scenario.cluster.given.audit === true,
+    suspicion: scenario.cluster.given.suspicion,
+    sharesHosts: scenario.cluster.given['shared-hosts'] === true,
     grpc: needsGrpc(scenario.workload),
     facts: bus,
     state: bus.state,

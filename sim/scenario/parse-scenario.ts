@@ -152,6 +152,7 @@ export function parseScenario(
   validateBehaviours(cluster.behaviours, scope, report);
   validateGuests(controllers, scope, report);
   checkReplacedScheduler(raw, report);
+  checkSuspicion(raw, report);
   validateJoins(raw, cluster, report);
   checkWorkloads(raw, extensions, report);
   validateServiceWorkload(raw, scope, report);
@@ -224,6 +225,18 @@ function checkReplacedScheduler({ cluster, controllers = [] }: RawScenario, repo
         ` configures drydock's scheduler, which controller ${guest.name} replaces; remove one`,
       );
   }
+}
+
+function checkSuspicion({ cluster, controllers = [] }: RawScenario, report: Report): void {
+  for (const key of ['suspicion', 'shared-hosts'] as const)
+    if (key in cluster && cluster.store !== undefined)
+      report(['cluster', key], ' requires servers and agents; set `servers: 3` and `agents: 3` in cluster');
+  if (cluster.suspicion !== true) return;
+  if (cluster.provider === 'managed' || controllers.some(({ replaces }) => replaces !== undefined))
+    report(
+      ['cluster', 'suspicion'],
+      " requires drydock's own components, which `provider: managed` and `replaces` rule out; remove one",
+    );
 }
 
 function readPolicy(

@@ -4,6 +4,7 @@ import { Snapshot } from '../checks/checkers/cluster/convergence/snapshot.ts';
 import { NoStalls } from '../checks/checkers/cluster/no-stalls.ts';
 import type { ClusterModel } from '../cluster/cluster-model.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
+import { ContactSampler } from '../cluster/contact-sampler.ts';
 import { HealthSampler } from '../cluster/health-sampler.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { Checker, FactSink } from '../cluster/observations.ts';
@@ -21,6 +22,7 @@ export class SettlePhase {
   readonly #world: World;
   readonly #settings: ScenarioCluster;
   readonly #sampler: HealthSampler;
+  readonly #contacts: ContactSampler;
   readonly #sink: FactSink;
   readonly #checker: ClusterConverges | undefined;
   readonly #stalls: NoStalls | undefined;
@@ -38,6 +40,7 @@ export class SettlePhase {
     this.#world = world;
     this.#settings = settings;
     this.#sampler = new HealthSampler(world, cluster);
+    this.#contacts = new ContactSampler(world, cluster);
     this.#sink = sink;
     this.#checker = checkers.find((checker) => checker instanceof ClusterConverges);
     this.#stalls = checkers.find((checker) => checker instanceof NoStalls);
@@ -61,8 +64,12 @@ export class SettlePhase {
   }
 
   /** Called at every tick. */
-  sample(): void {
-    this.#sink.emit({ type: 'health-sampled', health: this.#sampler.sample(), model: this.#model });
+  sample(state: ClusterState): void {
+    const model = this.#model;
+    const known = this.#settings.given.suspicion === true && {
+      contacts: this.#contacts.sample(state, model.timing),
+    };
+    this.#sink.emit({ type: 'health-sampled', health: this.#sampler.sample(), model, ...known });
     if (this.#checker?.exercised === true) this.#convergedAtMillis ??= this.#world.now;
   }
 
@@ -78,10 +85,10 @@ export class SettlePhase {
     });
   }
 
-  start(): void {
+  start(state: ClusterState): void {
     this.#hasStarted = true;
     if (this.#settings.agents === undefined) return;
     this.#sink.emit({ type: 'settle-started', model: this.#model });
-    this.sample();
+    this.sample(state);
   }
 }

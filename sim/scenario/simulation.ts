@@ -299,7 +299,7 @@ class Simulation {
     const application = this.#application.report(unmet.length > 0);
     if (application.causes !== undefined) this.#bus.emit({ type: 'services-measured', ...application });
     this.#conclusion = { application, unmet };
-    if (unmet.length === 0) this.#settlePhase.start();
+    if (unmet.length === 0) this.#settlePhase.start(this.#bus.state);
   }
 
   #bootWorkload(): void {
@@ -326,7 +326,7 @@ class Simulation {
   #scheduleTick(): void {
     this.world.schedule(tickMillis, 'tick', () => {
       this.#bus.emit({ type: 'tick' });
-      if (this.#scenario.trustsCluster !== true) this.#settlePhase.sample();
+      if (this.#scenario.trustsCluster !== true) this.#settlePhase.sample(this.#bus.state);
       this.#scheduleTick();
     });
   }

@@ -59,13 +59,13 @@ export class NodeFaults {
     const impaired = this.#impairedPathCounts();
     const running = this.#nodes.filter((node) => node.hasPower && node.pausedUntilMillis <= now);
     // A cut has two ends, so only the nodes with more impaired paths than others count as cut off.
-    const impairedMin = Math.min(...running.map((node) => impaired.get(node) ?? 0));
+    const impairedMin = Math.min(...running.map((node) => impaired.get(node.machine) ?? 0));
     let signature = '';
     for (const node of this.#nodes) {
       const kind =
-        hostFaultOf(node, now) ?? ((impaired.get(node) ?? 0) > impairedMin ? 'network' : undefined);
-      if (kind !== undefined || impaired.has(node))
-        signature += `${node.name} ${kind} ${impaired.get(node)},`;
+        hostFaultOf(node, now) ?? ((impaired.get(node.machine) ?? 0) > impairedMin ? 'network' : undefined);
+      if (kind !== undefined || impaired.has(node.machine))
+        signature += `${node.name} ${kind} ${impaired.get(node.machine)},`;
       if (kind === undefined) continue;
       const previous = this.#faults.get(node.name);
       const continues = previous?.kind === kind && previous.lastMillis === this.#refreshedMillis;

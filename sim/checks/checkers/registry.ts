@@ -36,6 +36,7 @@ import { ReadIndexRules } from './raft/read-index-rules.ts';
 import { VoteRules } from './raft/vote-rules.ts';
 import { SnapshotsMatch } from './snapshots-match.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
+import { suspicionCheckers } from './suspicion/registry.ts';
 import { VersionRules } from './version-rules.ts';
 import { WatchGuarantees } from './watch-guarantees.ts';
 import { workloadCheckers } from './workloads/registry.ts';
@@ -90,6 +91,7 @@ export const checkers = {
   'quota-enforced': () => new QuotaEnforced(),
   'claims-stay-bound': () => new ClaimsStayBound(),
   'volume-rules': () => new VolumeRules(),
+  ...suspicionCheckers,
   ...workloadCheckers,
   ...componentCheckers,
 } satisfies Readonly<Record<string, () => Checker & { readonly exercised: boolean }>>;

@@ -1,3 +1,4 @@
+import { isNodeSuspect } from '../../../src/api/nodes/node-state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { ResourceRef } from '../../../src/client/api-client.ts';
@@ -130,6 +131,7 @@ export const clusterProbes: readonly Probe[] = [
   ),
   became(resources.jobs, 'job-completed', 'a Job completed', (job) => hasCondition(job, 'type', 'Complete')),
   became(resources.jobs, 'job-failed', 'a Job failed', (job) => hasCondition(job, 'type', 'Failed')),
+  became(resources.nodes, 'node-suspected', 'a silent node became suspect', isNodeSuspect),
   became(resources.nodes, 'node-unreachable', 'a node was tainted as unreachable', ({ spec }) =>
     (spec?.taints ?? []).some(({ key }) => key === 'node.kubernetes.io/unreachable'),
   ),

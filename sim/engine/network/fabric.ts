@@ -90,7 +90,7 @@ export class Fabric {
   }
 
   /** Returns the path from one host to another. */
-  path(from: NetworkHost, to: NetworkHost): Path {
+  path({ machine: from }: NetworkHost, { machine: to }: NetworkHost): Path {
     const name = `${from.name}->${to.name}`;
     let path = this.#paths.get(name);
     if (path === undefined) {

@@ -7,4 +7,6 @@ export interface NetworkHost {
   readonly identity: Identity | undefined;
   /** A host without power does not respond at all, not even to refuse a connection. */
   readonly hasPower: boolean;
+  /** The host whose links this one uses, which is usually itself. */
+  readonly machine: NetworkHost;
 }

@@ -1,4 +1,4 @@
-import { assert, must } from '../../../src/base/assert.ts';
+import { must } from '../../../src/base/assert.ts';
 import { emptyBytes } from '../../../src/base/bytes.ts';
 import { encodedBytesOf } from '../../../src/base/json-values.ts';
 import { DiskError, NetworkError, type NetworkErrorCode } from '../../../src/platform/errors.ts';
@@ -183,7 +183,10 @@ export class SimulatedHttp implements Http {
         reject(new NetworkError('ABORTED', 'the request was aborted'));
         return;
       }
-      assert(options.dial === undefined, 'simulated HTTP requests do not support the dial option');
+      if (options.dial !== undefined) {
+        reject(new NetworkError('EHOSTUNREACH', 'simulated HTTP requests cannot pass through a tunnel'));
+        return;
+      }
       const acceptsValues = options.acceptsValues === true && this.#fabric.options.carriesValues === true;
       const hello: Hello = { request, acceptsValues, tls: options.tls === 'none' ? 'none' : 'mutual' };
       const identity = options.tls === 'mutual' ? this.#identity : undefined;

@@ -52,7 +52,8 @@ export const flap: PortableAction = {
     const random = stepRandom('flap', value, context);
     const { hosts, paths } = selectPaths(value as PathSelector, context);
     const endMillis = world.now + sampleMillis(duration, random);
-    for (const path of paths) {
+    // Hosts on one machine have the same paths.
+    for (const path of new Set(paths)) {
       let next: Timer;
       const toggle = (): void => {
         if (path.isCut || world.now >= endMillis) path.heal(world.now);

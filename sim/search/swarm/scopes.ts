@@ -2,6 +2,7 @@ import { RandomStreams } from '../../engine/core/random-streams.ts';
 import type { RawScenario } from '../../scenario/raw-scenario.ts';
 import { generateClusterScenario } from './cluster/generate-cluster-scenario.ts';
 import { generateSwarmScenario } from './generate-scenario.ts';
+import { generateHostLoss } from './host-loss.ts';
 import { generateServerOperations } from './server-operations.ts';
 import { generateCaRotation } from './ca-rotation.ts';
 
@@ -15,7 +16,9 @@ export type SwarmScope = (typeof swarmScopes)[number];
  */
 const seedsPerCluster = 6;
 
-/** The share of cluster seeds that operate on servers instead of applications. */
+/** The share of cluster seeds that test the suspicion of silent hosts. */
+const hostLossShare = 0.08;
+/** The share of the others that operate on servers instead of applications. */
 const serverOperationsShare = 0.08;
 /** The share of those that rotate the CA. */
 const caRotationShare = 0.3;
@@ -32,6 +35,8 @@ export function scopeOf(seed: number): SwarmScope {
 /** Generates the scenario of a seed. Selecting the seed's own scope gives the same scenario as selecting none. */
 export function generateScenario(seed: number, scope = scopeOf(seed)): RawScenario {
   if (scope === 'store') return generateSwarmScenario(seed);
+  if (new RandomStreams(seed).stream('swarm/loses hosts').chance(hostLossShare))
+    return generateHostLoss(seed);
   const testsServers = new RandomStreams(seed).stream('swarm/servers').chance(serverOperationsShare);
   if (!testsServers) return generateClusterScenario(seed);
   const rotatesCa = new RandomStreams(seed).stream('swarm/rotates CA').chance(caRotationShare);

@@ -1,3 +1,4 @@
+import { isSuspectEndpoint } from '../../../../src/api/services/suspect-addresses.ts';
 import type { EndpointSlice, Service } from '../../../../src/api/types/service.ts';
 import { serviceBlockDefault, serviceCidrDefault } from '../../../../src/cluster/settings.ts';
 import { mapServiceAddress } from '../../../../src/proxy/service-address.ts';
@@ -47,7 +48,9 @@ export class DnsRecords implements Checker {
               ({ object: { metadata } }) =>
                 metadata.namespace === namespace && metadata.labels?.['kubernetes.io/service-name'] === name,
             )
-            .flatMap(({ object }) => object.endpoints ?? [])
+            .flatMap(({ object }) =>
+              (object.endpoints ?? []).filter((one) => !isSuspectEndpoint(object, one)),
+            )
             .flatMap((endpoint) =>
               endpoint.conditions?.ready === false ? [] : endpoint.addresses.slice(0, 1),
             )

@@ -82,6 +82,29 @@ export function expectedEntry(kind: string, { metadata, spec }: Service, pod: Po
   return hasNoPort || (terminating && !ready) ? undefined : entryOf(ip, ports, { ready });
 }
 
+export function isReadyEntry(entry: string | undefined): boolean {
+  return entry?.includes('] ready') === true;
+}
+
+/** Reports whether a Service may avoid a pod on a suspect node. Peers must still find each other by name. */
+export function mayWithdraw({ metadata, spec }: Service, pod: Pod): boolean {
+  const isNamed =
+    spec.clusterIP === 'None' && pod.spec.hostname !== undefined && pod.spec.subdomain === metadata.name;
+  return spec.publishNotReadyAddresses !== true && !isNamed;
+}
+
+/** Returns the entries that are correct for a pod. Its usual entry is the last. */
+export function allowedEntries(
+  kind: string,
+  service: Service,
+  pod: Pod,
+  isSuspect: boolean,
+): (string | undefined)[] {
+  const unready =
+    isSuspect && mayWithdraw(service, pod) ? [{ ...pod, status: { ...pod.status, conditions: [] } }] : [];
+  return [...unready, pod].map((one) => expectedEntry(kind, service, one));
+}
+
 function entryOf(
   ip: string,
   ports: readonly number[],

@@ -1,3 +1,5 @@
+import { isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
+import type { Node } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import type { Service } from '../../../../src/api/types/service.ts';
 import { pods, services } from '../../../../src/client/resources.ts';
@@ -7,7 +9,7 @@ import type { Checker, FactType, Observation, Violation } from '../../../cluster
 import { isFromControlPlane } from '../control-plane-users.ts';
 import { AuthorView } from '../workloads/author-view.ts';
 import {
-  expectedEntry,
+  allowedEntries,
   isPublication,
   publishedIn,
   serviceKeyOf,
@@ -16,10 +18,11 @@ import {
 import { LeaderCaches } from './leader-caches.ts';
 import { namesakesSince, versionsSince } from './past-versions.ts';
 
-/** The revisions up to which the controllers must know pods and Services. */
+/** The revisions up to which the controllers must know each kind. */
 interface Knowledge {
   readonly pods: number;
   readonly services: number;
+  readonly nodes: number;
 }
 
 /**
@@ -43,11 +46,11 @@ export class EndpointsMatch implements Checker {
     const { uid, namespace } = object.metadata;
     const isDeleted = change === 'DELETED';
     if (!isPublication(object)) return undefined;
-    const known = this.#known.get(uid) ?? { pods: 0, services: 0 };
+    const known = this.#known.get(uid) ?? { pods: 0, services: 0, nodes: 0 };
     const seen = (resource: string): number =>
       this.#caches.seen(state.history, this.#caches.leader, resource, atMillis);
     if (isDeleted) this.#known.delete(uid);
-    else this.#known.set(uid, { pods: seen('pods'), services: seen('services') });
+    else this.#known.set(uid, { pods: seen('pods'), services: seen('services'), nodes: seen('nodes') });
     // The garbage collector also writes these objects, but only their metadata.
     if (isDeleted || request === undefined || !isFromControlPlane(request)) return undefined;
     if (!request.user.includes('endpoint')) return undefined;
@@ -56,7 +59,7 @@ export class EndpointsMatch implements Checker {
     const knowledge =
       request.guest === undefined
         ? known
-        : { pods: view.oldestRevision(pods), services: view.oldestRevision(services) };
+        : { ...known, pods: view.oldestRevision(pods), services: view.oldestRevision(services) };
     const wrong = this.#check(object, knowledge, state);
     if (view.isUnbounded) this.exercised = wasExercised;
     const label = objectLabel(object);
@@ -78,7 +81,7 @@ export class EndpointsMatch implements Checker {
   #check(
     publication: Publication,
     known: Knowledge,
-    { history }: ClusterState,
+    { history, contacts }: ClusterState,
   ): { problem: string; podName: string } | undefined {
     if (!history.isRetained('Pod', known.pods) || !history.isRetained('Service', known.services))
       return undefined;
@@ -88,10 +91,13 @@ export class EndpointsMatch implements Checker {
       { kind: 'Service', namespace, name },
       known.services,
     );
+    const wasSuspect = ({ spec: { nodeName = '' } }: Pod): boolean =>
+      contacts.at(Infinity) !== undefined &&
+      namesakesSince<Node>(history, { kind: 'Node', name: nodeName }, known.nodes).some(isNodeSuspect);
     for (const { podUid, podName, entry } of publishedIn(publication)) {
       this.exercised = true;
       const allowed = versionsSince(history.track<Pod>(podUid), known.pods).flatMap((pod) =>
-        serviceVersions.map((service) => expectedEntry(publication.kind, service, pod)),
+        serviceVersions.flatMap((service) => allowedEntries(publication.kind, service, pod, wasSuspect(pod))),
       );
       if (allowed.includes(entry)) continue;
       const expected = allowed.at(-1);

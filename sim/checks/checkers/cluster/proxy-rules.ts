@@ -1,4 +1,5 @@
 import { headlessLabel, proxyNameLabel } from '../../../../src/api/services/endpoint-slices.ts';
+import { isSuspectEndpoint } from '../../../../src/api/services/suspect-addresses.ts';
 import type { ApiObject } from '../../../../src/api/types/meta.ts';
 import type { Endpoint, EndpointSlice, Service, ServicePort } from '../../../../src/api/types/service.ts';
 import type { ResourceRef } from '../../../../src/client/api-client.ts';
@@ -159,17 +160,23 @@ function checkRule(
   if (rule.affinitySeconds !== (spec.sessionAffinity === 'ClientIP' ? timeoutSeconds : undefined))
     return 'has the wrong session affinity';
   if (rule.externalAccess?.nodePort !== nodePort) return 'has the wrong node port';
-  const all = slices.flatMap(({ ports, endpoints }) => {
+  const all = slices.flatMap((slice) => {
+    const { ports, endpoints } = slice;
     const port = ports?.find(
       (one) => (one.name ?? '') === name && (one.protocol ?? 'TCP') === protocol,
     )?.port;
     return port === undefined
       ? []
-      : (endpoints ?? []).map((one) => ({ address: `${one.addresses[0]}:${port}`, ...one }));
+      : (endpoints ?? []).map((one) => ({
+          address: `${one.addresses[0]}:${port}`,
+          isSuspect: isSuspectEndpoint(slice, one),
+          ...one,
+        }));
   });
   const check = (routed: readonly ProxyEndpoint[], policy: string | undefined): string | undefined => {
     const eligible = all.filter(({ nodeName }) => policy !== 'Local' || nodeName === node);
-    const ready = eligible.filter(({ conditions }) => conditions?.ready !== false);
+    const trusted = eligible.filter(({ conditions }) => conditions?.ready !== false);
+    const ready = trusted.length > 0 ? trusted : eligible.filter(({ isSuspect }) => isSuspect);
     const usable =
       ready.length > 0
         ? ready

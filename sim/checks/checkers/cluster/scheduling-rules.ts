@@ -4,6 +4,7 @@
  */
 
 import { mustParseQuantity } from '../../../../src/api/formats/quantity.ts';
+import { isNodeSuspect } from '../../../../src/api/nodes/node-state.ts';
 import type { LabelSelector, SelectorRequirement } from '../../../../src/api/types/meta.ts';
 import type {
   Node,
@@ -124,6 +125,7 @@ export const cordonTaint: Taint = { key: 'node.kubernetes.io/unschedulable', eff
 export function nodeProblem({ spec }: Pod, node: Node): string | undefined {
   if (node.spec.unschedulable === true && taintProblem(spec, [cordonTaint]) !== undefined)
     return 'the node is cordoned';
+  if (isNodeSuspect(node)) return 'the node is suspect';
   return taintProblem(spec, node.spec.taints) ?? nodeAffinityProblem(spec, node);
 }
 

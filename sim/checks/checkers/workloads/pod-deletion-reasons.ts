@@ -5,9 +5,9 @@ import { isPodTerminal } from '../../../../src/api/pods/state.ts';
 import type { Node, Taint } from '../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import { nodes, pods } from '../../../../src/client/resources.ts';
-import { fastControllerTiming } from '../../../../src/controllers/timing.ts';
 import { cacheNameOf } from '../../../cluster/api-request.ts';
 import type { Track } from '../../../cluster/object-history.ts';
+import { leastEvictionDelayMillis } from './eviction-delay.ts';
 import { isTerminating, versionsSince } from './objects.ts';
 import { unlessAny, type Problem, type Write } from './workload-checker.ts';
 
@@ -17,7 +17,7 @@ const healthTaints: ReadonlySet<string> = new Set([
   'node.kubernetes.io/not-ready',
   'node.kubernetes.io/unreachable',
 ]);
-/** The toleration of `healthTaints` that admission adds. The fast failover profile shortens it. */
+/** The toleration of `healthTaints` that admission adds. The eviction delay replaces it. */
 const defaultTolerationSeconds = 300;
 /** How much faster than simulated time a host's clock can run without faults. */
 const clockRateMax = 1.001;
@@ -63,7 +63,7 @@ export function checkTaintEviction(write: Write<Pod>): Problem {
   const seenPods = view.versions(pods, object.metadata.uid).filter((pod) => !isTerminating(pod));
   const createdMillis = state.history.track(object.metadata.uid)![0]!.atMillis;
   const check = (node: Node, pod: Pod): Problem => {
-    const limitMillis = tolerationMillis(pod, node);
+    const limitMillis = tolerationMillis(pod, node, leastEvictionDelayMillis(write));
     if (limitMillis === Infinity) return `it tolerates all NoExecute taints of ${node.metadata.name}`;
     const taintedMillis = taintedSince(pod, write);
     const elapsedMillis = request.sentAtMillis - Math.max(taintedMillis, createdMillis);
@@ -82,7 +82,7 @@ export function checkTaintEviction(write: Write<Pod>): Problem {
 function taintedSince(pod: Pod, write: Write<Pod>): number {
   const { request, view, state } = write;
   const versions = nodeTracksOf(write).flat();
-  const tainted = versions.map(({ object }) => tolerationMillis(pod, object) < Infinity);
+  const tainted = versions.map(({ object }) => tolerationMillis(pod, object, 0) < Infinity);
   const positions = state.history.positionsOf(cacheNameOf(request, 'nodes'));
   return versions.findLast(({ revision, atMillis }, i) => {
     if (!tainted[i] || tainted[i - 1]) return false;
@@ -95,20 +95,22 @@ function taintedSince(pod: Pod, write: Write<Pod>): number {
 }
 
 /** Returns the shortest time for which the pod may stay on the node. */
-function tolerationMillis({ spec: { tolerations = [] } }: Pod, { spec: { taints = [] } }: Node): number {
+function tolerationMillis(
+  { spec: { tolerations = [] } }: Pod,
+  { spec: { taints = [] } }: Node,
+  delayMillis: number,
+): number {
   const limitsOf = (taint: Taint): readonly number[] => {
     const matching = tolerations.filter((toleration) => tolerates(toleration, taint));
     if (matching.length === 0) return [0];
     return matching.map(({ tolerationSeconds: seconds = Infinity }) =>
-      seconds === defaultTolerationSeconds && healthTaints.has(taint.key)
-        ? fastControllerTiming.evictionAfterMillis
-        : seconds * 1000,
+      seconds === defaultTolerationSeconds && healthTaints.has(taint.key) ? delayMillis : seconds * 1000,
     );
   };
   return Math.min(...taints.filter(({ effect }) => effect === 'NoExecute').flatMap(limitsOf));
 }
 
 /** Returns the tracks of the Nodes that have had the name of the pod's node. */
-function nodeTracksOf({ object: pod, view }: Write<Pod>): readonly Track<Node>[] {
+export function nodeTracksOf({ object: pod, view }: Write<Pod>): readonly Track<Node>[] {
   return view.tracks(nodes).filter(([first]) => first!.object.metadata.name === pod.spec.nodeName);
 }

@@ -66,6 +66,7 @@ export function generateClusterScenario(seed: number): RawScenario {
       ...(shape.servers.length > 1 &&
         !upgrades &&
         features.has('encryption', 0.5) && { 'secrets-encryption': true }),
+      ...(shape.servers.length > 1 && features.has('suspicion', 0.5) && { suspicion: true }),
       ...environment,
       // At its production interval, an autoscaler would act only once before the faults end.
       ...(objects.some(({ kind }) => kind === 'HorizontalPodAutoscaler') && {

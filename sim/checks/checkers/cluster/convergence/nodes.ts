@@ -1,8 +1,11 @@
-import { isNodeReady } from '../../../../../src/api/nodes/node-state.ts';
+import { failoverConfigMap, parseFailoverSettings } from '../../../../../src/api/nodes/failover-settings.ts';
+import { isNodeReady, isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodActive, isPodReady } from '../../../../../src/api/pods/state.ts';
 import type { Node, Taint } from '../../../../../src/api/types/node.ts';
 import type { Pod } from '../../../../../src/api/types/pod.ts';
+import { configMaps } from '../../../../../src/client/resources.ts';
 import { cordonTaint, tolerationsOf } from '../scheduling-rules.ts';
+import { fitsElsewhere } from './pending-pods.ts';
 import { discrepancy, waitMillisMax, type Discrepancy, type Snapshot } from './snapshot.ts';
 
 const healthTaints: ReadonlySet<string> = new Set([
@@ -11,6 +14,8 @@ const healthTaints: ReadonlySet<string> = new Set([
 ]);
 /** The toleration of health taints that the timing profile replaces. */
 const defaultTolerationSeconds = 300;
+/** A node that keeps flapping stays suspect for a minute, which is this much longer than the other waits. */
+const flappingMillis = 15_000;
 
 /** Live nodes are Ready and untainted. Lost nodes are not, and their pods are marked and evicted. */
 export function* nodeDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
@@ -24,6 +29,8 @@ export function* nodeDiscrepancies(snapshot: Snapshot): Iterable<Discrepancy> {
       );
     if (snapshot.isLive(name)) {
       if (!isNodeReady(node)) yield discrepancy(node, 'is not Ready although its kubelet runs');
+      else if (isNodeSuspect(node))
+        yield discrepancy(node, 'is suspect although its kubelet runs', { extraMillis: flappingMillis });
       else if (effects.length > 0)
         yield discrepancy(node, 'is Ready but tainted as not ready or unreachable');
     } else if (isNodeReady(node)) yield discrepancy(node, 'is Ready although no kubelet runs for it');
@@ -55,14 +62,27 @@ function* podDiscrepancies(pod: Pod, snapshot: Snapshot): Iterable<Discrepancy> 
   }
 }
 
-function toleratedMillis({ spec }: Pod, taint: Taint, { model }: Snapshot): number {
-  const seconds = tolerationsOf(taint, spec.tolerations).map(
+function toleratedMillis(pod: Pod, taint: Taint, snapshot: Snapshot): number {
+  const seconds = tolerationsOf(taint, pod.spec.tolerations).map(
     ({ tolerationSeconds = Infinity }) => tolerationSeconds,
   );
   const isDefault = seconds.every((one) => one === defaultTolerationSeconds);
   return healthTaints.has(taint.key) && isDefault
-    ? model.timing.controllers.evictionAfterMillis
+    ? evictionDelayMillis(pod, snapshot)
     : 1000 * Math.max(0, ...seconds);
+}
+
+function evictionDelayMillis(pod: Pod, snapshot: Snapshot): number {
+  const { state, model, nowMillis } = snapshot;
+  const { evictionAfterMillis } = model.timing.controllers;
+  const contacts = state.contacts.at(nowMillis);
+  if (contacts === undefined) return evictionAfterMillis;
+  const { data } = state.get(configMaps, failoverConfigMap.namespace, failoverConfigMap.name) ?? {};
+  return Math.max(
+    parseFailoverSettings(data).evictionDelayMillis ?? evictionAfterMillis,
+    contacts.older.size > 0 ? evictionAfterMillis : 0,
+    fitsElsewhere(pod, snapshot) ? 0 : 1000 * defaultTolerationSeconds,
+  );
 }
 
 /** Evictions stop if all nodes are lost, and slow down or stop in a zone that has lost most but not all. */

@@ -1,3 +1,4 @@
+import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodActive, isPodTerminal } from '../../../../../src/api/pods/state.ts';
 import { claimsOf, selectedNodeAnnotation } from '../../../../../src/api/storage/binding.ts';
 import type { Node } from '../../../../../src/api/types/node.ts';
@@ -60,6 +61,7 @@ export function* pendingPodDiscrepancies(snapshot: Snapshot): Iterable<Discrepan
       yield discrepancy(pod, `is not scheduled although it fits on ${free.metadata.name}`);
       continue;
     }
+    if (fitsOnSuspectNode(pod, bound, snapshot)) continue;
     const isLower = (other: Placed): boolean => (other.pod.spec.priority ?? 0) < priority;
     const mayPreempt =
       preemptionPolicy !== 'Never' && pod.status?.nominatedNodeName === undefined && others.some(isLower);
@@ -71,6 +73,29 @@ export function* pendingPodDiscrepancies(snapshot: Snapshot): Iterable<Discrepan
     if (preemptable !== undefined)
       yield discrepancy(pod, `has not preempted pods of lower priority on ${preemptable.metadata.name}`);
   }
+}
+
+/** Such a pod must wait instead of preempting, because a suspicion deletes nothing. */
+function fitsOnSuspectNode(pod: Pod, bound: readonly Placed[], snapshot: Snapshot): boolean {
+  return [...snapshot.nodes.values()]
+    .filter(isNodeSuspect)
+    .some((node) => fits(pod, { ...node, status: { ...node.status, conditions: [] } }, bound, snapshot));
+}
+
+/** Reports whether a bound pod's replacement certainly fits on another node. */
+export function fitsElsewhere(pod: Pod, snapshot: Snapshot): boolean {
+  const others = snapshot.pods
+    .filter((one) => one !== pod)
+    .map((one) => ({ pod: one, node: one.spec.nodeName ?? '' }));
+  const wasScheduled =
+    snapshot.state.history.track<Pod>(pod.metadata.uid)?.[0]?.object.spec.nodeName === undefined;
+  return (
+    wasScheduled &&
+    hasKnownRules(pod) &&
+    [...snapshot.nodes].some(
+      ([name, node]) => name !== pod.spec.nodeName && fits(pod, node, others, snapshot),
+    )
+  );
 }
 
 export function hasKnownRules({ metadata, spec }: Pod): boolean {

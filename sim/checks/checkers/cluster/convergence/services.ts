@@ -3,6 +3,7 @@ import { proxyNameLabel } from '../../../../../src/api/services/endpoint-slices.
 import type { Service } from '../../../../../src/api/types/service.ts';
 import { endpoints, endpointSlices, services } from '../../../../../src/client/resources.ts';
 import {
+  allowedEntries,
   expectedEntry,
   isPublication,
   publishedIn,
@@ -53,15 +54,18 @@ function* entryDiscrepancies(
 ): Iterable<Discrepancy> {
   const expected = new Map(
     snapshot.pods.flatMap((pod) => {
-      const entry = expectedEntry(kind, service, pod);
-      return entry === undefined ? [] : [[pod.metadata.uid, { entry, name: pod.metadata.name }] as const];
+      const allowed = allowedEntries(kind, service, pod, snapshot.isOnSuspectNode(pod));
+      const entry = allowed.at(-1);
+      return entry === undefined
+        ? []
+        : [[pod.metadata.uid, { entry, allowed, name: pod.metadata.name }] as const];
     }),
   );
   if (kind === 'Endpoints' && expected.size > addressesMax) return;
   const listed = new Set<string>();
   for (const { podUid, podName, entry } of publications.flatMap(publishedIn)) {
     const wanted = expected.get(podUid)?.entry;
-    if (entry !== wanted)
+    if (expected.get(podUid)?.allowed.includes(entry) !== true)
       yield discrepancy(
         service,
         `lists ${podName} as "${entry}" in its ${kind}, but the pod should ${wanted === undefined ? 'not be listed' : `be "${wanted}"`}`,
@@ -94,7 +98,12 @@ function* routeDiscrepancies(service: Service, snapshot: Snapshot): Iterable<Dis
   const ready = serving.filter((pod) => !isTerminating(pod));
   // Without ready endpoints, a proxy falls back to terminating ones.
   if (ready.length === 0 && serving.length > 0) return;
-  const wanted = [...new Set(ready.map(({ status }) => status?.podIP ?? ''))].toSorted().join(' ');
+  const unsuspected = ready.filter((pod) => !snapshot.isOnSuspectNode(pod));
+  const wanted = [
+    ...new Set((unsuspected.length > 0 ? unsuspected : ready).map(({ status }) => status?.podIP ?? '')),
+  ]
+    .toSorted()
+    .join(' ');
   for (const { port, targetPort, protocol = 'TCP' } of ports) {
     if (protocol !== 'TCP' || typeof targetPort === 'string') continue;
     for (const node of snapshot.nodes.keys()) {

@@ -1,4 +1,5 @@
 import { parseTime } from '../../../../../src/api/formats/time.ts';
+import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodReady, readyCondition } from '../../../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../../../src/api/types/meta.ts';
 import type { Node } from '../../../../../src/api/types/node.ts';
@@ -105,6 +106,11 @@ export class Snapshot {
   /** Reports whether a kubelet is responsible for the node. */
   isLive(node: string | undefined): boolean {
     return node !== undefined && this.health.upAgents.has(node) && this.nodes.has(node);
+  }
+
+  isOnSuspectNode({ spec }: Pod): boolean {
+    const node = this.nodes.get(spec.nodeName ?? '');
+    return node !== undefined && isNodeSuspect(node);
   }
 
   ageOf({ node, pid }: ContainerProcess): number {
