@@ -3,7 +3,7 @@
 import { setMaxListeners } from 'node:events';
 
 import { ApiError } from '../../api/meta/status.ts';
-import { isNodeReady, suspectConditionType } from '../../api/nodes/node-state.ts';
+import { isNodeReady, isNodeSuspect, suspectConditionType } from '../../api/nodes/node-state.ts';
 import type { Node } from '../../api/types/node.ts';
 import { compareStrings } from '../../base/order.ts';
 import { inParallel } from '../../base/parallel.ts';
@@ -214,11 +214,12 @@ function nodeProblems(node: Node, isUnreached: boolean): readonly Finding[] {
   const runtime = checkOciRuntime(node.metadata.annotations?.['drydock.dev/isolation'] ?? '');
   if (runtime?.verdict === 'lacking') problems.push({ ...runtime, host });
   if (!isNodeReady(node)) {
+    const suspicion = isNodeSuspect(node) ? ' It is also suspect.' : '';
     problems.push({
       what: 'node',
       host,
       verdict: 'lacking',
-      found: `the node is not Ready${isUnreached ? ', and was not asked for its errors' : ''}: ${ready?.message ?? 'it has not reported its status'}`,
+      found: `the node is not Ready${isUnreached ? ', and was not asked for its errors' : ''}: ${ready?.message ?? 'it has not reported its status'}${suspicion}`,
       remedy: 'on that host, run `drydock status`, `drydock check` and `drydock certs check`',
     });
   }
