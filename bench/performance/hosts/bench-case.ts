@@ -6,8 +6,13 @@ export interface BenchOptions {
   readonly seconds: number;
   /** How often a case repeats a measurement that yields one value. */
   readonly rounds: number;
-  /** The number of fake nodes in a large cluster. */
-  readonly nodes: number;
+  /** The number of fake nodes in a large cluster. Each case has its own default. */
+  readonly nodes?: number;
+  /** The parts of the case `failover` to run, and their sizes. */
+  readonly parts: readonly string[];
+  readonly cuts: number;
+  readonly busyLoops: number;
+  readonly busySeconds: number;
   /** What the fake nodes watch: a key of `watchedPaths`. */
   readonly watch: string;
   /** The directory of Kubernetes' programs, with which one server is compared. */

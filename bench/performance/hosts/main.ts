@@ -1,6 +1,7 @@
 /** Measures clusters on test hosts. */
 
 import { existsSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
 
 import { Argument, Command, Option } from 'commander';
 
@@ -8,6 +9,7 @@ import { positive } from '../../../sim/live/soak/options.ts';
 import { missingForHosts } from '../../../sim/live/test-hosts/test-hosts.ts';
 import { formatFigure, renderTable } from '../report.ts';
 import type { BenchOptions, Figure } from './bench-case.ts';
+import { failoverParts } from './cases/failover.ts';
 import { benchCases } from './cases/registry.ts';
 import { watchedPaths } from './large-cluster/fake-nodes/agent-watches.ts';
 import { kubernetesPrograms } from './large-cluster/kubernetes.ts';
@@ -29,10 +31,23 @@ const command = new Command('npm run bench -- hosts')
   .option('--rounds <n>', 'repetitions of the measurements that yield one value', positive, 3)
   .option(
     '--baseline <file>',
-    'also run up, idle, pods, crds and limits with this dist/program/cli/drydock.js',
+    'also run up, idle, pods, crds, limits and the heartbeats of failover with this dist/program/cli/drydock.js',
   )
   .option('--runtime <name>', 'container runtime in pods, idle and failover, as in `drydock agent`')
-  .option('--nodes <n>', 'fake nodes in limits', positive, 100)
+  .option('--nodes <n>', 'fake nodes (default: 100 in limits, 250 in failover)', positive)
+  .addOption(
+    new Option('--parts <names...>', 'parts of failover')
+      .choices(failoverParts)
+      .default(failoverParts, 'all'),
+  )
+  .option('--cuts <n>', 'power cuts in failover', positive, 5)
+  .option('--busy-seconds <n>', 'duration of the saturation in failover', positive, 600)
+  .option(
+    '--busy-loops <n>',
+    'processes that saturate the cores; 0 if other work does',
+    (text) => (text === '0' ? 0 : positive(text)),
+    3 * availableParallelism(),
+  )
   .addOption(
     new Option(
       '--watch <set>',

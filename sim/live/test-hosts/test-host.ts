@@ -167,10 +167,12 @@ export class TestHost {
   /**
    * Cuts the power. All processes die at once, and the network, /run, kernel state and unsynced writes are lost. The
    * kernel closes the processes' connections, which the peers notice unless `silently` is set.
+   * `onCut` is called just before the cut, long before the disk has recovered.
    */
-  async crash({ silently = false } = {}): Promise<void> {
+  async crash({ silently = false, onCut = (): void => {} } = {}): Promise<void> {
     const { disk, unplug } = this.#options;
     await this.#powerOff(async () => {
+      onCut();
       if (silently) await unplug();
       // The disk fails before the processes die, because unmounting their overlays would sync it. They are paused so
       // that they cannot react to that.

@@ -1,71 +1,87 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import type { HostedCluster } from '../../../../sim/live/test-hosts/hosted-cluster.ts';
+import { drydock } from '../../../../sim/live/soak/options.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
-import { ApiError } from '../../../../src/api/meta/status.ts';
-import type { ApiClient } from '../../../../src/client/api-client.ts';
-import { configMaps } from '../../../../src/client/resources.ts';
-import type { BenchCase } from '../bench-case.ts';
-import { clientOn, withStandardCluster } from '../standard-cluster.ts';
+import { TestHosts } from '../../../../sim/live/test-hosts/test-hosts.ts';
+import { assert, must } from '../../../../src/base/assert.ts';
+import { cpuMillis } from '../../etcd/processes.ts';
+import { baselineCommand, compared } from '../baseline.ts';
+import type { BenchCase, BenchOptions, Figure } from '../bench-case.ts';
+import { cutPower, partition, restart, saturate, type Sample } from '../failover/faults.ts';
+import { roles, ServingCluster } from '../failover/serving-cluster.ts';
+import { LargeCluster } from '../large-cluster/large-cluster.ts';
 
-const betweenRestartsMillis = 3_000;
+export const failoverParts = ['cuts', 'restarts', 'partition', 'saturation', 'heartbeats'];
+
+/** Time for the work of the nodes' registration to end. */
+const settleMillis = 30_000;
 
 export const failover: BenchCase = {
-  summary: 'time for a server to restart, and for writes to resume after the loss of a host',
-  measure: (options) =>
-    withStandardCluster(options, async ({ cluster, servers }) => {
-      const restarts = [];
-      for (const host of [...servers, ...servers]) restarts.push(await restart(cluster, host));
-      const outages = [];
-      for (const [i, host] of servers.entries())
-        outages.push(await outage(cluster, host, servers[(i + 1) % servers.length]!));
-      return [
-        {
-          title: 'server restart until ready, ms',
-          values: restarts.map(({ serves }) => serves),
-        },
-        { title: 'server restart until first write, ms', values: restarts.map(({ writes }) => writes) },
-        { title: 'host loss until next write, ms', values: outages },
-      ];
-    }),
+  summary:
+    'what clients notice of power cuts, restarts, a partition and busy cores, and the cost of heartbeats',
+  measure: async (options) => [
+    ...(options.parts.some((part) => part !== 'heartbeats') ? await measureFaults(options) : []),
+    ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
+  ],
 };
 
-/**
- * Restarts a server. Returns the milliseconds from process start until it is ready, and until a write
- * succeeds.
- */
-async function restart(cluster: HostedCluster, host: TestHost): Promise<{ serves: number; writes: number }> {
-  const client = await clientOn(cluster, host);
-  await sleep(betweenRestartsMillis);
-  await cluster.processOf(host).stop();
-  const startedAt = performance.now();
-  await cluster.launchServer(host).ready;
-  const serves = performance.now() - startedAt;
-  await write(client);
-  return { serves, writes: performance.now() - startedAt };
+async function measureFaults(options: BenchOptions): Promise<readonly Figure[]> {
+  const { parts, cuts, busyLoops, busySeconds } = options;
+  const hosts = await TestHosts.create(4);
+  const cluster = new ServingCluster(hosts, options);
+  const samples: Sample[] = [];
+  const inject = async (host: TestHost, fault: typeof cutPower): Promise<void> => {
+    samples.push(await cluster.withClients(host, (clients) => fault(cluster, host, clients)));
+    console.error(host.name, samples.at(-1));
+  };
+  try {
+    await cluster.start();
+    if (parts.includes('cuts'))
+      for (let i = 0; i < cuts; i++)
+        await inject(await cluster.findHolder(roles[i % roles.length]!), cutPower);
+    if (parts.includes('restarts')) for (const host of cluster.servers) await inject(host, restart);
+    if (parts.includes('partition')) await inject(await cluster.findHolder('store'), partition);
+    if (parts.includes('saturation'))
+      await inject(must(hosts.all[0]), (_cluster, _host, clients) =>
+        saturate(cluster, clients, busyLoops, busySeconds),
+      );
+  } finally {
+    await hosts.close();
+  }
+  const titles = new Set(samples.flatMap((sample) => Object.keys(sample)));
+  return [...titles].map((title) => ({ title, values: samples.flatMap((sample) => sample[title] ?? []) }));
 }
 
-/**
- * Returns the milliseconds from a host's power failure until a write succeeds on another host. Repeating this
- * for every server includes at least one leader failure.
- */
-async function outage(cluster: HostedCluster, lost: TestHost, other: TestHost): Promise<number> {
-  const client = await clientOn(cluster, other);
-  await sleep(betweenRestartsMillis);
-  const lostAt = performance.now();
-  await lost.crash({ silently: true });
-  await write(client).catch((error: unknown) => {
-    if (!(error instanceof ApiError)) throw error;
-    // The write was forwarded to the lost leader and failed when a new one was elected, so retry it.
-    return write(client);
-  });
-  const millis = performance.now() - lostAt;
-  await lost.boot();
-  await cluster.launchServer(lost).ready;
-  return millis;
+async function compareHeartbeats(options: BenchOptions): Promise<readonly Figure[]> {
+  const { nodes = 250, rounds } = options;
+  const baseline = baselineCommand(options);
+  const [own, other]: [number[], number[]] = [[], []];
+  for (let round = 0; round < rounds; round++) {
+    if (baseline !== undefined) other.push(await measureIdleLeader(baseline, nodes, options));
+    own.push(await measureIdleLeader(drydock, nodes, options));
+  }
+  return compared({ title: `idle leader with ${nodes} nodes, % of a core`, values: own }, other);
 }
 
-async function write(client: ApiClient): Promise<void> {
-  const metadata = { generateName: 'bench-', namespace: 'default' };
-  await client.resource(configMaps).create({ apiVersion: 'v1', kind: 'ConfigMap', metadata });
+async function measureIdleLeader(
+  command: readonly string[],
+  nodes: number,
+  { watch, seconds }: BenchOptions,
+) {
+  const hosts = await TestHosts.create(4);
+  try {
+    const cluster = new LargeCluster(hosts.all, command);
+    await cluster.startServers();
+    await cluster.startNodes(nodes, watch, 'tunnels');
+    await sleep(settleMillis);
+    const pid = must(cluster.pids[0]?.[0]);
+    const before = cpuMillis(pid);
+    await sleep(seconds * 1000);
+    const percent = (100 * (cpuMillis(pid) - before)) / (seconds * 1000);
+    const leaders = await cluster.countLeadersOn(must(hosts.all[0]));
+    assert(leaders === 3, 'a leader changed during the measurement: repeat it on an idle machine');
+    return percent;
+  } finally {
+    await hosts.close();
+  }
 }

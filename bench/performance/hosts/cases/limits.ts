@@ -60,8 +60,9 @@ async function measureSide(options: BenchOptions, command: readonly string[], ku
   try {
     const cluster = new LargeCluster(hosts.all, command);
     await (kubernetes === undefined ? cluster.startServers() : cluster.startKubernetes(kubernetes));
-    await cluster.startNodes(options);
-    return await Promise.race([measureOn(cluster, options.nodes), timeOut()]);
+    const { nodes = 100, watch } = options;
+    await cluster.startNodes(nodes, watch, 'direct');
+    return await Promise.race([measureOn(cluster, nodes), timeOut()]);
   } finally {
     await hosts.close();
   }
@@ -134,7 +135,7 @@ async function measureRecovery(cluster: LargeCluster, onRestart: () => void): Pr
   const writes = sinceLoss();
   await rollOut(client, 'after-loss', 'default');
   const rollsOut = sinceLoss();
-  // The new node controller marks no node as unready before this time has passed.
+  // By this time, the new node controller has marked any node that it has lost.
   const { nodeMonitorGraceMillis, nodeMonitorPeriodMillis } = defaultControllerTiming;
   const grace = sleep(nodeMonitorGraceMillis + nodeMonitorPeriodMillis);
 

@@ -11,7 +11,6 @@ import type { MemberStatus } from '../../../../src/etcd/client/client.ts';
 import { readKubeconfig } from '../../../../src/host/files/kubeconfig-file.ts';
 import { authorityKeyFile, tlsFiles } from '../../../../src/platform/os/net/tls.ts';
 import { Http2Client, type LoadClient } from '../../apiserver/client.ts';
-import type { BenchOptions } from '../bench-case.ts';
 import { nodeReports } from './fake-nodes/reports.ts';
 import { clusterCidr, pkiDirectory, startKubernetes } from './kubernetes.ts';
 import { waitUntil } from './wait-until.ts';
@@ -63,7 +62,8 @@ export class LargeCluster {
     }
   }
 
-  async startNodes({ nodes, watch }: BenchOptions): Promise<void> {
+  /** With `tunnels`, each node sends heartbeats through a tunnel to each server, as an agent does. */
+  async startNodes(nodes: number, watch: string, mode: 'direct' | 'tunnels'): Promise<void> {
     const [first, host] = [must(this.servers[0]), this.#nodeHost];
     for (const name of [tlsFiles.ca, authorityKeyFile])
       copyFileSync(first.pathOf(`${pkiDirectory}/${name}`), host.pathOf(`/var/lib/${name}`));
@@ -75,6 +75,7 @@ export class LargeCluster {
       join(import.meta.dirname, 'fake-nodes/main.js'),
       String(nodes),
       watch,
+      mode,
       '/var/lib',
       ...addresses,
     ];

@@ -1,10 +1,11 @@
-/** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
+/** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH MODE CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
 
 import { apiPort } from '../../../../../sim/live/test-hosts/hosted-cluster.ts';
 import { fakeNodeOf } from '../../../../../sim/envtest/control-plane/fake-nodes.ts';
 import { nodeUser } from '../../../../../src/apiserver/authentication/well-known-users.ts';
 import { inParallel } from '../../../../../src/base/parallel.ts';
 import { createApiClient } from '../../../../../src/client/http-api-client.ts';
+import { maintainTunnels } from '../../../../../src/cluster/agent/tunnels.ts';
 import { ConsoleLogger } from '../../../../../src/platform/os/console-logger.ts';
 import { issueCertificate, loadAuthority } from '../../../../../src/platform/os/crypto/pki.ts';
 import { createOsPlatform } from '../../../../../src/platform/os/os-platform.ts';
@@ -14,7 +15,7 @@ import { nodeReports } from './reports.ts';
 
 const registrationsInFlight = 16;
 
-const [count, watch, caDirectory = '', address = '', ...hosts] = process.argv.slice(2);
+const [count, watch, mode, caDirectory = '', address = '', ...hosts] = process.argv.slice(2);
 const authority = await loadAuthority(caDirectory);
 const paths = watchedPaths[watch as keyof typeof watchedPaths];
 const proxy = await issueCertificate(authority, {
@@ -32,6 +33,12 @@ await inParallel(indexes, registrationsInFlight, async (index) => {
   const servers = hosts.map((_, i) => ({ host: hosts[(index + i) % hosts.length]!, port: apiPort }));
   const client = createApiClient(platform, { servers, tls: 'mutual', userAgent: 'kubelet' });
   await new FakeNode(platform, client, address).start(node);
+  const tunnels = {
+    servers: () => servers,
+    kubelet: { host: address, port: 10_250 },
+    heartbeats: { serverLost() {} },
+  };
+  if (mode === 'tunnels') void maintainTunnels(platform, tunnels, new AbortController().signal);
   const urls = servers.map(({ host, port }) => `https://${host}:${port}`);
   if (paths.length > 0) watchAndDiscard(urls, proxy, paths);
 });

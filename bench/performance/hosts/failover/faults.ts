@@ -1,0 +1,158 @@
+/** The faults of the case `failover`. Each returns its figures by title. */
+
+import { cpus } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import {
+  servingWebPods,
+  spreadDeployment,
+  type Caller,
+} from '../../../../sim/live/test-hosts/service-calls.ts';
+import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { deferred } from '../../../../src/base/deferred.ts';
+import { sum } from '../../../../src/base/lists.ts';
+import type { ApiClient } from '../../../../src/client/api-client.ts';
+import { configMaps, deployments, endpointSlices, events, pods } from '../../../../src/client/resources.ts';
+import { waitUntil } from '../large-cluster/wait-until.ts';
+import { create } from '../large-cluster/workloads.ts';
+import type { Clients, ServingCluster } from './serving-cluster.ts';
+
+export type Sample = Readonly<Record<string, number>>;
+
+const namespace = 'default';
+const deployAfterMillis = 3000;
+const partitionMillis = 15_000;
+
+export async function cutPower(
+  { hosted }: ServingCluster,
+  host: TestHost,
+  clients: Clients,
+): Promise<Sample> {
+  const { api, inPods, ofLoadBalancer, ofVirtualIp } = clients;
+  const cut = deferred<number>();
+  const crashed = host.crash({ silently: true, onCut: () => cut.resolve(Date.now()) });
+  const cutAt = await cut.promise;
+  const secondsUntil = (time = Date.now()): number => (time - cutAt) / 1000;
+  const metadata = { name: `after-${cutAt}`, namespace };
+  const deploy = async (): Promise<number> => {
+    await sleep(Math.max(0, cutAt + deployAfterMillis - Date.now()));
+    await create(api, deployments, { metadata, spec: spreadDeployment(metadata.name, ['sleep', '600']) });
+    await waitUntil('the new Deployment is ready', async () => {
+      const { status } = await api.resource(deployments).get(metadata.name, namespace);
+      return status?.readyReplicas === 3;
+    });
+    return secondsUntil();
+  };
+  const [writes, deploys] = await Promise.all([
+    create(api, configMaps, { metadata }).then(() => secondsUntil()),
+    deploy(),
+    crashed,
+  ]);
+  await clients.settle();
+  const lastFailure = (...callers: readonly Caller[]): number =>
+    Math.max(
+      cutAt,
+      ...callers.flatMap((each) => each.failuresSince(cutAt)).map(({ startedAt }) => startedAt),
+    );
+  const downUntil = lastFailure(ofVirtualIp);
+  const sample = {
+    'power cut until a write succeeds, s': writes,
+    'power cut until the last failed call from a pod, s': secondsUntil(lastFailure(...inPods)),
+    'power cut until the last failed call to a load balancer, s': secondsUntil(lastFailure(ofLoadBalancer)),
+    'power cut until a Deployment created 3 s later is ready, s': deploys,
+    'power cut until the virtual IP works, s': secondsUntil(
+      ofVirtualIp.calls.find(({ startedAt }) => startedAt > downUntil)?.endedAt,
+    ),
+  };
+  await api.resource(deployments).delete(metadata.name, { namespace });
+  await host.boot();
+  await hosted.launchServer(host).ready;
+  return sample;
+}
+
+export async function restart({ hosted }: ServingCluster, host: TestHost, clients: Clients): Promise<Sample> {
+  const stoppedAt = Date.now();
+  await hosted.processOf(host).stop();
+  const startedAt = Date.now();
+  await hosted.launchServer(host).ready;
+  const millis = Date.now() - startedAt;
+  await hosted.processOf(host).waitForOutput('kubelet started', 60_000);
+  await clients.settle();
+  return {
+    'server restart until ready, ms': millis,
+    'calls failed by a restart': countFailures(clients, stoppedAt),
+  };
+}
+
+export async function partition(
+  { hosts }: ServingCluster,
+  host: TestHost,
+  { api, settle }: Clients,
+): Promise<Sample> {
+  const before = await listContainers(api);
+  await hosts.partition(host);
+  await sleep(partitionMillis);
+  await hosts.heal();
+  await waitUntil('the node serves again', async () => (await servingWebPods(api)).size === 3);
+  await settle();
+  return { 'containers restarted by a partition of 15 s': await countEnded(api, before) };
+}
+
+/** Runs `loops` busy processes on the servers' hosts, where they compete with drydock. */
+export async function saturate(
+  { servers }: ServingCluster,
+  clients: Clients,
+  loops: number,
+  seconds: number,
+): Promise<Sample> {
+  const { api, ofVirtualIp } = clients;
+  const [before, suspicions, startedAt] = [await listContainers(api), await countSuspicions(api), Date.now()];
+  const idleMillis = (): number => sum(cpus().map(({ times }) => times.idle)) / cpus().length;
+  const idleBefore = idleMillis();
+  const busy = Array.from({ length: loops }, (_, i) =>
+    servers[i % 3]!.start('sh', ['-c', 'while :; do :; done']),
+  );
+  let emptyCount = 0;
+  let { resourceVersion } = (await api.resource(endpointSlices).list({ namespace })).metadata;
+  // Each of the Services `web` and `kubernetes` has one slice.
+  while (Date.now() < startedAt + seconds * 1000) {
+    for await (const { type, object } of api
+      .resource(endpointSlices)
+      .watch({ namespace, resourceVersion, timeoutSeconds: 10 })) {
+      ({ resourceVersion } = object.metadata);
+      if (type !== 'BOOKMARK' && !object.endpoints?.some(({ conditions }) => conditions?.ready)) emptyCount++;
+    }
+  }
+  const idlePercent = (100 * (idleMillis() - idleBefore)) / (Date.now() - startedAt);
+  await Promise.all(busy.map((each) => each.stop()));
+  return {
+    'saturated: idle CPU time, %': idlePercent,
+    'saturated: Services without endpoints': emptyCount,
+    'saturated: containers evicted or restarted': await countEnded(api, before),
+    'saturated: suspicions': (await countSuspicions(api)) - suspicions,
+    'saturated: failed calls to the Service': countFailures(clients, startedAt),
+    'saturated: failed calls to the virtual IP': ofVirtualIp.failuresSince(startedAt).length,
+  };
+}
+
+function countFailures({ inPods, ofLoadBalancer }: Clients, since: number): number {
+  return [...inPods, ofLoadBalancer].flatMap((each) => each.failuresSince(since)).length;
+}
+
+async function countSuspicions(api: ApiClient): Promise<number> {
+  const { items } = await api.resource(events).list({ fieldSelector: 'reason=NodeSuspect' });
+  return sum(items.map(({ count = 1 }) => count));
+}
+
+async function listContainers(api: ApiClient): Promise<readonly string[]> {
+  const { items } = await api.resource(pods).list({ namespace, labelSelector: 'app=web' });
+  return items.map(
+    ({ metadata, status }) =>
+      `${metadata.uid} ${metadata.deletionTimestamp} ${status?.containerStatuses?.[0]?.restartCount}`,
+  );
+}
+
+async function countEnded(api: ApiClient, before: readonly string[]): Promise<number> {
+  const after = await listContainers(api);
+  return before.filter((each) => !after.includes(each)).length;
+}
