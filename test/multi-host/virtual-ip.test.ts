@@ -1,4 +1,4 @@
-/** The generated kubeconfig with real kubectl, while hosts lose power. The tutorial's test covers the virtual IP too. */
+/** Clients of the API and of a Service, while hosts lose power. The tutorial's test covers the virtual IP too. */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
@@ -7,6 +7,7 @@ import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { drydock } from '../e2e/live-cluster.ts';
 import { requires } from '../requirements.ts';
 import { succeed } from './host-commands.ts';
+import { expectCallsSurvive } from './host-loss.ts';
 import { eventually, kubeconfigCopy, remoteOperator } from './remote-operator.ts';
 import { TestCluster } from './test-cluster.ts';
 
@@ -19,14 +20,14 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
     const [servers, client] = [hosts.all.slice(0, 3), hosts.all[3]];
     const { kubectl, write, copyKubeconfig } = remoteOperator(client, servers);
     const cluster = new TestCluster(servers[0]);
-    await cluster.launchServer(servers[0], ['--virtual-ip', virtualIp]).ready;
+    await cluster.launchServer(servers[0], ['--agent', '--virtual-ip', virtualIp]).ready;
     const processes = new Map([[servers[0], cluster.processOf(servers[0])]]);
     async function start(host, ...args) {
       processes.set(host, host.start(process.execPath, [drydock, 'server', ...args]));
       await processes.get(host).waitForOutput('ready to serve', 90_000);
     }
     for (const host of servers.slice(1))
-      await start(host, '--join', `https://${virtualIp}:6443`, '--token', cluster.token('server'));
+      await start(host, '--agent', '--join', `https://${virtualIp}:6443`, '--token', cluster.token('server'));
     await copyKubeconfig(servers[2], `https://${virtualIp}:6443`);
     // Without the announcement, the client would keep sending to the lost host for as long as this.
     await succeed(client.run('sysctl', ['net.ipv4.neigh.eth0.base_reachable_time_ms=3600000']));
@@ -51,6 +52,8 @@ describe('the kubeconfig', { ...requires('test-hosts', 'kubectl'), timeout: 600_
       'h1',
     );
     expect(remote.stderr).toContain('The file is on the server h1.');
+
+    await expectCallsSurvive({ cluster, servers, outside: client, processes, start });
 
     // Each round loses another server, so one of them lacks the flag.
     for (let round = 0; round < 2; round++) {

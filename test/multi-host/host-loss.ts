@@ -1,0 +1,64 @@
+import { expect } from 'vitest';
+
+import { apiPort } from '../../sim/live/test-hosts/hosted-cluster.ts';
+import {
+  Caller,
+  createWebService,
+  servingWebPods,
+  webPort,
+} from '../../sim/live/test-hosts/service-calls.ts';
+import { isNodeReady, isNodeSuspect } from '../../src/api/nodes/node-state.ts';
+import { isPodReady } from '../../src/api/pods/state.ts';
+import { configMaps, nodes, pods } from '../../src/client/resources.ts';
+import { eventually } from './remote-operator.ts';
+
+/** Restarts one of three servers with agents and default settings, and then cuts its power, while clients call a Service. */
+export async function expectCallsSurvive({ cluster, servers: [h1, h2], outside, processes, start }) {
+  const client = cluster.clientAt([{ host: '127.0.0.1', port: await h1.forwardPort(apiPort) }], 20_000);
+  await eventually(async () => {
+    const { items } = await client.resource(nodes).list();
+    expect(items.filter((node) => isNodeReady(node) && !node.spec.taints?.length)).toHaveLength(3);
+  });
+  const clusterIp = await createWebService(client);
+  const allServe = () =>
+    eventually(async () => {
+      const found = await servingWebPods(client);
+      expect(found.size).toBe(3);
+      return found;
+    });
+  const web = await allServe();
+  const callers = [
+    new Caller(h1, clusterIp, webPort, web.get('h1')),
+    new Caller(outside, h1.address, webPort),
+    new Caller(h2, clusterIp, webPort, web.get('h2')),
+    new Caller(outside, h2.address, webPort),
+  ];
+  const settle = (some, now = Date.now()) =>
+    eventually(() => expect(some.map((each) => each.isSteadySince(now))).not.toContain(false));
+  await settle(callers);
+
+  const stoppedAt = Date.now();
+  await processes.get(h2).stop();
+  // This takes longer than the silence after which a node is suspect.
+  await settle(callers);
+  await start(h2);
+  await processes.get(h2).waitForOutput('kubelet started', 90_000);
+  await settle(callers);
+  expect(callers.flatMap((each) => each.failuresSince(stoppedAt))).toEqual([]);
+
+  await h2.crash({ silently: true });
+  await settle(callers.slice(0, 2));
+  expect(await client.resource(nodes).get('h2')).toSatisfy(
+    (node) => isNodeSuspect(node) && isNodeReady(node),
+  );
+  expect(await client.resource(pods).get(web.get('h2').metadata.name, 'default')).toSatisfy(isPodReady);
+  await Promise.all(callers.map(({ process }) => process.stop()));
+
+  await h2.boot();
+  await start(h2);
+  await allServe();
+
+  const settings = { metadata: { name: 'drydock-failover' }, data: { 'eviction-delay': '30' } };
+  await client.resource(configMaps).create(settings, 'kube-system');
+  expect((await cluster.run(h1, 'status')).stdout).toMatch(/Eviction delay: 300 s.*ignoring eviction-delay/s);
+}
