@@ -19,10 +19,14 @@ const settleMillis = 30_000;
 export const failover: BenchCase = {
   summary:
     'what clients notice of power cuts, restarts, a partition and busy cores, and the cost of heartbeats',
-  measure: async (options) => [
-    ...(options.parts.some((part) => part !== 'heartbeats') ? await measureFaults(options) : []),
-    ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
-  ],
+  async measure(options) {
+    if (options.failover !== 'default')
+      console.error('ignoring --failover: this case uses the default profile');
+    return [
+      ...(options.parts.some((part) => part !== 'heartbeats') ? await measureFaults(options) : []),
+      ...(options.parts.includes('heartbeats') ? await compareHeartbeats(options) : []),
+    ];
+  },
 };
 
 async function measureFaults(options: BenchOptions): Promise<readonly Figure[]> {

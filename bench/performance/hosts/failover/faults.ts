@@ -9,6 +9,7 @@ import {
   type Caller,
 } from '../../../../sim/live/test-hosts/service-calls.ts';
 import type { TestHost } from '../../../../sim/live/test-hosts/test-host.ts';
+import { must } from '../../../../src/base/assert.ts';
 import { deferred } from '../../../../src/base/deferred.ts';
 import { sum } from '../../../../src/base/lists.ts';
 import type { ApiClient } from '../../../../src/client/api-client.ts';
@@ -29,6 +30,9 @@ export async function cutPower(
   clients: Clients,
 ): Promise<Sample> {
   const { api, inPods, ofLoadBalancer, ofVirtualIp } = clients;
+  const readRestarts = async () =>
+    (await servingWebPods(api)).get(host.name)?.status?.containerStatuses?.[0]?.restartCount;
+  const restartsBefore = must(await readRestarts());
   const cut = deferred<number>();
   const crashed = host.crash({ silently: true, onCut: () => cut.resolve(Date.now()) });
   const cutAt = await cut.promise;
@@ -65,9 +69,12 @@ export async function cutPower(
     ),
   };
   await api.resource(deployments).delete(metadata.name, { namespace });
+  const bootedAt = Date.now();
   await host.boot();
   await hosted.launchServer(host).ready;
-  return sample;
+  await waitUntil("the host's pod serves again", async () => ((await readRestarts()) ?? 0) > restartsBefore);
+  await clients.settle();
+  return { ...sample, "calls failed by the host's return": countFailures(clients, bootedAt) };
 }
 
 export async function restart({ hosted }: ServingCluster, host: TestHost, clients: Clients): Promise<Sample> {

@@ -31,14 +31,17 @@ export interface Clients {
   readonly settle: () => Promise<void>;
 }
 
-/** Three hosts with a server, an agent and a pod of one Service each, and a fourth host outside the cluster. */
+/**
+ * Three hosts with a server, an agent and a pod of one Service each, and a fourth host outside the cluster. The failover
+ * profile is the default one, so that each pod is still on its host after a fault.
+ */
 export class ServingCluster {
   readonly hosts: TestHosts;
   readonly hosted: HostedCluster;
   readonly #clients = new Map<TestHost, ApiClient>();
   #clusterIp = '';
 
-  constructor(hosts: TestHosts, { failover, runtime }: BenchOptions) {
+  constructor(hosts: TestHosts, { runtime }: BenchOptions) {
     const serverFlags = [
       '--agent',
       '--virtual-ip',
@@ -46,7 +49,7 @@ export class ServingCluster {
       ...(runtime === undefined ? [] : ['--runtime', runtime]),
     ];
     this.hosts = hosts;
-    this.hosted = new HostedCluster({ drydock, first: must(hosts.all[0]), failover, serverFlags });
+    this.hosted = new HostedCluster({ drydock, first: must(hosts.all[0]), failover: 'default', serverFlags });
   }
 
   get servers(): readonly TestHost[] {
@@ -88,9 +91,7 @@ export class ServingCluster {
     const others = this.servers.filter((host) => host !== victim);
     const [survivor, outside] = [must(others[0]), must(this.hosts.all[3])];
     const api = must(this.#clients.get(survivor));
-    const allServe = () =>
-      waitUntil('each node has a serving pod', async () => (await servingWebPods(api)).size === 3);
-    await allServe();
+    await waitUntil('each node has a serving pod', async () => (await servingWebPods(api)).size === 3);
     const pods = await servingWebPods(api);
     const inPods = others.map(
       (host) => new Caller(host, this.#clusterIp, webPort, must(pods.get(host.name))),
@@ -101,8 +102,6 @@ export class ServingCluster {
     const settle = (now = Date.now()) =>
       waitUntil('calls succeed', () => callers.every((each) => each.isSteadySince(now)));
     await settle();
-    // Just after a reboot, the API can still have the pod's earlier status.
-    await allServe();
     const result = await use({ api, inPods, ofLoadBalancer, ofVirtualIp, settle });
     await Promise.all(callers.map(({ process }) => process.stop()));
     return result;
