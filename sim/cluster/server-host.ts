@@ -8,7 +8,12 @@ import { withGuardedLinks } from '../../src/cluster/revocation/guarded-network.t
 import { HostRevocations } from '../../src/cluster/revocation/host-revocations.ts';
 import { runControlPlane, type ControlPlaneAdapters } from '../../src/cluster/server/control-plane.ts';
 import { startServer, type ServerAdapters } from '../../src/cluster/server/server.ts';
-import { membershipOf, type ServerMemberOptions, type ServerStore } from '../../src/cluster/server/store.ts';
+import {
+  membershipOf,
+  type ServerMemberOptions,
+  type ServerStore,
+  type StoreMembership,
+} from '../../src/cluster/server/store.ts';
 import {
   serviceCidrDefault,
   type ServerComponent,
@@ -186,7 +191,7 @@ async function openStore(
   const client = await connectEtcd(platform.network.links, store.etcdAddress(host));
   return {
     client: observers.observeStore(withStoreFaults(client, host), host.name),
-    administration: membershipOf(member),
+    administration: withPeerIps(membershipOf(member), store),
     failed: member.failed.then(({ message }) => message),
     async stop() {
       await member.resign();
@@ -194,6 +199,18 @@ async function openStore(
     },
     // StoreHosts kills the whole process when its member fails.
     abandon: () => Promise.resolve(),
+  };
+}
+
+/** A real server has one address for its peers and its API. Here, peers know a server by its name. */
+function withPeerIps(membership: StoreMembership, store: StoreHosts): StoreMembership {
+  const ips = () => new Map(store.all.map((host) => [host.name, serverAddressOf(host)]));
+  return {
+    ...membership,
+    async contacts() {
+      const { peers, ...rest } = await membership.contacts();
+      return { ...rest, peers: peers.map((peer) => ({ ...peer, host: ips().get(peer.host) ?? peer.host })) };
+    },
   };
 }
 

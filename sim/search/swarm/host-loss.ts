@@ -67,14 +67,15 @@ export function generateHostLoss(seed: number): RawScenario {
     names('server', random.pick([1, 3, 3, 3])),
     names('agent', random.pick([2, 3, 3, 3, 4])),
   ];
-  const [isPlanned, isMixed] = [random.chance(0.15), random.chance(0.2)];
+  const [isPlanned, isMixed] = [random.chance(0.1), random.chance(0.2)];
   const upgraded = [...servers, ...agents].filter(() => isMixed && random.chance(0.7));
   const steps = upgraded.map((upgrade) => step(3000, { upgrade }));
   let [atMillis, endMillis] = [startMillis, 0];
-  for (let i = count(random, 1, 4); i > 0; i--) {
+  for (let i = count(random, 2, 5); i > 0; i--) {
     const [server, agent] = [random.pick(['leader', 'controller-leader', ...servers]), random.pick(agents)];
     const millis = random.between(1500, random.pick([4000, 8000, 12_000]));
-    const fault = isPlanned ? plannedRestart : random.pick(random.pick([losses, disturbances]));
+    const isLoss = random.chance(atMillis === startMillis ? 0.7 : 0.35);
+    const fault = isPlanned ? plannedRestart : random.pick(isLoss ? losses : disturbances);
     const actions = fault({
       random,
       host: random.pick([server, agent]),
