@@ -68,6 +68,7 @@ export class Kubelet {
   readonly #platform: Platform;
   readonly #options: KubeletOptions;
   #objects: NodeObjects | undefined;
+  #workers: PodWorkers | undefined;
 
   constructor(platform: Platform, options: KubeletOptions) {
     this.#platform = platform;
@@ -77,6 +78,11 @@ export class Kubelet {
   /** Replaces the service account tokens of all pods. Rejects with ApiError or NetworkError. */
   async renewPodTokens(): Promise<void> {
     await this.#objects?.renewTokens();
+  }
+
+  /** False while the API may show pods as ready that have died with the host. */
+  get hasConfirmedReadiness(): boolean {
+    return this.#workers?.hasConfirmedReadiness === true;
   }
 
   get #directories(): PodWorkerContext['directories'] {
@@ -222,6 +228,7 @@ export class Kubelet {
       timing,
     };
     const workers = new PodWorkers(context, scope);
+    this.#workers = workers;
     // The recorder calls `isBusy`, which needs the workers.
     scope.add((taskSignal) => events.run(taskSignal));
     server.workers = () => workers.list();

@@ -10,5 +10,7 @@ export const heartbeatsVersion = '1';
 export const heartbeatByte = 0;
 /** The last byte of an agent that stops on purpose. */
 export const plannedStopByte = 1;
+/** The heartbeat of an agent that cannot serve yet. It prevents a suspicion, but does not end one. */
+export const startingByte = 2;
 
 export const heartbeatMillis = 500;

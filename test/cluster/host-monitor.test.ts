@@ -82,7 +82,9 @@ async function start() {
       const ends = [response.upgrade(streamTo(() => ends[1])), accept(streamTo(() => ends[0]))];
       return response;
     };
-    const heartbeats = sendsHeartbeats ? { serverLost: (address) => world.notices.push(address) } : undefined;
+    const heartbeats = sendsHeartbeats
+      ? { isStarting: () => world.isStarting, serverLost: (address) => world.notices.push(address) }
+      : undefined;
     world.agents[name] = new AbortController();
     void maintainTunnels(agent, { servers: () => [apiListen], heartbeats }, world.agents[name].signal);
   };
@@ -133,6 +135,17 @@ describe('the host monitor', () => {
     world.agents.a.abort();
     expect(await world.suspectsAfter(29_000)).toEqual([]);
     expect(await world.suspectsAfter(4000)).toEqual(['a']);
+  });
+
+  it('keeps a rebooted node suspect until its agent can serve', async () => {
+    const world = await start();
+    world.cut.add('a');
+    await world.clock.advance(3000);
+    world.isStarting = true;
+    world.cut.clear();
+    expect(await world.suspectsAfter(20_000)).toEqual(['a']);
+    world.isStarting = false;
+    expect(await world.suspectsAfter(2000)).toEqual([]);
   });
 
   it('waits for a whole period of silence after its own stall', async () => {

@@ -37,6 +37,9 @@ import { withEventsOf } from './own-node.ts';
 import { ServerTracker } from './server-tracker.ts';
 import { maintainTunnels } from './tunnels.ts';
 
+/** A pod whose status cannot be written keeps its node suspect for at most this long after a start. */
+const startupMillisMax = 60_000;
+
 /** A container runtime, and the labels and annotations that describe it on the Node. */
 type NodeRuntime = Pick<
   KubeletOptions,
@@ -45,6 +48,11 @@ type NodeRuntime = Pick<
 
 /** The API client of each component. `kube-proxy` also reads for the informers that the components share. */
 type AgentClients = Readonly<Record<'kubelet' | 'registration' | 'kube-proxy', ApiClient>>;
+
+interface NodeComponents {
+  readonly kubelet: Kubelet;
+  readonly proxy: ServiceProxy | undefined;
+}
 
 /** What an agent needs from its environment in addition to the Platform. */
 export interface AgentAdapters extends NetworkAdapters, MaintenanceAdapters {
@@ -139,13 +147,21 @@ export async function startAgent(
     });
   let currentPodCidr = podCidr;
   let kubelet: Kubelet | undefined;
-  const onKubelet = (created: Kubelet): void => void (kubelet = created);
+  let proxy: ServiceProxy | undefined;
+  const onCreated = (created: NodeComponents): void => void ({ kubelet, proxy } = created);
+  let startedAtMillis = platform.clock.monotonicMillis() + startupMillisMax;
+  const isStarting = (): boolean => {
+    const nowMillis = platform.clock.monotonicMillis();
+    if (nowMillis < startedAtMillis && kubelet?.hasConfirmedReadiness === true && proxy?.isHealthy !== false)
+      startedAtMillis = nowMillis;
+    return nowMillis < startedAtMillis;
+  };
   const renewPodTokens = async (): Promise<void> => kubelet?.renewPodTokens();
   const node: NodeLifecycle = {
     run: (assigned, each, watcher) =>
       runNode(
         platform,
-        { clients, servers, tracker, revocations, onKubelet, watcher },
+        { clients, servers, tracker, revocations, onCreated, watcher },
         { ...settings, podCidr: assigned },
         adapters,
         each,
@@ -180,7 +196,7 @@ export async function startAgent(
       {
         servers: () => servers.list.apiServers,
         kubelet: kubeletListen,
-        heartbeats: adapters.sendsHeartbeats === true ? { serverLost } : undefined,
+        heartbeats: adapters.sendsHeartbeats === true ? { isStarting, serverLost } : undefined,
         podCidr: podNetwork === 'cluster' ? () => settings.clusterCidr ?? currentPodCidr : undefined,
       },
       each,
@@ -226,14 +242,14 @@ async function runNode(
     servers,
     tracker,
     revocations,
-    onKubelet,
+    onCreated,
     watcher,
   }: {
     readonly clients: AgentClients;
     readonly servers: KnownServers;
     readonly tracker: ServerTracker;
     readonly revocations: AgentRevocations | undefined;
-    readonly onKubelet: (kubelet: Kubelet) => void;
+    readonly onCreated: (components: NodeComponents) => void;
     readonly watcher: NodeWatcher | undefined;
   },
   settings: AgentSettings,
@@ -300,7 +316,6 @@ async function runNode(
     clusterDns: network.dns,
     dnsHealth: network.dnsHealth,
   });
-  onKubelet(kubelet);
   const proxyPlatform = { ...platform, metrics: proxyMetrics };
   tracker.follow(slices);
   const proxy =
@@ -318,6 +333,7 @@ async function runNode(
           : { external: externalAddress, internal: kubeletListen.host },
       isReserved: reservedAddressCheck(() => servers.all, kubeletListen),
     });
+  onCreated({ kubelet, proxy });
   // Nodes with the userspace proxy may share a machine, and so cannot each have kube-proxy's ports.
   const runProxy = async (each: AbortSignal): Promise<void> =>
     proxy === undefined || network.isRelayed

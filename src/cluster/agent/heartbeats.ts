@@ -1,11 +1,10 @@
 import { decodeUtf8 } from '../../base/bytes.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import { ignoredEvents } from '../../platform/streams.ts';
-import { heartbeatByte, plannedStopByte } from '../../streaming/tunnel-heartbeats.ts';
+import { heartbeatByte, plannedStopByte, startingByte } from '../../streaming/tunnel-heartbeats.ts';
 import type { Yamux } from '../../streaming/yamux.ts';
 
 const lineLengthMax = 512;
-const heartbeat = Uint8Array.of(heartbeatByte);
 
 /**
  * Sends heartbeats until the tunnel closes, and passes on the addresses of the servers that its server has lost.
@@ -15,7 +14,7 @@ export function startHeartbeats(
   clock: Clock,
   tunnel: Yamux,
   intervalMillis: number,
-  serverLost: (address: string) => void,
+  agent: { isStarting(): boolean; serverLost(address: string): void },
 ): () => void {
   let timer: Timer | undefined;
   let partialLine = '';
@@ -25,7 +24,7 @@ export function startHeartbeats(
     data(bytes) {
       const lines = (partialLine + decodeUtf8(bytes)).split('\n');
       partialLine = lines.pop()!.slice(0, lineLengthMax);
-      for (const line of lines) serverLost(line);
+      for (const line of lines) agent.serverLost(line);
     },
     drained: () => void (isWritable = true),
     closed: () => timer?.cancel(),
@@ -35,7 +34,8 @@ export function startHeartbeats(
     const untilNextMillis = intervalMillis - (clock.wallMillis() % intervalMillis);
     const hasFiredEarly = untilNextMillis < intervalMillis / 10;
     timer = clock.setTimer(untilNextMillis + (hasFiredEarly ? intervalMillis : 0), send);
-    if (isWritable) isWritable = stream.write(heartbeat);
+    if (isWritable)
+      isWritable = stream.write(Uint8Array.of(agent.isStarting() ? startingByte : heartbeatByte));
   };
   send();
   return () => {

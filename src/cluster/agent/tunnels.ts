@@ -36,10 +36,12 @@ export interface TunnelOptions {
    */
   readonly podCidr?: (() => string) | undefined;
   /** If absent, the agent sends no heartbeats, and its node never becomes suspect. */
-  readonly heartbeats?: HeartbeatEvents | undefined;
+  readonly heartbeats?: HeartbeatOptions | undefined;
 }
 
-interface HeartbeatEvents {
+interface HeartbeatOptions {
+  /** While this returns true, a suspect node stays suspect. Defaults to false. */
+  isStarting?(): boolean;
   /** Called when `reporter`, which has a quorum, has lost the server at `address` (`HOST:PORT`). */
   serverLost(address: string, reporter: Address): void;
 }
@@ -179,9 +181,10 @@ async function serveTunnel(
     opened();
     const intervalMillis = options.heartbeats === undefined ? 0 : Number(response.headers[heartbeatsHeader]);
     if (tunnel !== undefined && intervalMillis >= heartbeatMillis && !signal.aborted)
-      announceStop = startHeartbeats(clock, tunnel, intervalMillis, (address) =>
-        options.heartbeats?.serverLost(address, server),
-      );
+      announceStop = startHeartbeats(clock, tunnel, intervalMillis, {
+        isStarting: () => options.heartbeats?.isStarting?.() === true,
+        serverLost: (address) => options.heartbeats?.serverLost(address, server),
+      });
     return await closed.promise;
   } catch (error) {
     if (!(error instanceof NetworkError)) throw error;

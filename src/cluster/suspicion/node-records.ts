@@ -4,13 +4,11 @@ import type { HeartbeatReceiver } from '../../apiserver/kubelets/tunnels.ts';
 import { encodeUtf8 } from '../../base/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { ignoredEvents, type ByteStream, type StreamEvents } from '../../platform/streams.ts';
-import { heartbeatMillis, plannedStopByte } from '../../streaming/tunnel-heartbeats.ts';
+import { heartbeatMillis, plannedStopByte, startingByte } from '../../streaming/tunnel-heartbeats.ts';
 import { lateMillis, nodeSilenceMillis, type Contact, type NodeEvidence } from './decision.ts';
 
 /** Agents that connect to a larger cluster send half as often, which halves the cost for the servers. */
 const frequentNodesMax = 32;
-/** After a reboot, the kubelet needs this long to report that the node's pods are not ready yet. */
-const startupMillis = 4000;
 /** An agent that has been stopped for longer is not merely restarting, and its host may be off. */
 const plannedStopMillisMax = 30_000;
 /** A suspicion that begins this soon after the previous one has ended counts as flapping. */
@@ -77,13 +75,13 @@ export class NodeRecords implements HeartbeatReceiver {
     record.stream?.destroy();
     record.stream = stream;
     record.slackMillis = intervalMillis - heartbeatMillis;
-    record.steadySinceMillis = this.#clock.monotonicMillis() + startupMillis;
+    record.steadySinceMillis = this.#clock.monotonicMillis();
     return {
       ...ignoredEvents,
       data: (bytes) => {
         const nowMillis = this.#clock.monotonicMillis();
-        if ((record.contactAt(nowMillis)?.ageMillis ?? 0) >= nodeSilenceMillis)
-          record.steadySinceMillis = Math.max(record.steadySinceMillis, nowMillis);
+        const wasSilent = (record.contactAt(nowMillis)?.ageMillis ?? 0) >= nodeSilenceMillis;
+        if (wasSilent || bytes.at(-1) === startingByte) record.steadySinceMillis = nowMillis;
         record.receivedAtMillis = nowMillis;
         record.exemptMillis = bytes.at(-1) === plannedStopByte ? plannedStopMillisMax : 0;
       },

@@ -1,4 +1,5 @@
 import { parseTime } from '../../api/formats/time.ts';
+import { isPodReady } from '../../api/pods/state.ts';
 import type { Pod, PodSpec, PodStatus } from '../../api/types/pod.ts';
 import { cleanerTargetOf, directoryCleanedBy } from '../../api/storage/cleaner-pod.ts';
 import { must } from '../../base/assert.ts';
@@ -193,6 +194,11 @@ export class PodWorker {
   /** Whether all containers have stopped and the final status has been written. */
   get isTerminated(): boolean {
     return !this.#isRunning && (this.#vanished || isTerminal(this.#status)) && this.#writer.isDone;
+  }
+
+  /** Whether the API shows the pod as ready, and this worker has yet to confirm or correct that. */
+  get hasUnconfirmedReadiness(): boolean {
+    return isPodReady(this.#pod) && !this.#writer.isDone;
   }
 
   /** Whether the worker is working on the pod's first start. */

@@ -24,6 +24,7 @@ export class PodWorkers {
   readonly #scope: TaskScope;
   /** Workers by pod UID. */
   readonly #workers = new Map<string, PodWorker>();
+  #isFollowing = false;
 
   constructor(context: PodWorkerContext, scope: TaskScope) {
     this.#context = context;
@@ -36,6 +37,10 @@ export class PodWorkers {
 
   list(): readonly PodWorker[] {
     return [...this.#workers.values()];
+  }
+
+  get hasConfirmedReadiness(): boolean {
+    return this.#isFollowing && !this.list().some((worker) => worker.hasUnconfirmedReadiness);
   }
 
   wake(uid: string): void {
@@ -70,6 +75,7 @@ export class PodWorkers {
       updated: (_before, pod) => route(pod, () => this.#start(pod)?.update(pod)),
       deleted: (pod) => route(pod, () => this.#workers.get(pod.metadata.uid)?.markRemoved(pod)),
     });
+    this.#isFollowing = true;
     // Remove orphans only after adding the handlers, so that a pod deleted in the meantime has a worker to
     // clean it up.
     const { platform, timing } = this.#context;
