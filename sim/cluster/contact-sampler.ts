@@ -7,6 +7,9 @@ import type { Cluster } from './cluster.ts';
 import type { Contact, Contacts } from './contacts.ts';
 import { hostFault } from './health-sampler.ts';
 
+/** A longer stop does not count as a planned restart. */
+const restartMillisMax = 20_000;
+
 /** Classifies the hosts of a cluster as contacts.ts describes. */
 export class ContactSampler {
   readonly #world: World;
@@ -31,6 +34,7 @@ export class ContactSampler {
       agents: this.#classify(agents, (agent) => this.#ofAgent(agent, peers, sound)),
       suspects: data?.['suspicion'] !== 'off',
       timing,
+      isSilentNow: (agent) => this.#isSilent(this.#world.host(agent), peers),
       leader: store.leader()?.name,
       older: new Set(older.map(({ name }) => name)),
     };
@@ -52,7 +56,8 @@ export class ContactSampler {
 
   #ofAgent(agent: Host, peers: readonly Host[], sound: readonly Host[]): Contact {
     const { contact = 'sound' } = this.#previous.get(agent) ?? {};
-    const hasExcuse = agent.release === 'older' || (agent.isStopRequested && agent.hasPower);
+    const isRestarting = this.#world.now < (agent.stoppedAtMillis ?? -Infinity) + restartMillisMax;
+    const hasExcuse = agent.release === 'older' || (isRestarting && agent.hasPower);
     if (hasExcuse && (contact === 'sound' || contact === 'excused')) return 'excused';
     if (this.#isSilent(agent, peers)) return 'silent';
     if (!this.#works(agent)) return 'impaired';
@@ -63,7 +68,12 @@ export class ContactSampler {
   #works(host: Host): boolean {
     const { epoch, contact } = this.#previous.get(host) ?? {};
     const isSteady = epoch === host.epoch || contact === 'excused';
-    return host.isUp && isSteady && !host.isStopRequested && hostFault(host, this.#world.now) === undefined;
+    return (
+      host.isUp &&
+      isSteady &&
+      host.stoppedAtMillis === undefined &&
+      hostFault(host, this.#world.now) === undefined
+    );
   }
 
   #isSilent(host: Host, servers: readonly Host[]): boolean {

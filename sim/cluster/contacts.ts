@@ -7,7 +7,7 @@ import { retentionMillis } from './object-history.ts';
  * - `sound`: it works, and has faultless links to all servers that are not silent.
  * - `silent`: nothing that it sends arrives at another server.
  * - `audible`: an agent that has a faultless link to a sound server, but not to all servers.
- * - `excused`: an agent that was stopped on purpose, or runs the older release, since it was last sound.
+ * - `excused`: an agent that is restarting on purpose, or runs the older release, since it was last sound.
  * - `cut-off`: a server that does not receive from a majority.
  * - `impaired`: anything else, about which servers may come to either conclusion.
  */
@@ -23,6 +23,8 @@ export interface Contacts {
   /** False while the cluster's setting turns suspicion off. */
   readonly suspects: boolean;
   readonly timing: Timing;
+  /** An agent may have returned since this sample. */
+  isSilentNow(agent: string): boolean;
 }
 
 /** The recent contacts, one for each tick. It stays empty unless the scenario sets `suspicion`. */

@@ -82,8 +82,8 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   moves = 0;
   /** The release that the next boot starts. */
   release: Release = 'newer';
-  /** Whether a graceful shutdown was requested since the last boot. */
-  isStopRequested = false;
+  /** When a graceful shutdown was requested, if one was since the last boot. */
+  stoppedAtMillis: number | undefined;
   machine: Host = this;
   readonly processes: ProcessTable;
   readonly serviceRules = new ServiceRules();
@@ -173,7 +173,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
     assert(!this.isUp, () => `${this.name} is already up`);
     this.#main = main;
     this.#epoch++;
-    this.isStopRequested = false;
+    this.stoppedAtMillis = undefined;
     this.#hasPower = true;
     const incarnation = new Incarnation(this.name, this, this.#world.loop);
     const platform = this.#intercept(this.platformOf(incarnation), this.identity);
@@ -193,7 +193,7 @@ export class Host implements NetworkHost, EventHost, ProcessHost {
   /** Requests a graceful shutdown. The main process runs until it finishes, is killed or crashes. */
   stop(): void {
     const stopping = this.#stopping;
-    this.isStopRequested ||= this.isUp;
+    if (this.isUp) this.stoppedAtMillis ??= this.#world.loop.nowMillis;
     this.#incarnation?.after(0, 'stop', () => stopping?.abort());
   }
 

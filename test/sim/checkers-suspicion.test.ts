@@ -40,7 +40,7 @@ function from(millis, faulty = {}, { routed = [], ...rest } = {}) {
     leader: 's',
     older: new Set(),
   };
-  const contacts = { ...hosts, suspects: true, timing: timingOf.default, ...rest };
+  const contacts = { ...hosts, suspects: true, isSilentNow: () => true, timing: timingOf.default, ...rest };
   const model = { serviceRulesOf: () => ({ find: () => ({ endpoints: routed.map((ip) => ({ ip })) }) }) };
   return [millis, { ...sampled(), model, contacts }];
 }
@@ -96,6 +96,11 @@ describe('suspicion-justified', () => {
     [{ a: 'silent' }, { suspects: false }, 'suspicion is off'],
   ])('rejects a suspicion with %o and %o', (faulty, rest, message) => {
     expect(check(from(10_000, faulty, rest), written(13_000, suspect()))).toContain(message);
+  });
+
+  it('does not count a node that has returned since the last sample', () => {
+    const most = from(10_000, { a: 'silent', b: 'silent' }, { isSilentNow: (name) => name === 'a' });
+    expect(check(most, written(13_000, suspect()))).toBeUndefined();
   });
 
   it('limits flapping', () => {

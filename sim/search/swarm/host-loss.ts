@@ -73,12 +73,12 @@ export function generateHostLoss(seed: number): RawScenario {
   let [atMillis, endMillis] = [startMillis, 0];
   for (let i = count(random, 2, 5); i > 0; i--) {
     const [server, agent] = [random.pick(['leader', 'controller-leader', ...servers]), random.pick(agents)];
-    const millis = random.between(1500, random.pick([4000, 8000, 12_000]));
+    const millis = random.between(2000, random.pick([5000, 7000, 10_000]));
     const isLoss = random.chance(atMillis === startMillis ? 0.7 : 0.35);
     const fault = isPlanned ? plannedRestart : random.pick(isLoss ? losses : disturbances);
     const actions = fault({
       random,
-      host: random.pick([server, agent]),
+      host: random.pick([server, agent, agent]),
       as: `fault-${i}`,
       server,
       agent,
@@ -90,7 +90,7 @@ export function generateHostLoss(seed: number): RawScenario {
     endMillis = Math.max(endMillis, atMillis + Math.max(millis, 'flap' in actions[0]![1] ? 25_000 : 5000));
     atMillis += isPlanned
       ? millis + random.between(1000, 3000)
-      : random.between(0, random.pick([500, 5000, 10_000]));
+      : random.pick([0, 2000, 4500, 4500]) + random.between(0, 2000);
   }
   const kept = 'pods.all(p, p.status.?containerStatuses.orValue([]).all(c, c.restartCount == 0))';
   const scenario = {

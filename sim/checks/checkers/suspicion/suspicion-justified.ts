@@ -62,7 +62,10 @@ function checkContacts(
     contacts.heldMillis(sentAtMillis, has('agents', name, 'silent'));
   // Nodes that fell silent together with this one count too, although their timeouts end one after another.
   const leastMillis = Math.max(silenceMillisMin, Math.min(noticeMillis, silentMillisOf(node) || Infinity));
-  const silent = ready.filter(({ metadata }) => silentMillisOf(metadata.name) >= leastMillis);
+  const silent = ready.filter(
+    ({ metadata: { name } }) =>
+      silentMillisOf(name) >= leastMillis && contacts.at(sentAtMillis)!.isSilentNow(name),
+  );
   return 2 * silent.length > ready.length
     ? `${silent.length} of ${ready.length} nodes were silent`
     : undefined;

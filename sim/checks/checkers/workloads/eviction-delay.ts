@@ -1,3 +1,4 @@
+import { mapOf, textOf } from '../../../../src/api/formats/json.ts';
 import { failoverConfigMap, parseFailoverSettings } from '../../../../src/api/nodes/failover-settings.ts';
 import type { Pod } from '../../../../src/api/types/pod.ts';
 import {
@@ -36,7 +37,11 @@ export function leastEvictionDelayMillis(write: Write<Pod>): number {
 function isPinned({ object: pod, view, state }: Write<Pod>): boolean {
   const volumes = (pod.spec.volumes ?? [])
     .map((one) =>
-      state.get(persistentVolumeClaims, pod.metadata.namespace, one.persistentVolumeClaim?.claimName ?? ''),
+      state.get(
+        persistentVolumeClaims,
+        pod.metadata.namespace,
+        textOf(mapOf(one['persistentVolumeClaim'])['claimName']),
+      ),
     )
     .flatMap((claim) => state.get(persistentVolumes, undefined, claim?.spec.volumeName ?? '') ?? []);
   return view
