@@ -4,6 +4,7 @@ import { runContained } from '../platform/containment.ts';
 import type { HttpResponse, HttpServeOptions, HttpServerRequest, ServerTls } from '../platform/http.ts';
 import type { Address, Listener } from '../platform/network.ts';
 import type { Platform } from '../platform/platform.ts';
+import { Wakeup } from '../platform/wakeup.ts';
 import { CachedObjects } from './admission/cached-objects.ts';
 import { Aggregator } from './aggregation/aggregator.ts';
 import { reconcileLocalServices } from './aggregation/local-services.ts';
@@ -140,6 +141,7 @@ export class ApiServer {
   readonly #chain: HandlerChain;
   readonly #abort = new AbortController();
   readonly #stopPresence = new AbortController();
+  readonly #missing: Wakeup | undefined;
   #listener: Listener | undefined;
   #isBootstrapped = false;
   #isRetiring = false;
@@ -147,6 +149,7 @@ export class ApiServer {
   constructor(platform: Platform, options: ApiServerOptions) {
     this.#platform = platform;
     this.#options = options;
+    this.#missing = options.heartbeats && new Wakeup(platform.clock);
     const { version = defaultVersion, authorizationMode = ['Node', 'RBAC'], authorizationWebhook } = options;
     const trust = options.tls === 'none' ? 'none' : 'mutual';
     const kubelets = new KubeletClient(platform, { ...options.kubelets, tls: trust }, options.heartbeats);
@@ -272,6 +275,11 @@ export class ApiServer {
     return true;
   }
 
+  /** Adds this server to the `kubernetes` Service now, after another one has removed it. */
+  restoreEndpoint(): void {
+    this.#missing?.notify();
+  }
+
   /** Ends all watches and stops listening. Idempotent. */
   async stop(): Promise<void> {
     this.#abort.abort();
@@ -359,7 +367,7 @@ export class ApiServer {
           : countedAddresses(serviceEndpoints);
     const presence = { registries, advertise, serviceAddress, serviceNodePort, endpointAddresses };
     const announce = (each: AbortSignal): Promise<void> =>
-      maintainRegistration(this.#platform, presence, each);
+      maintainRegistration(this.#platform, { ...presence, missing: this.#missing }, each);
     void runContained(this.#platform, 'presence', announce, this.#stopPresence.signal);
   }
 }

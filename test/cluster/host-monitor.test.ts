@@ -26,11 +26,13 @@ async function start() {
     raftSilence: { s2: 0, s3: 0 },
     report: { status: 200, contacts: [] },
     data: {},
+    endpoints: new Set(['s1', 's2', 's3']),
     renewTime: '0',
     cut: new Set(),
     agents: {},
     writes: [],
     notices: [],
+    closed: [],
     async suspectsAfter(millis) {
       await clock.advance(millis);
       return [...nodes.values()].filter(isNodeSuspect).map(({ metadata }) => metadata.name);
@@ -62,9 +64,14 @@ async function start() {
   const api = {
     cachedObjects: {
       list: async () => [...nodes.values()],
-      peek: () => ({ data: world.data, spec: { renewTime: world.renewTime } }),
+      peek: () => ({
+        data: world.data,
+        subsets: [{ addresses: [...world.endpoints].map((ip) => ({ ip })) }],
+        spec: { renewTime: world.renewTime },
+      }),
     },
-    withdrawEndpoint: async (host) => world.writes.push(`withdraw ${host}`),
+    withdrawEndpoint: async (host) => world.endpoints.delete(host) && world.writes.push(`withdraw ${host}`),
+    restoreEndpoint: () => world.endpoints.add('s1'),
   };
   const tunnels = new Tunnels(clock, monitor.records);
   world.startAgent = (name, sendsHeartbeats = true) => {
@@ -74,7 +81,7 @@ async function start() {
         if (!world.cut.has(name)) queueMicrotask(() => other().data(bytes));
         return true;
       },
-      end() {},
+      end: () => world.closed.push(name),
       destroy() {},
     });
     agent.network.http.request = async (_address, request, _options, accept) => {
@@ -86,7 +93,9 @@ async function start() {
       ? { isStarting: () => world.isStarting, serverLost: (address) => world.notices.push(address) }
       : undefined;
     world.agents[name] = new AbortController();
-    void maintainTunnels(agent, { servers: () => [apiListen], heartbeats }, world.agents[name].signal);
+    const servers = () => (world.endpoints.has('s1') ? [apiListen] : []);
+    const absentServers = () => (servers().length > 0 ? [] : [apiListen]);
+    void maintainTunnels(agent, { servers, absentServers, heartbeats }, world.agents[name].signal);
   };
   for (const name of ['a', 'b', 'c']) {
     nodes.set(name, { metadata: { name }, status: { conditions: [ready] } });
@@ -198,13 +207,27 @@ describe('the host monitor', () => {
     expect(await world.suspectsAfter(2000)).toEqual(['b']);
   });
 
-  it('moves the leases, agents and endpoint of a lost server, once', async () => {
+  it('keeps its tunnels while it is no endpoint, and becomes one again once it has a quorum', async () => {
+    const world = await start();
+    world.raftSilence = { s2: 3000, s3: 3000 };
+    world.endpoints.delete('s1');
+    await world.clock.advance(5000);
+    expect([world.endpoints.has('s1'), world.closed]).toEqual([false, []]);
+    world.raftSilence = { s2: 0, s3: 0 };
+    await world.clock.advance(1000);
+    expect(world.endpoints).toContain('s1');
+  });
+
+  it('moves the leases, agents and endpoint of a lost server', async () => {
     const world = await start();
     world.raftSilence.s2 = 2000;
     await world.clock.advance(3000);
     expect(['s2_0a1b', 's3_0a1b'].map(world.takeover.isLost)).toEqual([true, false]);
     expect(world.notices).toEqual(['s2:1', 's2:1', 's2:1']);
     expect(world.writes).toEqual(['withdraw s2']);
+    world.endpoints.add('s2');
+    await world.clock.advance(1000);
+    expect([...world.endpoints]).toEqual(['s1', 's3']);
     world.clock.compute(3000);
     expect(world.takeover.isLost('s2_0a1b')).toBe(false);
   });

@@ -4,6 +4,7 @@ import { ApiError } from '../../api/meta/status.ts';
 import { EtcdError } from '../../etcd/errors.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Platform } from '../../platform/platform.ts';
+import type { Wakeup } from '../../platform/wakeup.ts';
 import { apiService, ensureObject } from '../bootstrap/bootstrap-objects.ts';
 import type { Registries } from '../registry/registries.ts';
 import type { EndpointAddresses } from './endpoint-addresses.ts';
@@ -39,6 +40,8 @@ export async function maintainRegistration(
     readonly serviceNodePort: number | undefined;
     /** If undefined, the service's endpoints are managed externally. */
     readonly endpointAddresses: EndpointAddresses | undefined;
+    /** Notified when this server is missing from the endpoints. */
+    readonly missing?: Wakeup | undefined;
   },
   signal: AbortSignal,
 ): Promise<void> {
@@ -49,6 +52,7 @@ export async function maintainRegistration(
     endpointAddresses !== undefined && isReachable(advertise.host)
       ? new EndpointReconciler(endpointAddresses, registries, advertise)
       : undefined;
+  const missing = endpoints && options.missing;
   while (!signal.aborted) {
     try {
       await lease.renew();
@@ -64,7 +68,7 @@ export async function maintainRegistration(
       });
       logger.warn('failed to register API server, retrying', { error: error.message });
     }
-    await clock.sleep(intervalMillis.value, signal);
+    await (missing?.wait(intervalMillis.value, signal) ?? clock.sleep(intervalMillis.value, signal));
   }
   platform.lastingErrors?.clear('apiserver', 'registration');
 }

@@ -195,6 +195,7 @@ export async function startAgent(
       platform,
       {
         servers: () => servers.list.apiServers,
+        absentServers: () => servers.list.absentServers ?? [],
         kubelet: kubeletListen,
         heartbeats: adapters.sendsHeartbeats === true ? { isStarting, serverLost } : undefined,
         podCidr: podNetwork === 'cluster' ? () => settings.clusterCidr ?? currentPodCidr : undefined,

@@ -15,6 +15,7 @@ import { acceptTarget, replyToTarget, tunnelTargetsHeader } from '../../streamin
 import { Yamux } from '../../streaming/yamux.ts';
 import { formatAddress } from '../address.ts';
 import { startHeartbeats } from './heartbeats.ts';
+import { hasAddress } from './known-servers.ts';
 
 /** How often the list of API servers is checked for changes. */
 const pollMillis = 1_000;
@@ -28,6 +29,8 @@ const connectMillis = 5_000;
 export interface TunnelOptions {
   /** Returns the currently known API servers. */
   readonly servers: () => readonly Address[];
+  /** Returns the servers that were known until recently. They get tunnels too, but may have been removed. */
+  readonly absentServers?: () => readonly Address[];
   /** The address of this node's kubelet. */
   readonly kubelet: Address;
   /**
@@ -58,7 +61,8 @@ export async function maintainTunnels(
 ): Promise<void> {
   const tunnels = new Map<string, AbortController>();
   while (!signal.aborted) {
-    const known = new Map(options.servers().map((server) => [formatAddress(server), server]));
+    const servers = [...options.servers(), ...(options.absentServers?.() ?? [])];
+    const known = new Map(servers.map((server) => [formatAddress(server), server]));
     for (const [name, tunnel] of tunnels) {
       if (known.has(name)) continue;
       tunnel.abort();
@@ -99,12 +103,14 @@ async function maintainTunnel(
       logger.info('opened a tunnel to an API server', { server: name });
     });
     if (signal.aborted) break;
-    platform.lastingErrors?.publish({
-      component: 'tunnel',
-      object: name,
-      cause: problem,
-      remedy: 'start that server, and allow this node to reach its port',
-    });
+    if (!hasAddress(options.servers(), server)) platform.lastingErrors?.clear('tunnel', name);
+    else
+      platform.lastingErrors?.publish({
+        component: 'tunnel',
+        object: name,
+        cause: problem,
+        remedy: 'start that server, and allow this node to reach its port',
+      });
     // Logs each problem only once, because a server may be down for days.
     if (problem !== lastProblem)
       logger.warn('tunnel to an API server is down, retrying', { server: name, problem });

@@ -14,6 +14,7 @@ import { isNodeSuspect } from '../../api/nodes/node-state.ts';
 import type { Lease } from '../../api/types/coordination.ts';
 import type { ConfigMap } from '../../api/types/core.ts';
 import type { Node } from '../../api/types/node.ts';
+import type { Endpoints } from '../../api/types/service.ts';
 import type { ApiServer } from '../../apiserver/api-server.ts';
 import { valueResponse } from '../../apiserver/requests/responses.ts';
 import { inParallel } from '../../base/parallel.ts';
@@ -61,7 +62,7 @@ const drainMillis = 500;
 const leaveMillisMax = 1000;
 const component = 'host-monitor';
 
-type MonitoredApi = Pick<ApiServer, 'cachedObjects' | 'withdrawEndpoint'>;
+type MonitoredApi = Pick<ApiServer, 'cachedObjects' | 'withdrawEndpoint' | 'restoreEndpoint'>;
 
 export class HostMonitor {
   readonly records: NodeRecords;
@@ -72,8 +73,8 @@ export class HostMonitor {
   readonly #stalls: StallDetector;
   readonly #candidates: Wakeup[] = [];
   #lost = { names: new Set<string>(), untilMillis: 0 };
-  /** The lost servers whose clients have been moved away. */
-  readonly #withdrawn = new Set<string>();
+  /** The lost servers that the agents have been notified of. */
+  readonly #announced = new Set<string>();
   #reportsDueMillis = 0;
   #recoveredAtMillis = 0;
 
@@ -155,6 +156,7 @@ export class HostMonitor {
     if (areMostSilent(evidence)) this.#recoveredAtMillis = nowMillis + recoveryMillis;
     const named = (names: readonly string[]): readonly Node[] =>
       nodes.filter(({ metadata }) => names.includes(metadata.name));
+    if (hasQuorum(peers) && !isEndpoint(api, this.#settings.apiListen.host)) api.restoreEndpoint();
     const mayDecide = isLeader && hasQuorum(peers) && !this.#stalls.hasStalled;
     if (mayDecide) await this.#write(named(await this.#findSilent(evidence, peers)), true);
     await this.#replaceServers(api, mayDecide ? lostServers(peers) : [], nowMillis + verdictMillis);
@@ -187,16 +189,19 @@ export class HostMonitor {
   /** Moves the leases, the agents and the clients of the `kubernetes` Service away from the `lost` servers. */
   async #replaceServers(api: MonitoredApi, lost: readonly PeerContact[], untilMillis: number): Promise<void> {
     const { clock, logger } = this.#platform;
+    if (clock.monotonicMillis() >= untilMillis) return;
     this.#lost = { names: new Set(lost.map(({ name }) => name)), untilMillis };
-    for (const name of this.#withdrawn) if (!this.#lost.names.has(name)) this.#withdrawn.delete(name);
+    for (const name of this.#announced) if (!this.#lost.names.has(name)) this.#announced.delete(name);
     for (const peer of lost) {
-      if (this.#withdrawn.has(peer.name) || clock.monotonicMillis() >= untilMillis) continue;
+      if (this.#announced.has(peer.name)) continue;
       logger.info('server is silent, moving its clients and leases', { server: peer.name });
       for (const candidate of this.#candidates) candidate.notify();
       this.records.announceLoss(formatAddress(apiAddressOf(this.#settings, peer)));
-      if (peer.host !== this.#settings.apiListen.host) await api.withdrawEndpoint(peer.host);
-      this.#withdrawn.add(peer.name);
+      this.#announced.add(peer.name);
     }
+    // A concurrent registration can write a lost server's address again.
+    for (const { host } of lost)
+      if (host !== this.#settings.apiListen.host && isEndpoint(api, host)) await api.withdrawEndpoint(host);
   }
 
   async #write(nodes: readonly Node[], isSuspect: boolean): Promise<void> {
@@ -220,6 +225,11 @@ export class HostMonitor {
   #publishError(object: string, cause: string): void {
     this.#platform.lastingErrors?.publish({ component, object, cause, lifetimeMillis: 3 * reportMillis });
   }
+}
+
+function isEndpoint({ cachedObjects }: MonitoredApi, host: string): boolean {
+  const { subsets = [] } = cachedObjects.peek<Endpoints>(resources.endpoints, 'default', 'kubernetes') ?? {};
+  return subsets.some(({ addresses = [] }) => addresses.some(({ ip }) => ip === host));
 }
 
 function isRecentSilence(silentMillis: number): boolean {
