@@ -1,5 +1,7 @@
 /** Runs fake nodes on a test host until stopped. Arguments: COUNT WATCH MODE CA_DIRECTORY OWN_ADDRESS SERVER_ADDRESS... */
 
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { apiPort } from '../../../../../sim/live/test-hosts/hosted-cluster.ts';
 import { fakeNodeOf } from '../../../../../sim/envtest/control-plane/fake-nodes.ts';
 import { nodeUser } from '../../../../../src/apiserver/authentication/well-known-users.ts';
@@ -14,6 +16,8 @@ import { FakeNode } from './fake-node.ts';
 import { nodeReports } from './reports.ts';
 
 const registrationsInFlight = 16;
+/** A burst of TLS handshakes would delay the heartbeats of all nodes in this process. */
+const tunnelSpacingMillis = 100;
 
 const [count, watch, mode, caDirectory = '', address = '', ...hosts] = process.argv.slice(2);
 const authority = await loadAuthority(caDirectory);
@@ -25,6 +29,7 @@ const proxy = await issueCertificate(authority, {
 });
 const logger = new ConsoleLogger({ level: 'error' });
 const indexes = Array.from({ length: Number(count) }, (_, index) => index);
+const tunnelStarts: (() => void)[] = [];
 await inParallel(indexes, registrationsInFlight, async (index) => {
   const node = fakeNodeOf(index, Date.now());
   const hostname = node.metadata.name!;
@@ -38,8 +43,12 @@ await inParallel(indexes, registrationsInFlight, async (index) => {
     kubelet: { host: address, port: 10_250 },
     heartbeats: { serverLost() {} },
   };
-  if (mode === 'tunnels') void maintainTunnels(platform, tunnels, new AbortController().signal);
+  if (mode === 'tunnels') tunnelStarts.push(() => void maintainTunnels(platform, tunnels, new AbortController().signal));
   const urls = servers.map(({ host, port }) => `https://${host}:${port}`);
   if (paths.length > 0) watchAndDiscard(urls, proxy, paths);
 });
+for (const start of tunnelStarts) {
+ start();
+ await sleep(tunnelSpacingMillis);
+}
 console.log(nodeReports.registered);
