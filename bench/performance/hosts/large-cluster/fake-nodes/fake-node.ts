@@ -17,6 +17,7 @@ import { NodeLease } from '../../../../../src/kubelet/node/lease.ts';
 import { statusPatch } from '../../../../../src/kubelet/pod/status-writer.ts';
 import { AddressPool } from '../../../../../src/kubelet/runtime/address-pool.ts';
 import type { Platform } from '../../../../../src/platform/platform.ts';
+import { create } from '../workloads.ts';
 import { nodeReports } from './reports.ts';
 
 const models = { behaviours: [], random: new RandomStream('containers'), originMillis: 0 };
@@ -53,7 +54,8 @@ export class FakeNode {
   async start(node: NewObject<Node>): Promise<void> {
     const [platform, client, queue] = [this.#platform, this.#client, this.#queue];
     const addresses = [{ type: 'InternalIP' as const, address: this.#address }];
-    await client.resource(nodes).create({ ...node, spec: {}, status: { ...node.status, addresses } });
+    const registered = { ...node, spec: {}, status: { ...node.status, addresses } };
+    await create(client, nodes, registered);
     this.#nodes.addHandler({
       updated(before, after) {
         if (!isNodeReady(before) || isNodeReady(after)) return;

@@ -43,12 +43,13 @@ await inParallel(indexes, registrationsInFlight, async (index) => {
     kubelet: { host: address, port: 10_250 },
     heartbeats: { serverLost() {} },
   };
-  if (mode === 'tunnels') tunnelStarts.push(() => void maintainTunnels(platform, tunnels, new AbortController().signal));
+  if (mode === 'tunnels')
+    tunnelStarts.push(() => void maintainTunnels(platform, tunnels, new AbortController().signal));
   const urls = servers.map(({ host, port }) => `https://${host}:${port}`);
   if (paths.length > 0) watchAndDiscard(urls, proxy, paths);
 });
 for (const start of tunnelStarts) {
- start();
- await sleep(tunnelSpacingMillis);
+  start();
+  await sleep(tunnelSpacingMillis);
 }
 console.log(nodeReports.registered);
