@@ -165,6 +165,8 @@ export class World {
     this.removeAddress(host, previous);
     this.addAddress(host, next);
     for (const other of this.hosts) {
+      // The loopback of a shared machine also carries the other host's own connections.
+      if (host.machine !== host && host.machine === other.machine) continue;
       this.path(host, other).resetConnections();
       this.path(other, host).resetConnections();
     }

@@ -5,6 +5,7 @@ import { controllerUser } from '../../sim/cluster/api-request.ts';
 import { ClusterState } from '../../sim/cluster/cluster-state.ts';
 import { ContactSampler } from '../../sim/cluster/contact-sampler.ts';
 import { World } from '../../sim/engine/world.ts';
+import { selectPaths } from '../../sim/scenario/actions/path-selector.ts';
 import { parseScenario } from '../../sim/scenario/parse-scenario.ts';
 import { timingOf } from '../../src/cluster/timing.ts';
 import { firstViolation } from './checker-facts.ts';
@@ -254,6 +255,8 @@ it('a server and an agent on one machine lose their power and links together', (
     const [, sample] = [1, 2].map(() => sampler.sample(new ClusterState(), timingOf.default));
     return `${sample.servers.get('s')} ${sample.agents.get('a')}`;
   };
+  const { paths } = selectPaths({ host: 'a' }, { world, hosts: () => [agent] });
+  expect(paths.map((path) => path.from.name + path.to.name)).toEqual(['st', 'su', 'ts', 'us']);
   expect(after(() => server.crash())).toBe('silent silent');
   expect(after(() => server.restart())).toBe('sound sound');
   expect(after(() => world.partition([agent]))).toBe('silent silent');

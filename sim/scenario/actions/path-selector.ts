@@ -60,8 +60,11 @@ export function selectPaths<H extends TargetHost, W extends FaultTarget<H>>(
 ): { readonly hosts: readonly H[]; readonly paths: readonly PathOf<W>[] } {
   const { world } = context;
   const between = (from: readonly H[], to: readonly H[]): readonly PathOf<W>[] =>
-    from.flatMap((a) => to.filter((b) => b !== a).map((b) => world.path(a, b) as PathOf<W>));
-  const others = (group: readonly H[]): readonly H[] => world.hosts.filter((host) => !group.includes(host));
+    from.flatMap((a) =>
+      to.filter((b) => (b.machine ?? b) !== (a.machine ?? a)).map((b) => world.path(a, b) as PathOf<W>),
+    );
+  const others = (group: readonly H[]): readonly H[] =>
+    world.hosts.filter((host) => !group.some((one) => (one.machine ?? one) === (host.machine ?? host)));
   if (selector.host !== undefined) {
     const hosts = hostsOf(selector.host, context);
     const rest = others(hosts);

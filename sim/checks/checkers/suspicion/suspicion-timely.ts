@@ -44,7 +44,7 @@ export class SuspicionTimely implements Checker {
     this.exercised ||= !isCalm(now);
     const [problem] = [
       ...serverProblems(now, state),
-      ...state.list(nodes).flatMap((node) => [...nodeProblems(node, now, state, model)]),
+      ...state.list(nodes).flatMap((node) => [...nodeProblems(node, now, state, model, atMillis)]),
     ];
     const message = `${problem}, ${secondsText(sameMillis)} after the last host ${isCalm(now) ? 'returned' : 'fell silent'}`;
     return problem === undefined ? undefined : { checker: this.name, atMillis, message };
@@ -82,6 +82,7 @@ function* nodeProblems(
   { agents }: Contacts,
   state: ClusterState,
   model: ClusterModel,
+  nowMillis: number,
 ): Iterable<string> {
   const { name, uid } = node.metadata;
   if (![...agents.values()].includes('silent') && isNodeSuspect(node)) {
@@ -94,6 +95,10 @@ function* nodeProblems(
     .map(({ metadata }) => metadata.name);
   if (agents.get(name) !== 'silent' || !isNodeReady(node) || 2 * usable.length < agents.size) return;
   if (!isNodeSuspect(node)) yield `${name} is not suspect`;
+  // After a quick restart of their server, no controllers run until its previous Lease has expired.
+  const lease = state.get(leases, 'kube-system', 'kube-controller-manager');
+  const renewal = lease && state.history.track(lease.metadata.uid)?.at(-1);
+  if (renewal !== undefined && renewal.atMillis < nowMillis - avoidMillis - calmMillis) return;
   const podsByIp = new Map(state.list(pods).map((pod) => [pod.status?.podIP, pod]));
   for (const service of state.list(services)) {
     const { clusterIP = '', ports = [], selector } = service.spec;
