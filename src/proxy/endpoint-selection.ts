@@ -20,6 +20,7 @@ export interface SelectedEndpoints {
   readonly cluster: readonly ProxyEndpoint[];
   /** The endpoints on this node, for the policy Local. */
   readonly local: readonly ProxyEndpoint[];
+  readonly suspectIps: readonly ProxyEndpoint['ip'][];
 }
 
 /**
@@ -36,12 +37,12 @@ export function selectEndpoints(
 ): SelectedEndpoints {
   const candidates = slices.flatMap((slice) => candidatesOf(slice, portName, protocol, skip));
   const isOnThisNode = ({ endpoint }: Candidate): boolean => endpoint.nodeName === topology.nodeName;
+  const isSuspect = ({ slice, endpoint }: Candidate): boolean => isSuspectEndpoint(slice, endpoint);
   const choose = (from: readonly Candidate[], near: (ready: Candidate[]) => Candidate[]): ProxyEndpoint[] => {
     // An absent `ready` condition counts as true.
     const trusted = from.filter(({ endpoint }) => endpoint.conditions?.ready !== false);
     // A suspect node that is alive must keep serving the policy Local.
-    const ready =
-      trusted.length > 0 ? trusted : from.filter(({ slice, endpoint }) => isSuspectEndpoint(slice, endpoint));
+    const ready = trusted.length > 0 ? trusted : from.filter(isSuspect);
     const chosen =
       ready.length > 0
         ? near(ready)
@@ -57,6 +58,10 @@ export function selectEndpoints(
   return {
     cluster: choose(candidates, (ready) => nearest(ready, topology)),
     local: choose(candidates.filter(isOnThisNode), (ready) => ready),
+    suspectIps: candidates
+      .filter(isSuspect)
+      .map(({ ip }) => ip)
+      .toSorted(compareStrings),
   };
 }
 

@@ -1,5 +1,5 @@
 import { cmd } from '../linux/command-text.ts';
-import { deleteUdpFlows } from '../linux/conntrack.ts';
+import { deleteFlows } from '../linux/conntrack.ts';
 import { NetworkCommandError } from '../linux/network-commands.ts';
 import { NftWriter } from '../linux/nft-writer.ts';
 import type { NftRepairOptions, NftWriterOptions } from '../linux/nft-writer.ts';
@@ -10,6 +10,7 @@ import type { NftablesCidrs } from './nftables-skeleton.ts';
 import { NftablesTable } from './nftables-table.ts';
 import type { ProxyBackend } from './proxy-backend.ts';
 import type { ProxyTableChange } from './proxy-table.ts';
+import { staleHandshakes } from './stale-handshakes.ts';
 import { staleUdpFlows } from './udp-flows.ts';
 
 /** As in kube-proxy. With the kernel's 60 s, a half-closed connection loses its NAT before a slow response. */
@@ -57,9 +58,9 @@ export class NftablesBackend implements ProxyBackend {
     await this.#writer.write(this.#table.change(change));
     // The setting exists only after the first rules have loaded the kernel's conntrack module.
     await (this.#timeoutSetup ??= this.#setCloseWaitTimeout());
-    await this.#deleteFlows(
-      staleUdpFlows(keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) }))),
-    );
+    const changes = keys.map((key, i) => ({ before: before[i], after: this.#table.rule(key) }));
+    await this.#deleteFlows(staleUdpFlows(changes));
+    await deleteFlows(this.#options.commands, staleHandshakes(changes), cmd`tcp`);
     await this.#options.loopback?.apply(change);
   }
 
@@ -79,7 +80,7 @@ export class NftablesBackend implements ProxyBackend {
   }
 
   async #deleteFlows(searches: ReturnType<typeof staleUdpFlows>): Promise<void> {
-    const problem = await deleteUdpFlows(this.#options.commands, searches);
+    const problem = await deleteFlows(this.#options.commands, searches);
     if (problem === undefined || this.#hasWarned) return;
     this.#hasWarned = true;
     this.#platform.logger.warn('failed to run conntrack, UDP flows may keep using removed endpoints', {

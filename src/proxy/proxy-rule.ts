@@ -25,6 +25,8 @@ export interface ProxyRule {
    * are then dropped instead of rejected, because the client may have another route.
    */
   readonly hasOnlyRemoteEndpoints?: true;
+  /** The addresses of the endpoints on suspect nodes, if there are any. */
+  readonly suspectIps?: readonly IpAddress[];
   /** How the port is reached from outside the cluster, if at all. */
   readonly externalAccess?: ExternalAccess;
 }

@@ -125,7 +125,7 @@ function ruleOf(
   if (port === undefined) return skip('port', servicePort.port, 'not a port');
   const portName = servicePort.name ?? '';
   const { sessionAffinity, internalTrafficPolicy } = service.spec;
-  const { cluster, local } = selectEndpoints(portName, protocol, slices, topology, skip);
+  const { cluster, local, suspectIps } = selectEndpoints(portName, protocol, slices, topology, skip);
   const endpoints = internalTrafficPolicy === 'Local' ? local : cluster;
   const externalAccess = externalAccessOf(
     service,
@@ -144,6 +144,7 @@ function ruleOf(
     ...(sessionAffinity === 'ClientIP' && { affinitySeconds: affinitySecondsOf(service, skip) }),
     endpoints,
     ...(endpoints.length === 0 && cluster.length > 0 && { hasOnlyRemoteEndpoints: true }),
+    ...(suspectIps.length > 0 && { suspectIps }),
     ...(externalAccess !== undefined && { externalAccess }),
   };
 }
@@ -159,7 +160,7 @@ function externalAccessOf(
   { metadata, spec, status }: Service,
   clusterIP: IpAddress,
   { nodePort: number = 0, port, protocol = 'TCP' }: ServicePort,
-  { cluster, local }: ReturnType<typeof selectEndpoints>,
+  { cluster, local }: Pick<ReturnType<typeof selectEndpoints>, 'cluster' | 'local'>,
   { addresses }: NodeTopology,
   skip: Skip,
 ): ExternalAccess | undefined {

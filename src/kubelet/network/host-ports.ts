@@ -5,7 +5,7 @@ import { cmd, joinLines, joinScripts, joinValues, protocolKeywords } from '../..
 import type { CommandText, CommandValue } from '../../linux/command-text.ts';
 import { parseIpAddress, parseName, parsePort, parseProtocol } from '../../linux/command-values.ts';
 import type { IpAddress, Name, Port, Protocol } from '../../linux/command-values.ts';
-import { deleteUdpFlows } from '../../linux/conntrack.ts';
+import { deleteFlows } from '../../linux/conntrack.ts';
 import type { NetworkCommands } from '../../linux/network-commands.ts';
 import { familyOf } from '../../linux/nft-family.ts';
 import type { Skip } from '../../linux/skipped-values.ts';
@@ -78,7 +78,7 @@ export function deleteHostPortFlows(
         cmd`${hostPort}`,
       ]),
     );
-  return deleteUdpFlows(commands, searches);
+  return deleteFlows(commands, searches);
 }
 
 /** Returns the script that adds a pod's ports to the maps. */
@@ -107,7 +107,7 @@ export async function closeHostPorts(
     }
   }
   if (removals.length > 0) await commands.nft(joinLines(removals));
-  await deleteUdpFlows(
+  await deleteFlows(
     commands,
     blocks.map((block) => [cmd`--reply-src`, block.at(host)]),
   );

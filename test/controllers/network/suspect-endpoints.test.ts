@@ -7,6 +7,7 @@ import { ClusterZone } from '../../../src/dns/cluster-zone.ts';
 import { recordTypes } from '../../../src/dns/dns-message.ts';
 import { healthChecksOf } from '../../../src/proxy/health-checks.ts';
 import { buildProxyTable } from '../../../src/proxy/proxy-table.ts';
+import { staleHandshakes } from '../../../src/proxy/stale-handshakes.ts';
 import { pod, service } from '../builders.ts';
 import { ControllerHarness, withContext } from '../controller-harness.ts';
 
@@ -74,6 +75,16 @@ it('withdraws the endpoints of a suspect node while others remain, and restores 
   await suspect();
   expect(published()).toEqual([first, second]);
   expect(JSON.stringify(slices())).not.toContain('suspect');
+});
+
+it('moves the unanswered handshakes with a suspect endpoint, once', async () => {
+  await start();
+  const after = ruleOn('n2');
+  await suspect();
+  expect(staleHandshakes([{ before: ruleOn('n2'), after }])).toEqual([
+    ['--state', 'SYN_SENT', '--dst-nat', '--reply-src', first],
+  ]);
+  expect(staleHandshakes([{ before: after, after }])).toEqual([]);
 });
 
 it('restores a suspect endpoint when its substitute is deleted', async () => {

@@ -1,6 +1,6 @@
 import { cmd, joinScripts } from '../../../linux/command-text.ts';
 import { isIpv6, type AbsolutePath, type IpAddress } from '../../../linux/command-values.ts';
-import { deleteUdpFlows } from '../../../linux/conntrack.ts';
+import { deleteFlows } from '../../../linux/conntrack.ts';
 import { NetworkCommandError, type NetworkCommands } from '../../../linux/network-commands.ts';
 import type { Logger } from '../../../platform/logger.ts';
 import type { DnsLink } from './dns-link.ts';
@@ -67,7 +67,7 @@ export async function openDnsNamespace(
       cmd`--orig-port-dst=${port}`,
       ...(isNew ? [] : [cmd`--reply-src=${ip}`]),
     ]);
-    const problem = await deleteUdpFlows(host, searches);
+    const problem = await deleteFlows(host, searches);
     if (problem !== undefined)
       logger.warn('failed to run conntrack, UDP flows may not reach cluster DNS', { problem });
   }
