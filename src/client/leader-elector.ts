@@ -46,7 +46,10 @@ export interface LeaderElectorOptions {
    */
   readonly identity: string;
   readonly timing?: LeaderElectionTiming;
-  /** If set, a candidate reads the lease at this interval and at its expiry, instead of at jittered retry periods. */
+  /**
+   * For a short lease. A candidate reads it at this interval and at its expiry, instead of at jittered retry periods,
+   * and the holder does not wait for a retry period after a slow or failed renewal.
+   */
   readonly standbyPeriodMillis?: number;
   /** Setting it declares that all writes of this candidate carry the fencing token. */
   readonly takeover?: EarlyTakeover | undefined;
@@ -71,6 +74,7 @@ interface Outcome {
 
 const retryJitter = 1.2;
 const leaseTimeoutMillisMin = 1000;
+const renewPauseMillisMin = 50;
 
 /**
  * Elects one leader at a time with a Lease (client-go's leaderelection). It never compares the clocks of
@@ -177,12 +181,17 @@ export class LeaderElector {
         leading.abort(),
       );
     let timer = deadline(acquiredAtMillis);
-    while (await clock.sleep(retryPeriodMillis, leading.signal)) {
+    let pauseMillis = retryPeriodMillis;
+    while (await clock.sleep(pauseMillis, leading.signal)) {
       const sentAtMillis = clock.monotonicMillis();
       const held = await this.#tryAcquireOrRenew(leading.signal);
       if (held) {
         timer.cancel();
         timer = deadline(sentAtMillis);
+      }
+      if (this.#options.standbyPeriodMillis !== undefined) {
+        const dueMillis = held ? sentAtMillis + retryPeriodMillis - clock.monotonicMillis() : 0;
+        pauseMillis = Math.max(renewPauseMillisMin, dueMillis);
       }
       if (this.#observed !== undefined && fencingTokenOf(this.#observed) !== token) leading.abort();
     }
