@@ -29,8 +29,8 @@ export interface FaultTarget<H extends TargetHost = TargetHost> {
 export interface TargetHost {
   readonly name: string;
   readonly isUp: boolean;
-  /** The host whose links this one uses. Defaults to itself. */
-  readonly machine?: TargetHost;
+  /** Hosts with the same machine have no link between them. Defaults to the host itself. */
+  readonly machine?: object;
   /** Cuts the host's power. Equivalent to `kill` where power loss cannot be injected. */
   crash(how?: { readonly silently?: boolean }): void;
   crashAfterEvents(events: number): void;

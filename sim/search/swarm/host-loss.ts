@@ -7,7 +7,7 @@ import { formatMillis, step } from './fault.ts';
 import { inOrder } from './server-operations.ts';
 
 /** By then the pods run, and `suspicion-timely` applies. */
-const startMillis = 8000;
+const startMillis = 9000;
 
 interface FaultContext {
   readonly random: RandomStream;
@@ -68,13 +68,14 @@ export function generateHostLoss(seed: number): RawScenario {
     names('agent', random.pick([2, 3, 3, 3, 4])),
   ];
   const [isPlanned, isMixed] = [random.chance(0.1), random.chance(0.2)];
-  const upgraded = [...servers, ...agents].filter(() => isMixed && random.chance(0.7));
-  const steps = upgraded.map((upgrade) => step(3000, { upgrade }));
-  let [atMillis, endMillis] = [startMillis, 0];
+  // These upgrades kill the processes, so they are not planned.
+  const upgraded = [...servers, ...agents].filter(() => isMixed && !isPlanned && random.chance(0.7));
+  const steps = upgraded.map((upgrade) => step(startMillis, { upgrade }));
+  let [atMillis, endMillis] = [startMillis + (upgraded.length > 0 ? 4000 : 0), 0];
   for (let i = count(random, 2, 5); i > 0; i--) {
     const [server, agent] = [random.pick(['leader', 'controller-leader', ...servers]), random.pick(agents)];
     const millis = random.between(2000, random.pick([5000, 7000, 10_000]));
-    const isLoss = random.chance(atMillis === startMillis ? 0.7 : 0.35);
+    const isLoss = random.chance(endMillis === 0 ? 0.7 : 0.35);
     const fault = isPlanned ? plannedRestart : random.pick(isLoss ? losses : disturbances);
     const actions = fault({
       random,
