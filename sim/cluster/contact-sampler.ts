@@ -10,6 +10,12 @@ import { hostFault } from './health-sampler.ts';
 /** A longer stop does not count as a planned restart. */
 const restartMillisMax = 20_000;
 
+export function isSuspicionOff(state: ClusterState): boolean {
+  return (
+    state.get(configMaps, failoverConfigMap.namespace, failoverConfigMap.name)?.data?.['suspicion'] === 'off'
+  );
+}
+
 /** Classifies the hosts of a cluster as contacts.ts describes. */
 export class ContactSampler {
   readonly #world: World;
@@ -22,7 +28,6 @@ export class ContactSampler {
   }
 
   sample(state: ClusterState, timing: Contacts['timing']): Contacts {
-    const { data } = state.get(configMaps, failoverConfigMap.namespace, failoverConfigMap.name) ?? {};
     const { servers, agents, store } = this.#cluster;
     const present = servers.filter((server) => server.isUp && !this.#isSilent(server, servers));
     const ofServers = this.#classify(servers, (server) => this.#ofServer(server, present));
@@ -32,7 +37,7 @@ export class ContactSampler {
     return {
       servers: ofServers,
       agents: this.#classify(agents, (agent) => this.#ofAgent(agent, peers, sound)),
-      suspects: data?.['suspicion'] !== 'off',
+      suspects: !isSuspicionOff(state),
       timing,
       isSilentNow: (agent) => this.#isSilent(this.#world.host(agent), peers),
       leader: store.leader()?.name,

@@ -90,18 +90,36 @@ describe('suspicion-justified', () => {
   });
 
   it.each([
-    [{ a: 'audible' }, {}, 'it was not silent'],
-    [{ a: 'excused' }, {}, 'stopped on purpose'],
-    [{ a: 'silent', s: 'cut-off' }, {}, 'itself cut off'],
-    [{ a: 'silent', b: 'silent' }, {}, '2 of 3 nodes were silent'],
-    [{ a: 'silent' }, { suspects: false }, 'suspicion is off'],
-  ])('rejects a suspicion with %o and %o', (faulty, rest, message) => {
-    expect(check(from(10_000, faulty, rest), written(13_000, suspect()))).toContain(message);
+    [{ a: 'audible' }, 'it was not silent'],
+    [{ a: 'excused' }, 'stopped on purpose'],
+    [{ a: 'silent', s: 'cut-off' }, 'itself cut off'],
+    [{ a: 'silent', b: 'silent' }, '2 of 3 nodes were silent'],
+  ])('rejects a suspicion with %o', (faulty, message) => {
+    expect(check(from(10_000, faulty), written(13_000, suspect()))).toContain(message);
   });
 
   it('does not count a node that has returned since the last sample', () => {
     const most = from(10_000, { a: 'silent', b: 'silent' }, { isSilentNow: (name) => name === 'a' });
     expect(check(most, written(13_000, suspect()))).toBeUndefined();
+  });
+
+  it('rejects a suspicion while the setting is off, but not just after it was turned on', () => {
+    const withSetting = (suspicion) =>
+      check(
+        from(10_000, { a: 'silent' }, { suspects: false }),
+        stored(
+          objectOf(
+            'v1',
+            'ConfigMap',
+            'drydock-failover',
+            { data: { suspicion } },
+            { namespace: 'kube-system' },
+          ),
+        ),
+        written(13_000, suspect()),
+      );
+    expect(withSetting('off')).toContain('suspicion is off');
+    expect(withSetting('on')).toBeUndefined();
   });
 
   it('limits flapping', () => {

@@ -2,10 +2,11 @@ import { isNodeReady, isNodeSuspect } from '../../../../src/api/nodes/node-state
 import type { Node } from '../../../../src/api/types/node.ts';
 import { nodes } from '../../../../src/client/resources.ts';
 import { isKind } from '../../../cluster/cluster-state.ts';
+import { isSuspicionOff } from '../../../cluster/contact-sampler.ts';
 import type { Contact, Contacts } from '../../../cluster/contacts.ts';
 import { WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
 
-/** A fault that began less than this long ago is no silence of about two seconds. */
+/** The least time from a fault to a suspicion. The silence counts from the last heartbeat before the fault. */
 const silenceMillisMin = 1000;
 /** How long after a fault a connection may still be retransmitting or reconnecting. */
 const recoveryMillis = 4000;
@@ -13,7 +14,7 @@ const recoveryMillis = 4000;
 const noticeMillis = 2500;
 const suspicionsPerMinuteMax = 4;
 
-/** Checks who is suspected, by whom and how often. */
+/** Checks which node is suspected, by which server and how often. */
 export class SuspicionJustified extends WorkloadChecker {
   readonly name = 'suspicion-justified';
   /** When each node was suspected in the last minute, by its UID. */
@@ -40,7 +41,7 @@ function checkContacts(
   { request: { host, sentAtMillis, decidedAfterMillis }, state }: Write,
 ): Problem {
   const { contacts } = state;
-  if (contacts.heldMillis(sentAtMillis, ({ suspects }) => !suspects) > noticeMillis)
+  if (isSuspicionOff(state) && contacts.heldMillis(sentAtMillis, ({ suspects }) => !suspects) > noticeMillis)
     return 'suspicion is off';
   const has =
     (hosts: 'agents' | 'servers', name: string, ...some: Contact[]) =>
