@@ -220,14 +220,16 @@ describe('the other checkers', () => {
   });
 
   it('let a Lease be taken early only from a fenced holder that was lost', () => {
-    const take = (fenced, faulty) =>
+    const take = (fenced, faulty, rest = {}) =>
       checking('leader-leases')(
         from(0),
-        from(10_000, faulty),
+        from(10_000, faulty, rest),
         stored(lease('t_1', 0, { 'drydock.dev/fenced-holder': fenced })),
         written(12_000, lease('s_1', 1), 'system:kube-scheduler'),
       );
     expect(take('t_1', { t: 'silent' })).toBeUndefined();
+    // The setting was turned on after the last sample.
+    expect(take('t_1', { t: 'silent' }, { suspects: false })).toBeUndefined();
     expect(take('u_1', { t: 'silent' })).toContain('took the Lease');
     expect(take('t_1', {})).toContain('took the Lease');
   });

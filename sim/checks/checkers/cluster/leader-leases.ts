@@ -1,6 +1,7 @@
 import { leases } from '../../../../src/client/resources.ts';
 import { electedComponentOf } from '../../../cluster/api-request.ts';
 import { isKind, type ClusterState } from '../../../cluster/cluster-state.ts';
+import { isSuspicionOff } from '../../../cluster/contact-sampler.ts';
 import { WorkloadChecker, type Problem, type Write } from '../workloads/workload-checker.ts';
 
 /** Allows for the drift of a clock without faults. */
@@ -9,10 +10,11 @@ const clockRateMax = 1.001;
 /** How long after a fault a server may still seem to be silent. */
 const recoveryMillis = 6000;
 
-function mayBeLost(server: string, atMillis: number, { contacts }: ClusterState): boolean {
+function mayBeLost(server: string, atMillis: number, state: ClusterState): boolean {
+  const { contacts } = state;
   const soundMillis = contacts.heldMillis(
     atMillis,
-    ({ servers, suspects }) => !suspects || servers.get(server) === 'sound',
+    ({ servers, suspects }) => (!suspects && isSuspicionOff(state)) || servers.get(server) === 'sound',
   );
   return contacts.at(atMillis) !== undefined && soundMillis < recoveryMillis;
 }
