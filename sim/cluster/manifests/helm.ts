@@ -17,7 +17,7 @@ const installOrder = [
   'Ingress APIService',
 ].flatMap((line) => line.split(' '));
 
-const phaseRanks = { pre: 0, none: 1, post: 2, skipped: 3 } as const;
+const phaseRanks = { pre: 0, none: 1, sync: 1, post: 2, skipped: 3 } as const;
 const knownEvent = /^(?:(?:pre|post)-(?:install|upgrade|delete|rollback)|test|test-success)$/;
 
 /** Sorts the objects of one file or directory. Objects of the same kind keep their order. */

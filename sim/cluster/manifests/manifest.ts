@@ -19,10 +19,39 @@ export interface Manifest {
   readonly renderedBy?: Rendering['tool'];
   /** Set if the user did not write the object. `location` is then that of the object which needs it. */
   readonly isStandIn?: true;
-  /** Set if the object is a Helm hook. */
+  /** The objects of the catalog's `sources` from which this one results. A placeholder has none. */
+  readonly sources?: readonly NewObject<ApiObject>[];
+  /** The custom resource that the user wrote instead of this object, such as a Rollout (translations.ts). */
+  readonly translatedFrom?: NewObject<ApiObject>;
+  /** Set if an object of Flux or Argo CD deploys this one. */
+  readonly release?: Release;
+  /** The keys of a Secret or ConfigMap whose values differ each time that its chart is rendered. */
+  readonly randomKeys?: readonly string[];
+  /** Set if the object is a hook of Helm or Argo CD. */
   readonly hook?: Hook;
   /** The owners that the object names without a UID (owners.ts). */
   readonly owners?: readonly Owner[];
+}
+
+/** A Flux Kustomization, a HelmRelease or an Argo CD Application. */
+export interface Release {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  /** The file and line of its values or patches, or else of the object. */
+  readonly location: string;
+}
+
+/** A part of the input that no run tests, because it cannot be rendered, is invalid, or needs an operator. */
+export interface Unsimulated {
+  readonly kind: string;
+  readonly namespace: string;
+  readonly name: string;
+  readonly location: string;
+  /** The cause, and the remedy if there is one. It continues "is not simulated, because". */
+  readonly reason: string;
+  /** False for an invalid object that is not a workload. */
+  readonly deploysPods: boolean;
 }
 
 export interface Owner {
@@ -34,7 +63,9 @@ export interface Owner {
 
 export interface Hook {
   /** Whether the hook runs before or after the other objects of its chart, or only in Helm's other command. */
-  readonly phase: 'pre' | 'post' | 'skipped';
+  readonly phase: 'pre' | 'sync' | 'post' | 'skipped';
+  /** Set if Argo CD runs the hook. Only it has the phase `sync`, among the other objects. `weight` is the wave. */
+  readonly isArgo?: true;
   readonly command: 'install' | 'upgrade';
   readonly weight: number;
   readonly deletePolicies: readonly string[];

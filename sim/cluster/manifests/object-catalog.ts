@@ -10,7 +10,7 @@ import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
 import { replaceAddOnObject } from './add-ons.ts';
 import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.ts';
 import { isDefinition, Kinds } from './kinds.ts';
-import { identityOf, namespaceOf, titleOf, type Manifest } from './manifest.ts';
+import { identityOf, namespaceOf, titleOf, type Manifest, type Unsimulated } from './manifest.ts';
 import { normalize } from './normalize.ts';
 import { Notices, type ObjectNote } from './notices.ts';
 import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
@@ -66,6 +66,7 @@ const prerequisites = new Set([
 export class ObjectCatalog {
   /** The custom resources that are skipped, because the cluster lacks their definitions. */
   readonly foreign: NewObject<ApiObject>[] = [];
+  readonly unsimulated: Unsimulated[] = [];
   /** The nodes of another cluster, and the valid Chaos Mesh experiments. Neither are applied. */
   readonly nodes: Manifest[] = [];
   readonly experiments: NewObject<ApiObject>[] = [];
@@ -327,6 +328,7 @@ export class ObjectCatalog {
         resource: resource.value,
         location,
         owners: owners.value,
+        sources: [given],
         ...(raw.kind === given.kind ? origin : { isStandIn: true }),
       };
       const anyUids = owners.value.map(({ index }) => `uid-${index}`);

@@ -13,6 +13,8 @@ export interface RenderOptions {
   readonly release?: string;
   /** Renders a chart as `helm upgrade` does. */
   readonly upgrade?: boolean;
+  /** The directory that has the remote charts. */
+  readonly charts?: string;
 }
 
 /** Returns a key that is equal for two reads with the same result. */
