@@ -1,3 +1,4 @@
+import { DisjointSets } from '../../../src/base/disjoint-sets.ts';
 import { must } from '../../../src/base/assert.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import {
@@ -50,7 +51,7 @@ export function partitionsOf(calls: readonly KvCall[]): readonly KvPartition[] {
   );
   // A range also counts as touching its first key, so that ranges over unwritten keys are checked too.
   const keys = [...new Set(checked.flatMap(({ operation }) => keysOf(operation)))].toSorted(compareStrings);
-  const groups = new Groups();
+  const groups = new DisjointSets<string>();
   for (const key of keys) groups.join(key, key);
   const touchedBy = (operation: KvOperation): readonly string[] =>
     operation.type === 'range'
@@ -95,23 +96,6 @@ function mayBeStale(operation: KvOperation): boolean {
   return 'serializable' in operation
     ? operation.serializable === true || operation.revision !== undefined
     : 'revision' in operation && operation.revision !== undefined;
-}
-
-/** A union-find structure over keys. */
-class Groups {
-  readonly #parent = new Map<string, string>();
-
-  find(key: string): string {
-    let root = key;
-    for (let up = this.#parent.get(root); up !== undefined && up !== root; up = this.#parent.get(root))
-      root = up;
-    this.#parent.set(key, root);
-    return root;
-  }
-
-  join(a: string, b: string): void {
-    this.#parent.set(this.find(b), this.find(a));
-  }
 }
 
 interface StoredValue {
