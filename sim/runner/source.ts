@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, isAbsolute, relative, resolve } from 'node:path';
 
 import { quoteArgument } from '../../src/host/command-line.ts';
+import type { FileReference } from '../cluster/manifests/object-catalog.ts';
 import type { ComponentScenario } from '../component/component-scenario.ts';
 import { generateComponentScenario } from '../component/generate.ts';
 import { parseComponentScenario } from '../component/parse-scenario.ts';
@@ -303,9 +304,14 @@ export function rebaseManifests(scenario: RawScenario, from: string, to: string)
   const rebasePath = (path: string): string =>
     isAbsolute(path) ? path : relative(to, resolve(from, path)) || '.';
   const rebase = <T>(item: T): T => {
-    const { file, values } = item as { readonly file?: unknown; readonly values?: readonly string[] };
+    const { file, values, charts } = item as Partial<FileReference>;
     return typeof file === 'string'
-      ? { ...item, file: rebasePath(file), ...(values && { values: values.map(rebasePath) }) }
+      ? {
+          ...item,
+          file: rebasePath(file),
+          ...(values && { values: values.map(rebasePath) }),
+          ...(charts !== undefined && { charts: rebasePath(charts) }),
+        }
       : item;
   };
   const { cluster, extensions, objects, controllers, timeline } = scenario;

@@ -45,6 +45,8 @@ export interface TestOptions extends ScenarioFlags, ControllerFlags, ReplaceFlag
   readonly policy?: string;
   readonly seed?: string;
   readonly seeds?: string;
+  readonly pullCharts?: boolean;
+  readonly cache?: string;
   readonly jobs?: string;
   readonly failFast?: boolean;
   readonly json?: boolean;
@@ -67,6 +69,7 @@ const scenarioFlags = [
   'values',
   'set',
   'release',
+  'charts',
   'from',
   'behaviours',
   'service',

@@ -40,6 +40,8 @@ export function addTestCommand(sim: Command): void {
     .option('-f, --values <file>', 'values file of the charts; can be repeated', collect)
     .option('--set <key=value>', 'value of the charts, as in Helm; can be repeated', collect)
     .option('--release <name>', 'release name of the charts (default: release)')
+    .option('--charts <dir>', 'directory that has the remote charts, as archives or directories')
+    .option('--pull-charts', 'let Helm download missing remote charts into the directory of --charts')
     .option(
       '--from <path>',
       'manifests of the version that is running; the rollout then tests the change from that version',
