@@ -155,6 +155,8 @@ export interface ApplicationReport {
   /** What the `health` workload observed, if the scenario has one. */
   readonly workloads?: readonly WorkloadReport[];
   readonly cronJobs?: readonly CronJobReport[];
+  /** The workloads that lost a ready pod, as `Kind namespace/name`. */
+  readonly disrupted?: readonly string[];
   /** Set if the scenario has either workload. */
   readonly causes?: readonly Cause[];
 }

@@ -17,3 +17,13 @@ export function outcomeOf(
   if (levels.some((level) => reaches(level, failOn))) return 'failed';
   return levels.includes('incomplete') ? 'incomplete' : 'passed';
 }
+
+/** Without `--fail-on`, errors and gaps fail a test, but warnings do not. `verdict` is `failed` for exit code 1. */
+export function verdictOf(
+  levels: readonly FailLevel[],
+  failOn: FailLevel | undefined,
+): { readonly verdict: 'passed' | 'failed'; readonly outcome: ReturnType<typeof outcomeOf> } {
+  const outcome = outcomeOf(levels, failOn ?? 'error');
+  const hasFailed = outcome === 'failed' || (outcome === 'incomplete' && failOn === undefined);
+  return { verdict: hasFailed ? 'failed' : 'passed', outcome };
+}

@@ -1,9 +1,11 @@
+import { isPodActive, isPodReady } from '../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { daemonSets, deployments, services, statefulSets } from '../../../src/client/resources.ts';
-import { isKind } from '../../cluster/cluster-state.ts';
+import { daemonSets, deployments, pods, services, statefulSets } from '../../../src/client/resources.ts';
+import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import type { Cluster } from '../../cluster/cluster.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import type { Checker, FactType, Observation } from '../../cluster/observations.ts';
+import { workloadOf } from '../../cluster/pod-owner.ts';
 import { distinctCauses, type ApplicationReport, type Cause } from '../../cluster/service-report.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { CapacityWatcher } from './capacity-watcher.ts';
@@ -47,6 +49,7 @@ export class ApplicationMonitor implements Checker {
   /** By their interval, because those with the same one share a timer. */
   readonly #samplers = new Map<number, Sampler[]>();
   readonly #watchers: WorkloadWatcher[] = [];
+  readonly #disrupted = new Set<string>();
   #clients: readonly ServiceClient[] = [];
   /** Set while the workloads run. */
   #context: Evidence | undefined;
@@ -106,8 +109,11 @@ export class ApplicationMonitor implements Checker {
     this.#health.jobs.observe(observation);
     this.#health.capacity.observe(observation);
     this.#health.incidents.observe(observation);
-    if (observation.type === 'object-changed' && observation.change === 'ADDED')
-      this.#watch(observation.object, context);
+    if (observation.type !== 'object-changed') return;
+    const { change, object, previous = object } = observation;
+    if (change === 'ADDED') this.#watch(object, context);
+    else if (isReadyPod(previous) && (change === 'DELETED' || !isReadyPod(object)))
+      this.#disrupted.add(objectLabel(workloadOf(object, context.state)));
   }
 
   finish(): undefined {
@@ -129,6 +135,7 @@ export class ApplicationMonitor implements Checker {
       ...(health && {
         workloads: this.#watchers.flatMap((watcher) => watcher.finish() ?? []),
         cronJobs: health.jobs.cronJobs(),
+        disrupted: [...this.#disrupted],
       }),
       causes: distinctCauses([
         ...errors,
@@ -175,4 +182,8 @@ export class ApplicationMonitor implements Checker {
     };
     world.schedule(everyMillis - (world.now % everyMillis), 'service request', tick);
   }
+}
+
+function isReadyPod(object: ApiObject): boolean {
+  return isKind(object, pods) && isPodActive(object) && isPodReady(object);
 }
