@@ -118,6 +118,17 @@ const banned: readonly (readonly [RegExp, string])[] = [
   [/\bexport default\b/, 'use a named export'],
 ];
 
+/** The code that reads users' objects. A search of their text also matches keys, comments and other fields. */
+const readsUserObjects =
+  /^sim\/(?:search\/application|checks\/(?:availability|operations)|cluster\/(?:manifests|dumps|admin|traffic|containers))\//;
+const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
+const textSearches = [
+  String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
+  String.raw`\.(?:test|exec|includes)\(\s*JSON\.stringify\(`,
+  String.raw`const (\w+) = JSON\.stringify\([^]*(?:\b\1${search}|\.(?:test|exec)\(\1\))`,
+  String.raw`\b(?:finding\.message|diagnosis\.cause)${search}`,
+].map((pattern) => new RegExp(pattern));
+
 function sourcesBelow(directory: string): [string, string][] {
   return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.ts') && !name.endsWith('.d.ts'))
@@ -159,6 +170,8 @@ function findViolations(file: string, text: string): string[] {
   }
   if (!file.startsWith('src/api/yaml/') && yamlImport.test(withoutComments(text)))
     return [...violations, `${file} imports a YAML package: use src/api/yaml, so that all readers agree`];
+  if (readsUserObjects.test(file) && textSearches.some((pattern) => pattern.test(withoutComments(text))))
+    violations.push(`${file} searches a serialized object or the message of a finding: read typed fields`);
   if (nondeterministicLayers.has(layer)) return violations;
   for (const module of modules) {
     if (module.startsWith('node:')) {
@@ -216,6 +229,10 @@ describe('the checks', () => {
     ['src/cluster/a.ts', "import type { Config } from '../host/files/config-file.ts';"],
     ['src/host/a.ts', "const { flags } = await import('../cli/flags/flag.ts');"],
     ['sim/checks/a.ts', "import type { Scenario } from '../scenario/scenario.ts';"],
+    ['sim/search/application/a.ts', "JSON.stringify(specOf(pod)).includes('zone');"],
+    ['sim/search/application/a.ts', '/zone/.test(\nJSON.stringify(pod));'],
+    ['sim/search/application/a.ts', "finding.message.includes('cpu=');"],
+    ['sim/cluster/manifests/a.ts', "const text = JSON.stringify(pod);\ntext.includes('zone');"],
     ['sim/unknown/a.ts', ''],
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],

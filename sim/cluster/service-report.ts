@@ -51,6 +51,8 @@ export type Explanation = Reason & {
   readonly details?: Partial<Details>;
   /** What prevented recovery. `cause` and `remedy` include its texts. */
   readonly obstacle?: Diagnosis;
+  /** Why a dependency was down. `cause` and `remedy` include its texts. */
+  readonly source?: Diagnosis;
 };
 
 export type Diagnosis = Explanation & {

@@ -7,7 +7,7 @@ header .row, .controls { display: flex; flex-wrap: wrap; gap: 10px; align-items:
 .verdict.failed { background: var(--bad); } .verdict.incomplete { background: var(--candidate); }
 .clock { font-variant-numeric: tabular-nums; font-size: 17px; min-width: 110px; }
 input[type=number] { width: 110px; }
-main { display: grid; grid-template-columns: minmax(0, 1fr) 400px; gap: 16px; padding: 16px 20px; }
+main { display: grid; grid-template-columns: minmax(0, 1fr) clamp(300px, 22%, 400px); gap: 16px; padding: 16px 20px; }
 @media (max-width: 1100px) { main { grid-template-columns: minmax(0, 1fr); } }
 td:first-child { white-space: nowrap; }
 .caches td { white-space: nowrap; font-size: 12px; } .caches td:first-child { white-space: normal; overflow-wrap: anywhere; }
@@ -25,10 +25,11 @@ summary { cursor: pointer; color: var(--faint); font-weight: 600; padding: 6px 0
 .violation ul { margin: 4px 0 0; padding-left: 18px; } .violation ul:empty { display: none; }
 button.time { padding: 0 4px; font-variant-numeric: tabular-nums; }
 .tracks { max-height: 420px; overflow-y: auto; } .tracks, .axis { scrollbar-gutter: stable; overflow-x: hidden; }
-.track-row { display: grid; grid-template-columns: 24% minmax(0, 1fr) 30%; gap: 8px; align-items: center; font-size: 12px; }
+.track-row { display: grid; grid-template-columns: 20% minmax(0, 1fr) 16%; gap: 8px; align-items: center; font-size: 12px; }
 .track-row > span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .track-row.marked { background: color-mix(in srgb, var(--bad) 14%, transparent); font-weight: 600; }
-.track-row.outage > span { white-space: normal; } .track-row.outage > span:first-child { padding-left: 16px; color: var(--faint); }
+.track-row:is(.outage, .chart, .marked) > span { white-space: normal; }
+.track-row.outage > span:last-child { grid-column: 2 / -1; } .track-row.outage > span:first-child { padding-left: 16px; color: var(--faint); }
 .axis > div { display: flex; justify-content: space-between; }
 .track { position: relative; height: 17px; cursor: pointer; } .chart .track { height: 44px; }
 .track i { position: absolute; top: 3px; bottom: 3px; min-width: 2px; }

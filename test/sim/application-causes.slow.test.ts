@@ -121,6 +121,62 @@ describe('sim test', () => {
     expect(found).toEqual(['controller: no-readiness-probe error simulated']);
   });
 
+  it('injects faults although guessed waits cannot end, and objects are missing', async () => {
+    const waiting = (name, url, pod = {}) => {
+      const initContainers = [
+        { name: 'wait', image: 'busybox', command: ['sh', '-c', `until wget ${url}; do :; done`] },
+      ];
+      return [workload(name, { pod: { initContainers, ...pod } }), service(name)];
+    };
+    const volumes = ['outside', 'bound'].map((name) => ({
+      name,
+      persistentVolumeClaim: { claimName: name },
+    }));
+    const spec = {
+      volumeName: 'nas',
+      accessModes: ['ReadWriteMany'],
+      resources: { requests: { storage: '1Gi' } },
+    };
+    const { found } = await run(
+      [
+        ...waiting('hen', 'http://egg'),
+        ...waiting('egg', 'http://hen'),
+        ...waiting('fox', 'http://hen:81', { volumes }),
+        { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'bound' }, spec },
+      ],
+      { faults: 'drain' },
+    );
+    expect(found).toEqual(
+      expect.arrayContaining([
+        'bound: assumed-object warning static',
+        expect.stringMatching(/^(hen|egg): dependency warning inferred/),
+        'hen: single-replica error simulated',
+        'fox: service-port warning inferred',
+        'fox: single-replica warning simulated',
+      ]),
+    );
+  });
+
+  it('follows a call through a placeholder port to the cause of its failure', async () => {
+    const spec = { maxUnavailable: 1, selector: { matchLabels: { app: 'scaner' } } };
+    const { report } = await run(
+      [
+        workload('web', {
+          replicas: 3,
+          container: { env: [{ name: 'HOST', value: 'scanner' }], ...graceful },
+        }),
+        service('web'),
+        workload('scanner'),
+        service('scanner', { clusterIP: 'None', ports: [{ port: 1 }] }),
+        { apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata: { name: 'typo' }, spec },
+      ],
+      { faults: 'drain' },
+    );
+    const outage = report.services[0].outages.find(({ source }) => source !== undefined);
+    expect(outage.cause).toMatch(/^web depends on scanner, which was down: a drain .* typo selects no pod/);
+    expect(outage.objects).toContain('PodDisruptionBudget default/typo');
+  });
+
   it('points to a security context that forbids its user, and accepts the former ID', async () => {
     const securityContext = { runAsNonRoot: true, runAsUser: 0 };
     const { found, fields, report } = await run(

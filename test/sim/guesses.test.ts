@@ -43,7 +43,12 @@ describe('a guessed dependency', () => {
     ['URL', 'http://billing', 'no such Service'],
   ])('is not read from %s=%s, which is reported', async (name, value, reason) => {
     const member = service('stock-0', { selector: { 'statefulset.kubernetes.io/pod-name': 'stock-0' } });
-    const plan = await planOf([withEnv(name, value), ...stock, member]);
+    const plan = await planOf([
+      withEnv(name, value),
+      workload('stock', { kind: 'StatefulSet' }),
+      service('stock'),
+      member,
+    ]);
     expect(guessOf(plan, 'depends-on').filter((one) => one.service)).toEqual([]);
     expect([notesOf(plan), plan.doubts]).toEqual([[expect.stringContaining(reason)], []]);
   });
@@ -271,9 +276,9 @@ describe('a finding without a run', () => {
     [[], [web({ ...elsewhere, args: ['--listen=:9200', '--health=:80'] })]],
     [[], [web({}, { initContainers: [server] })]],
     [['mismatched-reference'], [web({}, { serviceAccountName: 'orders' }), object('ServiceAccount', 'web')]],
-    [[], [web({}, { serviceAccountName: 'orders' })]],
+    [['assumed-object'], [web({}, { serviceAccountName: 'orders' })]],
     [['mismatched-reference'], [secretUser, object('Secret', 'blue-payments')]],
-    [[], [secretUser, object('Secret', 'shop-tls')]],
+    [['assumed-object'], [secretUser, object('Secret', 'shop-tls')]],
   ])('is %j in case %#', async (causes, objects) => {
     expect(findingsOf(await planOf(objects)).map(({ cause }) => cause)).toEqual(causes);
   });
@@ -355,7 +360,7 @@ describe('a pull secret', () => {
   it.each([
     [['pull-secret'], [web({ image })]],
     [[], [web({ image }, listing('login'))]],
-    [[], [web({ image }, listing('outside'))]],
+    [['assumed-object'], [web({ image }, listing('outside'))]],
     [[], [web({ image }), object('ServiceAccount', 'default', listing('login'))]],
     [[], [web({ image: 'other.example/web' })]],
     [[], [web({ image }), workload('b', { container: { image: 'r.example/b/b' }, pod: listing('login') })]],

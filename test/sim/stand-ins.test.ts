@@ -42,11 +42,17 @@ describe('stand-ins', () => {
     );
   });
 
-  it('do not hide a misspelled Secret, a missing ConfigMap or a misspelled group', () => {
-    expect(load([reading('secretKeyRef'), object('v1', 'Secret', 'setings')]).titles).not.toContain(
-      'Secret settings',
-    );
-    expect(load([reading('configMapKeyRef')]).titles).toEqual(['Deployment web']);
+  it('supply a ConfigMap, and a claim with its volume', () => {
+    expect(load([reading('configMapKeyRef')]).titles).toEqual(['ConfigMap settings', 'Deployment web']);
+    const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }];
+    expect(load([workload('web', { pod: { volumes } })]).titles).toEqual([
+      'PersistentVolume default.data',
+      'PersistentVolumeClaim data',
+      'Deployment web',
+    ]);
+  });
+
+  it('do not hide a misspelled group', () => {
     expect(() => load([object('networking.k8s.oi/v1', 'Ingress', 'web')])).toThrow('networking.k8s.oi');
   });
 
@@ -188,8 +194,12 @@ describe('the plan of a test', () => {
 
   it('leaves out a Service only if a skipped resource may run its pods', () => {
     const untested = (spec) =>
-      planOf([workload('web'), service('db'), object('example.com/v1', 'Thing', 'db', { spec })]).untested;
-    expect(untested({ replicas: 2 })).toMatchObject([{ service: 'default/db' }]);
+      planOf([
+        workload('web'),
+        service('web', { selector: { app: 'db' } }),
+        object('example.com/v1', 'Thing', 'db', { spec }),
+      ]).untested;
+    expect(untested({ replicas: 2 })).toMatchObject([{ service: 'default/web' }]);
     expect(untested({ interval: '1m' })).toEqual([]);
   });
 });

@@ -128,7 +128,13 @@ export class ApplicationMonitor implements Checker {
     const health = this.#health;
     const errors = [
       ...(isStalled ? stallCauses(context) : []),
-      ...(health === undefined ? [] : [...blockedCalls(context), ...unroutableBackends(context.state)]),
+      ...(health === undefined
+        ? []
+        : [
+            ...blockedCalls(context),
+            ...context.calls.abandonedWaits(),
+            ...unroutableBackends(context.state),
+          ]),
     ].map((diagnosis): Cause => ({ ...diagnosis, severity: 'error' }));
     return {
       ...(this.#clients.length > 0 && { services: this.#clients.map((client) => client.finish()) }),
@@ -155,8 +161,12 @@ export class ApplicationMonitor implements Checker {
     const scraped = new Set(
       (this.#workloads.service ?? []).filter(({ role }) => role === 'metrics').map(targetLabel),
     );
+    const targets = new Set(
+      this.#workloads.service?.map(({ name, namespace = 'default' }) => `${namespace}/${name}`),
+    );
     const hasClients = context.state
       .list(services)
+      .filter((service) => service.spec.clusterIP !== 'None' || targets.has(serviceKey(service)))
       .some(
         (service) => selects(service, pod) && testedPort(service).ok && !scraped.has(serviceKey(service)),
       );

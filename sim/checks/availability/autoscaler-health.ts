@@ -15,9 +15,9 @@ export function autoscalerCauses(state: ClusterState, isQuiet: boolean): readonl
     (autoscaler.status?.conditions ?? []).flatMap(({ reason = '', message = '' }) => {
       const problem = problemOf(autoscaler, { reason, message }, state, isQuiet);
       if (problem === undefined) return [];
-      const { severity, remedy } = problem;
+      const { severity, ...rest } = problem;
       const cause = `autoscaler ${autoscaler.metadata.name} cannot scale: ${problem.cause}`;
-      return { ...blame(autoscaler, { reason: 'autoscaler', cause, remedy }), severity };
+      return { ...blame(autoscaler, { ...rest, reason: 'autoscaler', cause }), severity };
     }),
   );
 }
@@ -28,7 +28,7 @@ function problemOf(
   { reason, message }: { readonly reason: string; readonly message: string },
   state: ClusterState,
   isQuiet: boolean,
-): Required<Pick<Cause, 'severity' | 'cause' | 'remedy'>> | undefined {
+): Pick<Cause, 'severity' | 'cause' | 'remedy' | 'details'> | undefined {
   const { apiVersion = '', kind, name } = spec.scaleTargetRef;
   const target = state.get({ group: 'apps', kind }, namespace, name);
   if (reason === 'FailedGetScale') {
@@ -36,7 +36,13 @@ function problemOf(
     const isBuiltIn = /^(?:Deployment|(?:Stateful|Replica|Daemon)Set)$/i.test(kind);
     const isPermanent = target === undefined || kind === 'DaemonSet' || !apiVersion.startsWith('apps/');
     if (!isBuiltIn || !isPermanent) return undefined;
-    return { severity: 'error', cause: message, remedy: 'correct its scaleTargetRef' };
+    const isMissing = target === undefined && ['Deployment', 'StatefulSet', 'ReplicaSet'].includes(kind);
+    return {
+      severity: 'error',
+      cause: message,
+      remedy: 'correct its scaleTargetRef',
+      details: { isMissing },
+    };
   }
   const lacksMetric = reason.endsWith('ResourceMetric');
   const [missing] = (lacksMetric ? state.list(pods) : [])

@@ -70,7 +70,7 @@ export function unroutableBackends(state: ClusterState): readonly Diagnosis[] {
           reason: 'ingress-backend',
           cause: `${subject}, which does not exist in its namespace`,
           remedy: 'correct the name, or add the Service to the manifests',
-          details: { service: name },
+          details: { service: name, isMissing: true },
         });
       }
       const { type, ports = [] } = service.spec;

@@ -11,7 +11,7 @@ import {
   podDisruptionBudgets,
   statefulSets,
 } from '../../../src/client/resources.ts';
-import { isKind } from '../../cluster/cluster-state.ts';
+import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
 import { replicasOf, workloadOf } from '../../cluster/pod-owner.ts';
 import { culpritOf, type Explanation } from '../../cluster/service-report.ts';
 import type { Route } from '../../cluster/traffic/network-policies.ts';
@@ -189,12 +189,19 @@ function explainEviction({ pods, subject }: Group, evidence: Evidence): Explanat
     );
   const isOne = pods.length === 1;
   const evicted = `${isDrain ? 'a drain' : 'a client of the Eviction API'} evicted ${subject}${isOne ? '' : ' at once'}`;
+  const [unused] = (budget === undefined ? state.list(podDisruptionBudgets) : []).filter(
+    (one) => one.metadata.namespace === metadata.namespace && one.status?.expectedPods === 0,
+  );
   const allowed =
     budget === undefined
-      ? `no PodDisruptionBudget covers ${isOne ? 'it' : 'them'}`
+      ? `no PodDisruptionBudget covers ${isOne ? 'it' : 'them'}${unused === undefined ? '' : `, and PodDisruptionBudget ${unused.metadata.name} selects no pod`}`
       : `PodDisruptionBudget ${budget.metadata.name} allows that`;
-  const protect = `${budget === undefined ? 'add a' : 'use a'} PodDisruptionBudget with maxUnavailable: 1`;
-  const details = { ...replicaDetails(pods, evidence), ...(budget && { budget: budget.metadata.name }) };
+  const protect = `${unused === undefined ? '' : `correct the selector of ${unused.metadata.name}, or `}${budget === undefined ? 'add a' : 'use a'} PodDisruptionBudget with maxUnavailable: 1`;
+  const details = {
+    ...replicaDetails(pods, evidence),
+    ...(budget && { budget: budget.metadata.name }),
+    ...(unused && { unusedBudget: objectLabel(unused) }),
+  };
   const more = details.hasSharedDisk
     ? ownDisks
     : `run at least 2 replicas where the application supports that, and ${protect}`;

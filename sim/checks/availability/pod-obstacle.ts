@@ -1,4 +1,6 @@
+import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { allContainers, allContainerStatuses } from '../../../src/api/pods/all-containers.ts';
+import { isPodTerminal } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import {
   deployments,
@@ -154,13 +156,33 @@ function startObstacle(pod: Pod, { state }: Evidence): Explanation | undefined {
   if (!isWaiting || (reason !== 'FailedAttachVolume' && reason !== 'FailedMount')) return undefined;
   if (/configmap|secret/i.test(message))
     return { reason: 'missing-reference', cause: `${subject} could not start: ${message}` };
+  const workload = workloadOf(pod, state);
+  const rival = state
+    .list(pods)
+    .filter((one) => one.metadata.namespace === metadata.namespace && !isPodTerminal(one))
+    .filter((one) => claimsOf(one).some((name) => claimsOf(pod).includes(name)))
+    .map((one) => workloadOf(one, state))
+    .find((one) => one !== workload);
+  const isRecreated =
+    isKind(workload, deployments) &&
+    workload.spec.replicas === 1 &&
+    workload.spec.strategy?.type === 'Recreate';
   return {
     reason: 'volume-attach',
     cause: `${subject} waited for a disk that attaches to one node at a time: ${message}`,
-    ...(!isKind(workloadOf(pod, state), statefulSets) && {
-      remedy: 'give each pod its own disk with a StatefulSet, or run one replica with strategy Recreate',
+    ...(!isKind(workload, statefulSets) &&
+      !isRecreated && {
+        remedy: 'give each pod its own disk with a StatefulSet, or run one replica with strategy Recreate',
+      }),
+    ...(rival && {
+      remedy: `use a ReadWriteMany claim, or a required pod affinity that keeps these pods on the node of ${rival.metadata.name}, which uses the same claim`,
+      details: { rival: objectLabel(rival), field: 'pod.affinity' },
     }),
   };
+}
+
+function claimsOf({ spec: { volumes = [] } }: Pod): readonly string[] {
+  return volumes.flatMap((one) => textOf(mapOf(one['persistentVolumeClaim'])['claimName']) || []);
 }
 
 function configurationObstacle(pod: Pod, name: string, cause: string): Explanation {
@@ -177,10 +199,9 @@ function configurationObstacle(pod: Pod, name: string, cause: string): Explanati
 }
 
 /** Returns the values in the node affinity of a pod's volumes, which for a local volume are its node's name. */
-function volumeNodesOf({ metadata, spec }: Pod, { state }: Evidence): readonly string[] {
-  return (spec.volumes ?? []).flatMap((source) => {
-    const { claimName = '' } = (source['persistentVolumeClaim'] ?? {}) as { readonly claimName?: string };
-    const claim = state.get(persistentVolumeClaims, metadata.namespace, claimName);
+function volumeNodesOf(pod: Pod, { state }: Evidence): readonly string[] {
+  return claimsOf(pod).flatMap((name) => {
+    const claim = state.get(persistentVolumeClaims, pod.metadata.namespace, name);
     const volume = state.get(persistentVolumes, undefined, claim?.spec.volumeName ?? '');
     return (volume?.spec.nodeAffinity?.required?.nodeSelectorTerms ?? [])
       .flatMap(({ matchExpressions = [], matchFields = [] }) => [...matchExpressions, ...matchFields])

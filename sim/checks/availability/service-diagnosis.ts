@@ -2,7 +2,7 @@ import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
 import { isPodReady, isPodTerminal, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { Service } from '../../../src/api/types/service.ts';
-import { daemonSets, replicaSets, statefulSets } from '../../../src/client/resources.ts';
+import { daemonSets, replicaSets, services, statefulSets } from '../../../src/client/resources.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
 import { selects } from '../../cluster/containers/pod-ports.ts';
 import { labelsText } from '../../cluster/input/scenario-scope.ts';
@@ -99,7 +99,30 @@ export class ServiceDiagnosis implements OutageExplainer {
     return this.#diagnosis(explainGroup({ failure, pods: [pod], subject }, this.#evidence), [pod]);
   }
 
-  full(request: FailedRequest): Diagnosis {
+  /** `visited` has the dependencies through which the outage has been followed to this Service. */
+  full(request: FailedRequest, visited: readonly string[] = []): Diagnosis {
+    const own = this.#ownCause(request);
+    if (own.reason !== 'dependency' || request.isPartial === true) return own;
+    const key = own.details.dependency ?? own.details.service;
+    const [namespace, name = ''] = key.split('/');
+    const service = this.#evidence.state.get(services, namespace, name);
+    if (service === undefined || visited.includes(key)) return own;
+    const next = new ServiceDiagnosis(() => service, this.#evidence, { via: 'proxy', delayMillis: 0 }).full(
+      { sentMillis: request.sentMillis, error: request.error, tried: [], inRotation: [] },
+      [...visited, key],
+    );
+    const { source = next, cause, remedy, objects } = next;
+    if (source.reason === 'unknown' || source.reason === 'dependency') return own;
+    return {
+      ...own,
+      cause: `${own.cause}: ${cause}`,
+      ...(remedy !== undefined && { remedy }),
+      objects: [...own.objects, ...objects],
+      source,
+    };
+  }
+
+  #ownCause(request: FailedRequest): Diagnosis {
     const { sentMillis, diagnosis, quorum } = request;
     if (diagnosis !== undefined) return this.#diagnosis(diagnosis, []);
     const { state } = this.#evidence;
@@ -274,7 +297,9 @@ export class ServiceDiagnosis implements OutageExplainer {
     return {
       culprit,
       ...explanation,
-      objects: [this.#service(), ...pods.slice(0, namesShownMax)].map(objectLabel),
+      objects: [this.#service(), ...pods.slice(0, namesShownMax)]
+        .map(objectLabel)
+        .concat(explanation.details?.unusedBudget ?? []),
     };
   }
 }

@@ -94,13 +94,13 @@ export function creationObstacle(controller: ApiObject, state: ClusterState): Di
       details: { ...details, webhook },
     });
   }
-  const [, name] = /exceeded quota: ([^,]+)/.exec(message) ?? [];
+  const [, name, requested = ''] = /exceeded quota: ([^,]+), requested: (\S+),/.exec(message) ?? [];
   const quota = state.get(resourceQuotas, controller.metadata.namespace, name ?? '');
   if (quota === undefined) return blame(workload, { reason: 'creation-rejected', cause });
   return blame(quota, {
     reason: 'quota',
     cause,
     remedy: 'raise the quota, or replace pods without a surge',
-    details,
+    details: { ...details, exceeded: requested.replaceAll(/=[^,]*/g, '') },
   });
 }

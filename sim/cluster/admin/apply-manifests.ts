@@ -1,4 +1,5 @@
 import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { typedProblemOf } from '../../../src/api/managed/typed-validation.ts';
 import { ApiError } from '../../../src/api/meta/status.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { generateName } from '../../../src/api/validation/names.ts';
@@ -119,14 +120,28 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
       const body = current === undefined ? object : withVersion(object, current);
       await client.patch(ref.name, body, { ...options, type: 'apply' });
     } catch (error) {
-      // Only server-side apply rejects a repeated environment variable or port.
-      if (!(error instanceof ApiError && error.message.includes('duplicate entries for key'))) throw error;
+      const problem =
+        error instanceof ApiError && error.code === 500 ? serverSideProblemOf(manifest) : undefined;
+      if (problem === undefined) throw error;
+      operator.notice(
+        `${manifest.location}: ${titleOf(manifest.object)} is written without server-side apply, which rejects it: ${problem}`,
+      );
       const existing = await find(ref, operator);
       if (existing === undefined)
         await client.create(object as unknown as NewObject<ApiObject>, ref.namespace);
       else await client.patch(ref.name, withVersion(object, existing), { ...options, type: 'merge' });
     }
   });
+}
+
+/** Returns why server-side apply rejects a valid object, which happens if it repeats a variable or a port. */
+export function serverSideProblemOf({ object, resource }: Manifest): string | undefined {
+  if (resource.isCustom === true) return undefined;
+  // The owners get their UIDs, which are the keys of that list, only when the object is applied.
+  return typedProblemOf(
+    { ...mapOf(object), metadata: { ...object.metadata, ownerReferences: [] } },
+    resource.schema,
+  )?.replaceAll(/\s+/g, ' ');
 }
 
 /** Deletes a hook's object if it exists, and waits until it is gone. */

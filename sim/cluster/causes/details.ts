@@ -4,6 +4,8 @@ export type Details = Readonly<{
   assumed: boolean;
   /** The field to change, if it is not the one in the table of causes. */
   field: string;
+  /** Set if the object that the culprit refers to does not exist. */
+  isMissing: boolean;
 
   // Containers
   container: string;
@@ -27,6 +29,10 @@ export type Details = Readonly<{
   isUnlimited: boolean;
   budget: string;
   budgets: number;
+  /** A budget of the same namespace that selects no pod, as `objectLabel` names it. */
+  unusedBudget: string;
+  /** The resources of a quota that were exceeded, separated by commas. */
+  exceeded: string;
   /** The replicas before and after a manifest was applied, and whether it has that field. */
   before: number;
   after: number;

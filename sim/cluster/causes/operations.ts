@@ -14,6 +14,11 @@ export const operationCauses = {
     details: ['budgets'],
     text: 'A node could not be drained. Usually a PodDisruptionBudget allows no eviction, or several budgets cover one pod.',
   },
+  'unused-budget': {
+    ...staticError,
+    field: 'spec.selector',
+    text: 'A PodDisruptionBudget selects no pod. It is an error if its name or labels show that it is meant for a workload that has no other budget.',
+  },
   'recreate-strategy': {
     ...simulatedError,
     field: 'spec.strategy',
@@ -54,7 +59,12 @@ export const operationCauses = {
   },
   'helm-conflict': {
     ...staticError,
-    text: 'Helm rejects an object, because a hook has left one of that name behind, or because its definition is a template of the same chart. A conflict that affects only Helm 3 is a warning.',
+    text: 'Helm rejects an object, because a hook has left one of that name behind, its definition is a template of the same chart, or it repeats a variable or port. A conflict that affects only Helm 3 or only server-side apply is a warning.',
+  },
+  'regenerated-secret': {
+    ...staticError,
+    field: 'data',
+    text: 'A chart generates a new password or key in each upgrade. It is an error if a database has stored the first one on its disk.',
   },
   'stale-config': {
     ...staticWarning,
@@ -93,6 +103,6 @@ export const operationCauses = {
     ...simulatedError,
     field: 'spec',
     traits: ['incidental'],
-    text: 'A HorizontalPodAutoscaler cannot scale. A missing target or resource request is an error. Missing metrics and a reached maximum are warnings.',
+    text: 'A HorizontalPodAutoscaler cannot scale. A wrong target or a missing resource request is an error. Missing metrics and a reached maximum are warnings.',
   },
 } as const satisfies CauseEntries;

@@ -1,4 +1,4 @@
-import { simulatedError, staticWarning, type CauseEntries } from './entry.ts';
+import { simulatedError, staticError, staticWarning, type CauseEntries } from './entry.ts';
 
 export const startCauses = {
   unschedulable: {
@@ -47,7 +47,7 @@ export const startCauses = {
   'missing-reference': {
     ...simulatedError,
     traits: ['decisive'],
-    text: 'The kubelet could not configure a container, usually because a ConfigMap, a Secret or one of their keys does not exist.',
+    text: 'An object or a key that is needed does not exist. For a whole object, the input has a near-identical name, or `--complete` is set, or the new version deletes it.',
   },
   'security-context': {
     ...simulatedError,
@@ -60,7 +60,23 @@ export const startCauses = {
   'mismatched-reference': {
     ...staticWarning,
     field: 'pod',
-    text: 'A pod needs a ServiceAccount or Secret that is not in the manifests, while no pod uses one that is. Unless the cluster already has the missing object, the pod cannot start.',
+    text: 'An object refers to one that is not in the input, while nothing uses a similar one that is. The runs assume that the cluster has the missing object.',
+  },
+  'assumed-object': {
+    ...staticWarning,
+    text: 'An object refers to others that are not in the input, and nothing suggests a mistake. The runs assume that the cluster has them.',
+  },
+  'deleted-job': {
+    ...staticError,
+    field: 'container',
+    details: ['container'],
+    text: 'An init container waits for a Job that is deleted after it has finished, so later pods cannot start. It is a warning if Flux or Argo CD may create the Job again.',
+  },
+  'service-link': {
+    ...staticWarning,
+    field: 'pod.enableServiceLinks',
+    details: ['container', 'service'],
+    text: "A container's variables start with the name of its Service, for which Kubernetes sets `NAME_PORT` to a URL. A program that reads its port from that variable fails.",
   },
   quota: {
     ...simulatedError,

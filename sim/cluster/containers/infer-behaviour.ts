@@ -8,6 +8,7 @@ import type { Setting } from './container-settings.ts';
 
 /** The time after which a process has used all the memory that it is configured to use. */
 export const heapFillTime = '60s';
+export const promptExit = { after: '500ms', code: 0 };
 /** What a process uses in all, relative to its heap. */
 const heapOverhead = 1.05;
 /** The options of the JVM, Redis and Node.js. The last is in mebibytes. */
@@ -58,7 +59,7 @@ export function daemonExit(
   return stopper === undefined
     ? { exit: 'never', evidence: 'its image is a proxy or log shipper, and no command stops it' }
     : {
-        exit: { after: '500ms', code: 0 },
+        exit: promptExit,
         evidence: `container ${stopper.name} has a command that stops it`,
       };
 }

@@ -1,6 +1,6 @@
 import { isSidecar } from '../../../src/api/pods/all-containers.ts';
 import type { Container } from '../../../src/api/types/pod.ts';
-import type { Service } from '../../../src/api/types/service.ts';
+import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { findBehaviour, hasLabels, probeKinds, type Behaviour, type PodLike } from './behaviour.ts';
 
 /**
@@ -81,6 +81,15 @@ export function targetPorts({ spec: { ports = [] } }: Service): readonly number[
     .filter(isTcp)
     .map(({ port, targetPort = port }) => targetPort)
     .filter((port) => typeof port === 'number');
+}
+
+/** Reports whether a TCP port of a Service leads to one that the pod declares, or the pod declares none. */
+export function fitsPod(servicePort: ServicePort, pod: PodLike): boolean {
+  const { port, targetPort = port } = servicePort;
+  const declared = lastingContainers(pod).flatMap(({ ports = [] }) => ports);
+  if (!isTcp(servicePort)) return false;
+  if (declared.length === 0) return typeof targetPort === 'number';
+  return declared.some(({ name, containerPort }) => name === targetPort || containerPort === targetPort);
 }
 
 function isTcp({ protocol = 'TCP' }: { readonly protocol?: string }): boolean {

@@ -40,7 +40,12 @@ function inferNamespaces(dump: ClusterDump, pods: readonly Pod[], notice: Notice
   const names = new Set(pods.map(({ metadata }) => metadata.namespace!));
   const missing = [...names].filter((name) => dump.find('Namespace', name) === undefined);
   const selectsNamespaces = ({ spec }: Pod): boolean =>
-    JSON.stringify(spec.affinity ?? {}).includes('"namespaceSelector":{"');
+    [spec.affinity?.podAffinity, spec.affinity?.podAntiAffinity]
+      .flatMap((rules) => [
+        ...(rules?.requiredDuringSchedulingIgnoredDuringExecution ?? []),
+        ...(rules?.preferredDuringSchedulingIgnoredDuringExecution ?? []).map((one) => one.podAffinityTerm),
+      ])
+      .some(({ namespaceSelector }) => Object.keys(namespaceSelector ?? {}).length > 0);
   if (missing.length > 0 && pods.some(selectsNamespaces))
     notice(
       `a namespaceSelector sees only the label ${namespaceNameLabel} of the namespaces that the dump lacks, such as ${missing[0]}: add the output of kubectl get namespaces`,

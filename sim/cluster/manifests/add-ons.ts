@@ -6,7 +6,7 @@
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import { placeholderValue } from './placeholders.ts';
+import { placeholderValue, stringsIn } from './placeholders.ts';
 
 const addOnsByGroup: ReadonlyMap<string, string> = new Map([
   ['cert-manager.io', 'cert-manager'],
@@ -44,9 +44,8 @@ export function replaceAddOnObject(
 /** Reports whether the operator of a custom resource may create pods that have these labels. */
 export function mayRunPods(object: NewObject<ApiObject>, labels: Readonly<Record<string, string>>): boolean {
   const { template, replicas, instances, image, workloadRef } = mapOf(mapOf(object)['spec']);
-  const text = JSON.stringify(object);
   return (
     (mapOf(template)['spec'] ?? replicas ?? instances ?? image ?? workloadRef) !== undefined &&
-    Object.values(labels).some((value) => text.includes(JSON.stringify(value)))
+    Object.values(labels).some((value) => stringsIn(object).includes(value))
   );
 }

@@ -193,8 +193,7 @@ export class ObjectCatalog {
       one.resource.isCustom !== true &&
       prerequisites.has(one.resource.kind) &&
       !afterHooks.has(identityOf(one));
-    const isExport = this.#hasStandIns && siblings.some((one) => isExported(one) && !isExportedNode(one));
-    const surroundings = { foreign: this.foreign, hasStandIns: this.#hasStandIns, isExport };
+    const surroundings = { foreign: this.foreign, hasStandIns: this.#hasStandIns };
     const placeholders = this.#isVerbatim ? [] : placeholdersFor(all, known, surroundings);
     for (const placeholder of placeholders)
       this.#notices.addFor(

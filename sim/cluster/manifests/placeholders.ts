@@ -5,13 +5,16 @@
 
 import { isMap, listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { configMaps } from '../../../src/api/kinds/configmaps.ts';
+import { persistentVolumeClaims } from '../../../src/api/kinds/persistentvolumeclaims.ts';
+import { persistentVolumes } from '../../../src/api/kinds/persistentvolumes.ts';
 import { secrets } from '../../../src/api/kinds/secrets.ts';
+import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
 import { apiVersionOf, type Resource } from '../../../src/api/meta/resource.ts';
+import { fieldAt } from './fields.ts';
 import { identityOf, namespaceOf, type Manifest } from './manifest.ts';
 import { podTemplateOf } from './pod-templates.ts';
 import { runtimeClasses } from '../../../src/api/kinds/runtimeclasses.ts';
 import { serviceAccounts } from '../../../src/api/kinds/serviceaccounts.ts';
-import { nearest } from '../../../src/base/nearest.ts';
 import { isGatewayObject } from './gateway-api.ts';
 
 export const placeholderValue = 'placeholder';
@@ -38,26 +41,26 @@ const referenceFields: ReadonlyMap<string, Resource> = new Map([
 interface Surroundings {
   /** The custom resources that are skipped. */
   readonly foreign: readonly object[];
-  /** Whether Secrets, ServiceAccounts and RuntimeClasses may be managed elsewhere. */
+  /** Whether any object may be managed elsewhere. */
   readonly hasStandIns: boolean;
-  /** Whether the input comes from a cluster, which had everything that its pods need. */
-  readonly isExport: boolean;
 }
 
 /**
- * Returns an object for each one that the pods of `added` need, that `all` does not define, and that something could
+ * Returns an object for each one that `added` needs, that `all` does not define, and that something could
  * supply. Any other missing object is a mistake that would also stop the pods on a real cluster.
  */
 export function placeholdersFor(
   added: readonly Manifest[],
   all: readonly Manifest[],
-  { foreign, hasStandIns, isExport }: Surroundings,
+  { foreign, hasStandIns }: Surroundings,
 ): readonly Manifest[] {
   const defined = new Map(all.map((one) => [identityOf(one), one]));
   const placeholders = new Map<string, Manifest>();
   for (const manifest of added) {
-    const spec = mapOf(podTemplateOf(manifest)?.['spec']);
-    for (const reference of [...referencesIn(spec), ...(hasStandIns ? admissionReferencesIn(spec) : [])]) {
+    const references = hasStandIns
+      ? requirementsOf(manifest)
+      : referencesIn(podTemplateOf(manifest)?.['spec']);
+    for (const reference of references) {
       const { resource, name, keys } = reference;
       const metadata = {
         name,
@@ -70,12 +73,11 @@ export function placeholdersFor(
       const known = mapOf(mapOf(earlier?.object)[field]);
       const isNeeded =
         earlier === undefined
-          ? isExport ||
+          ? hasStandIns ||
             all.some((one) => couldCreate(one, reference)) ||
-            (hasStandIns && resource !== configMaps && !isMisspelled(reference, all)) ||
-            foreign.some((one) => mentions(one, name))
+            foreign.some((one) => stringsIn(one).includes(name))
           : earlier.isStandIn === true && keys.some((key) => !(key in known));
-      if (!isNeeded || name === 'kube-root-ca.crt') continue;
+      if (!isNeeded || isImplied(reference, manifest, all)) continue;
       const data = { ...known, ...Object.fromEntries(keys.map((key) => [key, placeholderValue])) };
       const content = reference.content ?? { [field]: data };
       const location = earlier?.location ?? manifest.location;
@@ -87,7 +89,79 @@ export function placeholdersFor(
       });
     }
   }
-  return [...placeholders.values()];
+  const created = [...placeholders.values()];
+  // A placeholder for a claim needs a volume in turn.
+  return created.length === 0 ? [] : [...placeholdersFor(created, all, { foreign, hasStandIns }), ...created];
+}
+
+/** Returns the objects without which the pods of a workload cannot start, or a claim cannot bind. */
+export function requirementsOf(manifest: Manifest): readonly Reference[] {
+  if (manifest.resource === persistentVolumeClaims) return volumeOf(manifest);
+  const spec = mapOf(podTemplateOf(manifest)?.['spec']);
+  // The real claim's access mode is unknown, and with this one no finding depends on it.
+  const content = {
+    spec: {
+      accessModes: ['ReadWriteMany'],
+      storageClassName: '',
+      resources: { requests: { storage: '1Gi' } },
+    },
+  };
+  const claims = listOf(spec['volumes'])
+    .filter((volume) => !claimTemplateNamesOf(manifest).includes(textOf(fieldAt(volume, 'name'))))
+    .flatMap((volume) => textOf(fieldAt(volume, 'persistentVolumeClaim', 'claimName')) || [])
+    .map((name) => ({ resource: persistentVolumeClaims, name, keys: [], content }));
+  return [...referencesIn(spec), ...admissionReferencesIn(spec), ...claims];
+}
+
+/** Returns the volume of a claim that no provisioner serves. */
+function volumeOf({ object }: Manifest): readonly Reference[] {
+  const { volumeName, selector, storageClassName, accessModes, volumeMode, resources } = mapOf(
+    fieldAt(object, 'spec'),
+  );
+  if (!volumeName && selector === undefined && storageClassName !== '') return [];
+  const { name: claim, namespace = 'default' } = object.metadata;
+  const name = textOf(volumeName) || `${namespace}.${claim}`;
+  const spec = {
+    accessModes,
+    ...(volumeMode !== undefined && { volumeMode }),
+    storageClassName: storageClassOf(object),
+    capacity: fieldAt(resources, 'requests'),
+    claimRef: { namespace, name: claim },
+    nfs: { server: placeholderValue, path: '/' },
+  };
+  return [{ resource: persistentVolumes, name, keys: [], content: { spec } }];
+}
+
+function claimTemplateNamesOf({ object }: Manifest): readonly string[] {
+  return listOf(fieldAt(object, 'spec', 'volumeClaimTemplates')).map((one) =>
+    textOf(fieldAt(one, 'metadata', 'name')),
+  );
+}
+
+/** Reports whether a StatefulSet creates a claim, or whether a claim may bind to a volume that it does not name. */
+export function isImplied(
+  { resource, name }: Pick<Reference, 'resource' | 'name'>,
+  referrer: Manifest,
+  all: readonly Manifest[],
+): boolean {
+  if (resource === persistentVolumes)
+    return (
+      referrer.isStandIn !== true &&
+      !fieldAt(referrer.object, 'spec', 'volumeName') &&
+      all.some(
+        (one) =>
+          one.resource === resource &&
+          one.isStandIn !== true &&
+          storageClassOf(one.object) === storageClassOf(referrer.object),
+      )
+    );
+  const creates = (set: Manifest): boolean =>
+    claimTemplateNamesOf(set).some(
+      (one) => name.replace(/\d+$/, '') === `${one}-${set.object.metadata.name}-`,
+    );
+  return resource === persistentVolumeClaims
+    ? all.some((one) => namespaceOf(one) === namespaceOf(referrer) && creates(one))
+    : name === 'kube-root-ca.crt';
 }
 
 /** Returns the objects without which the API server rejects the pods of a spec. */
@@ -103,22 +177,10 @@ function admissionReferencesIn({
   ].filter(({ name }) => name !== '');
 }
 
-/** Reports whether the manifests have an object that no pod uses, with a similar name or in another namespace. */
-function isMisspelled({ resource, name }: Reference, all: readonly Manifest[]): boolean {
-  const isUsed = (defined: Manifest): boolean =>
-    all.some(
-      (one) =>
-        namespaceOf(one) === namespaceOf(defined) &&
-        mentions(podTemplateOf(one) ?? {}, defined.object.metadata.name ?? ''),
-    );
-  return all.some((one) => {
-    const other = one.object.metadata.name ?? '';
-    return one.resource === resource && nearest(name, [other], 2) !== undefined && !isUsed(one);
-  });
-}
-
-function mentions(object: object, name: string): boolean {
-  return JSON.stringify(object).includes(JSON.stringify(name));
+/** Returns the values of all string fields. In a kind whose schema is unknown, any of them may be a name. */
+export function stringsIn(value: unknown): readonly string[] {
+  if (typeof value === 'string') return [value];
+  return (isMap(value) ? Object.values(value) : listOf(value)).flatMap(stringsIn);
 }
 
 /** Returns the Secrets and ConfigMaps without which the pods of a spec cannot start. */
@@ -139,7 +201,7 @@ export function referencesIn(value: unknown): readonly Reference[] {
 /** Reports whether a role allows creating the object, or a custom resource such as a Certificate names it. */
 function couldCreate(manifest: Manifest, { resource, name }: Reference): boolean {
   return manifest.resource.isCustom === true
-    ? !isGatewayObject(manifest.object) && mentions(manifest.object, name)
+    ? !isGatewayObject(manifest.object) && stringsIn(manifest.object).includes(name)
     : roleAllows(manifest, 'create', resource.resource);
 }
 

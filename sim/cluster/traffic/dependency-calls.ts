@@ -1,18 +1,24 @@
 import { equalJson } from '../../../src/api/formats/json.ts';
 import { isPodReady } from '../../../src/api/pods/state.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
-import type { Service } from '../../../src/api/types/service.ts';
+import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { daemonSets, deployments, services, statefulSets } from '../../../src/client/resources.ts';
+import type { ProxyEndpoint } from '../../../src/proxy/proxy-rule.ts';
+import { hasTrait } from '../causes/table.ts';
+import { objectLabel } from '../cluster-state.ts';
 import type { RunningContainer } from '../containers/running-container.ts';
-import { selects } from '../containers/pod-ports.ts';
+import { fitsPod, selects } from '../containers/pod-ports.ts';
 import { workloadOf } from '../pod-owner.ts';
+import type { Diagnosis } from '../service-report.ts';
 import { callKey, isLazy, type Call } from './dependencies.ts';
 import { wrongOrder } from './local-calls.ts';
 import {
   dependencyFailed,
   dnsBlocked,
   missingPeers,
+  mutualWait,
   noLocalEndpoint,
+  portsOf,
   unknownName,
   unknownPort,
   wrongResolver,
@@ -23,6 +29,8 @@ import type { FanOut, ServiceNetwork } from './service-network.ts';
 const checkTimeoutMillis = 1000;
 /** One client request calls at most this many Services, so that the cost is linear in the application's size. */
 const fanOutMax = 32;
+/** A guessed wait that cannot end is abandoned after this time, in which the other objects are applied. */
+const hopelessMillisMax = 10_000;
 
 /** The requests that containers send to their dependencies. */
 export class DependencyCalls {
@@ -31,6 +39,11 @@ export class DependencyCalls {
   readonly #responded = new Set<string>();
   /** The last failure on the route of a call, by the caller's container name and `callKey`. */
   readonly #blocked = new Map<string, RequestFailure>();
+  /** The calls of running containers that have succeeded, and the time since which others cannot. */
+  readonly #succeeded = new WeakSet<Call>();
+  readonly #hopelessMillis = new WeakMap<Call, number>();
+  /** The cause of each abandoned wait, by the caller's workload and `callKey`. */
+  readonly #abandoned = new Map<string, Diagnosis | undefined>();
 
   constructor(network: ServiceNetwork) {
     this.network = network;
@@ -54,6 +67,13 @@ export class DependencyCalls {
       if (call.peers !== undefined || fanOut.results.size >= fanOutMax) continue;
       const failure = this.#send(server, call, timeoutMillis, fanOut);
       if (failure === undefined) continue;
+      // The route is reported when the run ends. Failing every request would hide the caller's other faults.
+      if (
+        isGuessed(server) &&
+        !this.#succeeded.has(call) &&
+        hasTrait(failure.diagnosis?.reason ?? '', 'broken-route')
+      )
+        continue;
       const key = callKey(call, server.pod);
       const route = `${server.container.name} ${key}`;
       if (failure.diagnosis !== undefined && failure.diagnosis.reason !== 'dependency') {
@@ -63,9 +83,11 @@ export class DependencyCalls {
       // A route that has never worked remains the cause while a fault also stops the pod at its end.
       if (!this.#responded.has(key) && this.#blocked.has(route)) return this.#blocked.get(route);
       // A Service that has never responded is still being deployed, or is reported by itself.
-      if (isLazy(call) && !this.#responded.has(key)) continue;
+      if ((isLazy(call) || isGuessed(server)) && !this.#responded.has(key)) continue;
       const diagnosis = dependencyFailed(workloadOf(server.pod, this.network.state), key, !fanOut.retries);
-      return { error: diagnosis.cause, diagnosis };
+      const { service, dependency = service } = failure.diagnosis?.details ?? {};
+      const details = { ...diagnosis.details, service: key, ...(dependency !== undefined && { dependency }) };
+      return { error: diagnosis.cause, diagnosis: { ...diagnosis, reason: 'dependency', details } };
     }
     return undefined;
   }
@@ -99,12 +121,40 @@ export class DependencyCalls {
   /** Checks a dependency as a health check does. It fails only if no endpoint responds. */
   check(caller: RunningContainer, call: Call): RequestFailure | undefined {
     const failure = this.#send(caller, call, checkTimeoutMillis, undefined);
+    if (failure !== undefined && this.#abandons(caller, call, failure)) return undefined;
     if (failure === undefined || failure.diagnosis !== undefined || call.for === undefined) return failure;
     // An inference must not deadlock an application that may well start on a real cluster.
     const service = this.#serviceOf(call, caller.pod);
     if (service === undefined) return failure;
     const isIgnored = isLazy(call) ? this.#leadsTo(service, caller.pod) : !this.#hasWorkload(service);
     return isIgnored ? undefined : failure;
+  }
+
+  /** Returns why containers would never have started, if their guessed dependencies are real. */
+  abandonedWaits(): readonly Diagnosis[] {
+    return [...this.#abandoned.values()].filter((one) => one !== undefined);
+  }
+
+  /** Reports whether a container starts without a guessed dependency, because it would wait forever. */
+  #abandons(caller: RunningContainer, call: Call, { diagnosis }: RequestFailure): boolean {
+    if (!isGuessed(caller) || isLazy(call) || diagnosis?.reason === 'chaos') return false;
+    const { state, world } = this.network;
+    const workload = workloadOf(caller.pod, state);
+    const service = this.#serviceOf(call, caller.pod);
+    const isMutual =
+      service !== undefined &&
+      call.peers === undefined &&
+      this.#leadsTo(service, caller.pod, (one) => !isLazy(one));
+    if (diagnosis === undefined && service !== undefined && !isMutual) return false;
+    const key = `${objectLabel(workload)} ${callKey(call, caller.pod)}`;
+    const sinceMillis = this.#hopelessMillis.get(call) ?? world.now;
+    this.#hopelessMillis.set(call, sinceMillis);
+    if (world.now - sinceMillis >= hopelessMillisMax && !this.#abandoned.has(key))
+      this.#abandoned.set(
+        key,
+        diagnosis ?? (isMutual ? mutualWait(workload, callKey(call, caller.pod)) : undefined),
+      );
+    return this.#abandoned.has(key);
   }
 
   #send(
@@ -137,15 +187,31 @@ export class DependencyCalls {
     if (rule?.hasOnlyRemoteEndpoints === true) return noLocalEndpoint(service, workloadOf(client, state));
     if (fanOut?.results.has(service) === true) return fanOut.results.get(service);
     fanOut?.results.set(service, undefined);
-    const all = rule?.endpoints ?? network.endpoints.published(service, port);
+    const all = rule?.endpoints ?? this.#addressesOf(service, port, call);
     const tried =
       fanOut?.retries === false && all.length > 1
         ? network.triedFrom(service, all, network.random.integer(all.length))
         : all;
     const failure = network.send({ host, client, service, port, timeoutMillis, fanOut }, tried);
     fanOut?.results.set(service, failure);
-    if (failure === undefined) this.#responded.add(callKey(call, client));
-    return failure;
+    if (failure !== undefined) return failure;
+    this.#responded.add(callKey(call, client));
+    this.#succeeded.add(call);
+    return undefined;
+  }
+
+  /** If the port of a headless Service is only a placeholder, the caller uses a port of the pods. */
+  #addressesOf(service: Service, port: ServicePort, call: Call): readonly ProxyEndpoint[] {
+    const { endpoints } = this.network;
+    const members = service.spec.clusterIP === 'None' ? endpoints.members(service) : [];
+    if (members.length === 0 || members.some((pod) => fitsPod(port, pod)))
+      return endpoints.published(service, port);
+    return members
+      .filter((pod) => service.spec.publishNotReadyAddresses === true || isPodReady(pod))
+      .map((pod) => ({
+        ip: pod.status?.podIP as ProxyEndpoint['ip'],
+        port: portsOf(pod).find((one) => one === call.port) ?? portsOf(pod)[0] ?? port.port,
+      }));
   }
 
   #findPeers(service: Service, member: Pod, peers: number): RequestFailure | undefined {
@@ -161,14 +227,14 @@ export class DependencyCalls {
   }
 
   /** Reports whether the pods of `first` call a Service of `pod`, directly or through others. */
-  #leadsTo(first: Service, pod: Pod): boolean {
+  #leadsTo(first: Service, pod: Pod, counts = (_call: Call) => true): boolean {
     const { network } = this;
     const found = new Set([first]);
     for (const service of found) {
       if (selects(service, pod)) return true;
       for (const member of network.endpoints.members(service)) {
         const calls = network.containersAt(member.status?.podIP ?? '').flatMap((one) => one.calls);
-        for (const call of calls) found.add(this.#serviceOf(call, member) ?? first);
+        for (const call of calls.filter(counts)) found.add(this.#serviceOf(call, member) ?? first);
       }
     }
     return false;
@@ -181,6 +247,10 @@ export class DependencyCalls {
         selects(service, { metadata: { ...metadata, labels: spec.template.metadata?.labels ?? {} } }),
     );
   }
+}
+
+function isGuessed({ behaviour }: RunningContainer): boolean {
+  return behaviour?.guessed?.includes('depends-on') === true;
 }
 
 function usesClusterDns({ spec: { dnsPolicy = 'ClusterFirst', hostNetwork } }: Pod): boolean {

@@ -30,7 +30,7 @@ function failure(culprit: ApiObject, explanation: Explanation): RequestFailure {
   return { error: explanation.cause, diagnosis: blame(culprit, explanation) };
 }
 
-export function portsOf({ spec }: Pod): readonly number[] {
+export function portsOf({ spec }: Pick<Pod, 'spec'>): readonly number[] {
   return allContainers(spec).flatMap(declaredPorts);
 }
 
@@ -113,7 +113,7 @@ export function unknownPort(
 export function wrongTargetPort(
   service: Service,
   { port, targetPort = port }: ServicePort,
-  pod: Pod,
+  pod: Pick<Pod, 'spec'>,
 ): RequestFailure {
   const declared = portsOf(pod).join(', ');
   return failure(service, {
@@ -154,6 +154,14 @@ export function missingPeers(service: Service, member: ApiObject, peers: number)
     return { error: waits };
   const cause = `${waits}, but with podManagementPolicy OrderedReady the next pod waits for it`;
   return failure(member, { reason, cause, remedy: 'set podManagementPolicy to Parallel' });
+}
+
+export function mutualWait(client: ApiObject, service: string): Diagnosis {
+  return {
+    ...dependencyFailed(client, service, false),
+    cause: `${client.metadata.name} waits at its start for Service ${service}, whose pods wait for it in turn`,
+    remedy: 'let one of them start without the other',
+  };
 }
 
 /** `service` is `namespace/name`. With `isPartial`, other endpoints of it still respond. */

@@ -16,7 +16,7 @@ export interface Calls {
   readonly localCalls: readonly LocalCall[];
 }
 
-const guessesMax = 100;
+export const guessesMax = 100;
 
 /** Returns the dependencies that the references imply, each with the first setting that does. */
 export function guessDependencies({

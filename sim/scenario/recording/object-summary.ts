@@ -21,6 +21,8 @@ interface Counted extends ApiObject {
     readonly active?: number;
     readonly succeeded?: number;
     readonly failed?: number;
+    readonly expectedPods?: number;
+    readonly currentHealthy?: number;
     readonly disruptionsAllowed?: number;
   };
 }
@@ -69,6 +71,8 @@ function summarizeOther({ kind, metadata, spec, status = {} }: Counted): ObjectS
     return { state: `${active} active, ${succeeded} succeeded, ${failed} failed`, health };
   }
   const { disruptionsAllowed: allowed, phase } = status;
+  if (status.expectedPods === 0 && status.currentHealthy === 0)
+    return { state: 'selects no pod', health: 'waiting' };
   if (allowed !== undefined)
     return { state: `${allowed} disruptions allowed`, health: allowed > 0 ? 'healthy' : 'waiting' };
   if (typeof phase === 'string') return { state: phase, health: phase === 'Pending' ? 'waiting' : 'healthy' };

@@ -12,7 +12,6 @@ import { specOf, type Workload } from '../../cluster/manifests/workloads.ts';
 import { repeatsReadinessProbe } from '../../cluster/containers/probe-targets.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
-import type { Trait } from './guesses/trait.ts';
 import { mayNeedEveryZone, staysOnLostNode } from './replacement-limits.ts';
 
 export interface Exposure {
@@ -32,7 +31,7 @@ export interface Exposure {
   readonly dependencies: readonly string[];
   /** The longest time for which a liveness probe can fail before its container is restarted. */
   readonly livenessSecondsMax: number;
-  /** The Services of a Deployment whose only pod must release its disk to be replaced, and their dependents. */
+  /** The Services of a Deployment whose only pod must release its disk to be replaced, and its stated callers. */
   readonly singleWriterServices: readonly string[];
 }
 
@@ -46,14 +45,14 @@ export function exposureOf(
   workloads: readonly Workload[],
   behaviours: readonly Behaviour[],
   facts: readonly ContainerFacts[],
-  traits: readonly Trait[],
 ): Exposure {
   const containers = workloads.flatMap(({ spec }) => allContainers(spec));
   const calls = facts.flatMap(({ workload, container, calls: own }) =>
     own
       .filter(({ isExternal, peers }) => isExternal !== true && peers === undefined)
-      .map(({ service, namespace = workload.namespace, for: use }) => ({
+      .map(({ service, namespace = workload.namespace, for: use, source }) => ({
         workload,
+        isStated: source === undefined,
         service: `${namespace}/${service}`,
         // An outage of a dependency with `for` does lasting harm only through a liveness probe.
         isHarmful: use === undefined || (use !== 'requests' && repeatsReadinessProbe(container, 'liveness')),
@@ -66,7 +65,9 @@ export function exposureOf(
   );
   // The loop also visits the Services that it adds.
   for (const service of singleWriterServices) {
-    const dependents = calls.filter((call) => call.service === service).map(({ workload }) => workload);
+    const dependents = calls
+      .filter((call) => call.isStated && call.service === service)
+      .map(({ workload }) => workload);
     for (const added of dependents.flatMap((one) => servicesOf(one, manifests)))
       singleWriterServices.add(added);
   }
@@ -83,9 +84,7 @@ export function exposureOf(
         .map(({ lastChangeMillis }) => Math.ceil(lastChangeMillis / 60_000))
         .filter((minutes) => minutes > 0)
         .map((minutes) => Math.min(minutes, onsetMinutesMax) + reactionMinutes),
-      [...behaviours, ...traits.map(({ statement }) => statement)].some(({ memory }) => memory === 'heap')
-        ? reactionMinutes
-        : 0,
+      behaviours.some(({ memory }) => memory === 'heap') ? reactionMinutes : 0,
     ),
     alwaysPulls: containers.some(
       ({ image = '', imagePullPolicy }) => (imagePullPolicy ?? defaultPullPolicy(image)) === 'Always',
@@ -118,17 +117,17 @@ function cronMinutesOf({ kind, manifest }: Workload): number {
   return match === null || period > 15 ? 0 : 3 * period + 2;
 }
 
-export function hasExclusiveClaim(
-  { namespace, spec: { volumes = [] } }: Workload,
-  manifests: readonly Manifest[],
-): boolean {
-  const names = new Set(volumes.map((volume) => mapOf(volume['persistentVolumeClaim'])['claimName']));
-  return manifests.some(
-    (claim) =>
-      claim.object.kind === 'PersistentVolumeClaim' &&
-      namespaceOf(claim) === namespace &&
-      names.has(claim.object.metadata.name) &&
-      !allowsManyNodes(specOf(claim)),
+export function hasExclusiveClaim(workload: Workload, manifests: readonly Manifest[]): boolean {
+  return manifests.some((claim) => mountsClaim(workload, claim) && !allowsManyNodes(specOf(claim)));
+}
+
+export function mountsClaim({ namespace, spec: { volumes = [] } }: Workload, claim: Manifest): boolean {
+  return (
+    claim.object.kind === 'PersistentVolumeClaim' &&
+    namespaceOf(claim) === namespace &&
+    volumes.some(
+      (volume) => mapOf(volume['persistentVolumeClaim'])['claimName'] === claim.object.metadata.name,
+    )
   );
 }
 

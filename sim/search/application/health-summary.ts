@@ -44,7 +44,10 @@ export class HealthSummary {
     { causes: all = [], workloads = [], cronJobs = [], services = [] }: ApplicationReport,
     origin: Origin,
   ): readonly FoundCause[] {
-    const causes = all.filter((cause) => !isDueToGeneratedNodes(cause, this.#plan));
+    // Only the whole input shows whether a missing object is a mistake (input-checks/missing-objects.ts).
+    const causes = all.filter(
+      (cause) => cause.details?.isMissing !== true && !isDueToGeneratedNodes(cause, this.#plan),
+    );
     for (const cause of causes) {
       const isAdvisory = cause.reason === 'image-pull' && isAdvisoryFault(origin.fault, this.#plan);
       this.#keep({ ...cause, ...origin, ...(isAdvisory && { severity: 'warning' }) });

@@ -1,11 +1,16 @@
-import { mapOf } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
 import { suggestion } from '../../../src/base/nearest.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { targetLabel } from '../../checks/availability/service-workload.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
 import { identityOf, namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
 import type { ObjectCatalog, RawObject } from '../../cluster/manifests/object-catalog.ts';
+import { stringsIn } from '../../cluster/manifests/placeholders.ts';
+import { portsOf } from '../../cluster/traffic/request-failures.ts';
 import type { Application, TestSettings } from './application.ts';
 import { fitCluster, type ClusterOverrides } from './fit-cluster.ts';
+import { withTestedPorts } from './guesses/ports.ts';
+import { inputCauses } from './input-checks/input-causes.ts';
 import { isNamed, selectServices, type UntestedService } from './select-services.ts';
 import { roleAssumptions, withRoles } from './service-roles.ts';
 import { standInsFor } from './stand-ins.ts';
@@ -24,10 +29,10 @@ import type { Cause } from '../../cluster/service-report.ts';
 import { containerFactsOf, type ContainerFacts } from './container-facts.ts';
 import type { Trait } from './guesses/trait.ts';
 import { auxiliaryServices } from './guesses/auxiliary-services.ts';
-import { containerDoubts, referenceDoubts } from './guesses/doubts.ts';
+import { containerDoubts } from './guesses/doubts.ts';
 import { guessAssumptions, unusedReferences } from './guesses/guess-text.ts';
 import { currentBehaviours, guessTraits, scenarioBehaviours } from './guesses/guess-traits.ts';
-import { planTraffic } from './plan-traffic.ts';
+import { clientPortsOf, planTraffic, withUsedPort } from './plan-traffic.ts';
 import { trafficAssumptions, trafficGaps } from './traffic-assumptions.ts';
 import { helmConflicts, hookDependencies, lateSecrets } from './release-checks.ts';
 import { findStaleConfig } from './stale-config.ts';
@@ -37,6 +42,10 @@ export interface PlanOptions {
   readonly cluster: ClusterOverrides;
   /** What the input has besides the objects that are applied. */
   readonly input?: Pick<ObjectCatalog, 'nodes' | 'experiments' | 'foreign' | 'notes'>;
+  /** The findings of the whole input about these manifests. By default, the manifests are the whole input. */
+  readonly inputCauses?: readonly Cause[];
+  /** Set if the user states that the input has every object that it refers to. */
+  readonly isComplete?: boolean;
   /** The version that is running before the deployment. */
   readonly from?: { readonly manifests: readonly Manifest[]; readonly objects: readonly RawObject[] };
   /** The Services to test, as `name` or `namespace/name`. If empty, all are tested. */
@@ -49,6 +58,8 @@ export interface TestPlan {
   readonly workloads: readonly Workload[];
   readonly containers: readonly ContainerFacts[];
   readonly traits: readonly Trait[];
+  /** The custom resources that set the replicas of a workload, such as ScaledObjects. */
+  readonly scalers: readonly Manifest['object'][];
   /** The Services whose temporary outages are only warnings, as `namespace/name`. */
   readonly auxiliary: readonly string[];
   readonly untested: readonly UntestedService[];
@@ -93,7 +104,7 @@ export function planApplication(
   const containers = containerFactsOf(manifests, workloads, settings.behaviours);
   const oldContainers = containerFactsOf(oldManifests, oldWorkloads, settings.behaviours);
   const behaviours = currentBehaviours(settings.behaviours, containers, oldContainers);
-  const traits = guessTraits(manifests, containers, oldContainers, settings.quorums);
+  const guessed = guessTraits(manifests, containers, oldContainers, settings.quorums);
   const { tested, untested } = selectServices(manifests, workloads, foreign);
   const labels = tested.map(targetLabel);
   const named = [
@@ -114,15 +125,24 @@ export function planApplication(
   const isChosen = (label: string): boolean =>
     options.services.length === 0 || options.services.some((name) => isNamed(label, name));
   const standIns = standInsFor(manifests, workloads);
-  const services = planTraffic(
+  const planned = planTraffic(
     withRoles(
       tested.filter((target) => isChosen(targetLabel(target))),
-      { manifests, workloads, traits, areNamed: options.services.length > 0 },
+      { manifests, workloads, traits: guessed, areNamed: options.services.length > 0 },
     ),
     manifests,
     containers,
-    traits,
+    guessed,
     settings,
+  );
+  const targets = planned.map(
+    (one) => withUsedPort(one, manifests, containers) ?? (options.services.length > 0 ? one : undefined),
+  );
+  const services = targets.filter((one) => one !== undefined);
+  const { traits, causes: closedPorts } = withTestedPorts(
+    guessed,
+    services.flatMap((one) => clientPortsOf(one, manifests)),
+    containers,
   );
   const isStrict =
     options.services.length > 0 || settings.isOutageMaxExplicit || settings.lostRequestsMax !== undefined;
@@ -141,7 +161,7 @@ export function planApplication(
     hasFixedNodes: usesNodes || cluster.nodes !== undefined,
     services,
     restartable: workloads.filter(isRestartable).map(({ manifest }) => referenceTo(manifest)),
-    exposure: exposureOf(manifests, workloads, behaviours, containers, traits),
+    exposure: exposureOf(manifests, workloads, behaviours, containers),
     ...(from && {
       previous: {
         objects: [...standInsFor(oldManifests, oldWorkloads).map(({ object }) => object), ...from.objects],
@@ -152,7 +172,10 @@ export function planApplication(
         // A list of ports fits only one version, so each container derives its own by the same rule.
         behaviours: scenarioBehaviours(
           settings.behaviours,
-          traits.filter(({ statement }) => !('port' in statement)),
+          traits.filter(
+            (one) =>
+              !('port' in one.statement) || (one.inRuns !== undefined && keepsPorts(one, oldWorkloads)),
+          ),
         ),
       },
     }),
@@ -163,11 +186,24 @@ export function planApplication(
     workloads,
     containers,
     traits,
+    scalers: [...foreign, ...manifests.map(({ object, translatedFrom = object }) => translatedFrom)].filter(
+      (one) => one.kind !== 'HorizontalPodAutoscaler' && fieldAt(one, 'spec', 'scaleTargetRef') !== undefined,
+    ),
     auxiliary: [...auxiliary.keys()],
     skipped: skippedFaultsOf(application),
     assumptions: [
       ...assumptionsOf(application, workloads, cluster),
       ...roleAssumptions(services),
+      ...planned
+        .filter((_, i) => targets[i] === undefined)
+        .map((one): Assumption => ({
+          topic: 'clients',
+          text: `The headless Service ${targetLabel(one)} gets no clients, because nothing shows that its ports are used; name it with --service if they are.`,
+        })),
+      ...[...stale.reloaded].map(({ object }): Assumption => ({
+        topic: 'input',
+        text: `Reloader restarts ${object.metadata.name} when its configuration changes, as its annotations request.`,
+      })),
       ...auxiliary.values(),
       ...budgetAssumptions(workloads, manifests),
       ...trafficAssumptions(services, manifests),
@@ -179,8 +215,9 @@ export function planApplication(
       ...lateSecrets(workloads, foreign),
       ...helmConflicts(manifests, oldManifests),
       ...hookDependencies(containers, manifests),
-      ...containerDoubts(containers, manifests),
-      ...referenceDoubts(manifests, workloads, foreign),
+      ...containerDoubts(containers, manifests, traits),
+      ...closedPorts,
+      ...(options.inputCauses ?? inputCauses(manifests, { foreign, isComplete: options.isComplete })),
     ],
     gaps: trafficGaps(services, containers, manifests),
     untested: untested.filter(({ service }) => isChosen(service)),
@@ -192,6 +229,14 @@ export function planApplication(
         : []),
     ],
   });
+}
+
+function keepsPorts({ workload }: Trait, old: readonly Workload[]): boolean {
+  return old.every(
+    (one) =>
+      identityOf(one.manifest) !== identityOf(workload.manifest) ||
+      equalJson(portsOf(one), portsOf(workload)),
+  );
 }
 
 function isRestartable({ kind, manifest }: Workload): boolean {
@@ -220,7 +265,7 @@ function removedObjects(
   foreign: readonly object[],
 ): readonly Manifest[] {
   // A stand-in must not hide that the new version drops an object, unless a custom resource now supplies it.
-  const supplied = JSON.stringify([
+  const supplied = stringsIn([
     ...foreign,
     ...current.flatMap(({ resource, object }) => (resource.isCustom === true ? object : [])),
   ]);
@@ -228,10 +273,7 @@ function removedObjects(
     current
       // Helm also deletes an object that has become a hook.
       .filter(({ hook }) => hook === undefined)
-      .filter(
-        ({ isStandIn, object }) =>
-          isStandIn !== true || supplied.includes(JSON.stringify(object.metadata.name)),
-      )
+      .filter(({ isStandIn, object }) => isStandIn !== true || supplied.includes(object.metadata.name!))
       .map(identityOf),
   );
   return old.filter((manifest) => {

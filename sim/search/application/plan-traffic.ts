@@ -1,10 +1,15 @@
 /** Decides how clients reach each Service, and how many pods it needs. */
 
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
-import type { Service } from '../../../src/api/types/service.ts';
+import type { Service, ServicePort } from '../../../src/api/types/service.ts';
 import { backendsOf } from '../../checks/availability/ingress-backends.ts';
-import { targetLabel, type ServiceTarget } from '../../checks/availability/service-workload.ts';
-import { selects } from '../../cluster/containers/pod-ports.ts';
+import {
+  isPort,
+  targetLabel,
+  testedPort,
+  type ServiceTarget,
+} from '../../checks/availability/service-workload.ts';
+import { fitsPod, selects } from '../../cluster/containers/pod-ports.ts';
 import type { Manifest } from '../../cluster/manifests/manifest.ts';
 import { podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
 import { specOf, type Workload } from '../../cluster/manifests/workloads.ts';
@@ -47,6 +52,53 @@ export function planTraffic(
       ? target
       : { ...target, via: 'ingress', delay: loadBalancerDelay, registration: '0s' },
   );
+}
+
+/**
+ * A headless Service only supplies addresses, so its ports may be placeholders. Returns the target with the port
+ * that a route, a caller or a quorum shows to be in use, or undefined if there is none.
+ */
+export function withUsedPort(
+  target: ServiceTarget,
+  manifests: readonly Manifest[],
+  containers: readonly ContainerFacts[],
+): ServiceTarget | undefined {
+  const service = serviceOf(target, manifests);
+  if (service.spec.clusterIP !== 'None' || target.via !== undefined) return target;
+  const backends = containers
+    .filter(({ workload }) => selects(service, { metadata: workload }))
+    .map(({ workload }) => workload);
+  const calls = containers.flatMap(({ workload, calls: own }) =>
+    own.filter((call) => `${call.namespace ?? workload.namespace}/${call.service}` === serviceKey(service)),
+  );
+  const isCalled = (port: ServicePort): boolean =>
+    target.quorum !== undefined || calls.some((call) => call.port === undefined || isPort(port, call.port));
+  const used =
+    service.spec.ports?.filter((port) => isCalled(port) && backends.every((one) => fitsPod(port, one))) ?? [];
+  if (used.length === 0) return undefined;
+  const main = target['main-port'] ?? service.spec.ports![0]!.port;
+  return used.some(({ port }) => port === main) ? target : { ...target, 'main-port': used[0]!.port };
+}
+
+/** Returns the ports to which the clients of a target may send. */
+export function clientPortsOf(
+  target: ServiceTarget,
+  manifests: readonly Manifest[],
+): readonly (readonly [Service, ServicePort])[] {
+  const service = serviceOf(target, manifests);
+  const routed = manifests
+    .flatMap(({ object }) => backendsOf(object))
+    .filter(
+      ({ namespace, name, port }) =>
+        `${namespace}/${name}` === serviceKey(service) && testedPort(service, port).ok,
+    );
+  return (routed.length > 0 ? routed.map(({ port }) => port) : [target['main-port']])
+    .map((port) => testedPort(service, port))
+    .flatMap((port) => (port.ok ? [[service, port.value] as const] : []));
+}
+
+function serviceOf(target: ServiceTarget, manifests: readonly Manifest[]): Service {
+  return servicesIn(manifests).find((one) => serviceKey(one) === targetLabel(target))!;
 }
 
 function routeOf(

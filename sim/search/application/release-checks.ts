@@ -14,6 +14,8 @@ export function* helmConflicts(manifests: readonly Manifest[], old: readonly Man
     ({ isStandIn, object }) => isStandIn !== true && object.metadata.name !== undefined,
   )) {
     const { object, resource, hook } = manifest;
+    // Argo CD only renders a chart with Helm.
+    if (hook?.isArgo === true || manifest.release?.kind === 'Application') continue;
     const conflict = { reason: 'helm-conflict', severity: 'error', ...subjectOf(manifest) } as const;
     const title = titleOf(object);
     if (hook !== undefined) {
@@ -72,15 +74,16 @@ export function* hookDependencies(
 ): Iterable<Cause> {
   for (const { workload, container, calls } of containers.filter((one) => blocksInstall(one.workload))) {
     const { manifest } = workload;
-    const later = manifests.slice(manifests.indexOf(manifest));
+    const later = manifests.slice(manifests.indexOf(manifest)).filter((one) => isSameRelease(one, manifest));
+    const { tool, before, after } = hookTermsOf(manifest);
     for (const { service, namespace = workload.namespace } of calls)
       if (later.some((one) => titleOf(one.object) === `Service ${service}` && namespaceOf(one) === namespace))
         yield {
           reason: 'hook-dependency',
           severity: 'error',
           ...subjectOf(manifest),
-          cause: `the pre-install hook ${titleOf(manifest.object)} calls Service ${service}, which Helm creates only after that hook`,
-          remedy: 'run it as a post-install hook, or install the Service in an earlier release',
+          cause: `the ${before} hook ${titleOf(manifest.object)} calls Service ${service}, which ${tool} creates only after that hook`,
+          remedy: `run it as a ${after} hook, or install the Service in an earlier release`,
           details: { container: container.name, service },
         };
   }
@@ -95,7 +98,9 @@ export function* lateSecrets(
     if (!['ExternalSecret', 'SealedSecret'].includes(source.kind) || hookEventsOf(source).length > 0)
       continue;
     const secret = fieldAt(source, 'spec', 'target', 'name') ?? source.metadata.name;
-    for (const { manifest, spec } of workloads.filter(blocksInstall))
+    for (const { manifest, spec } of workloads.filter(
+      (one) => blocksInstall(one) && one.manifest.hook?.isArgo !== true,
+    ))
       if (referencesIn(spec).some(({ resource, name }) => resource.kind === 'Secret' && name === secret))
         yield {
           reason: 'helm-hook',
@@ -110,4 +115,14 @@ export function* lateSecrets(
 
 function blocksInstall({ manifest, kind }: Workload): boolean {
   return manifest.hook?.phase === 'pre' && (kind === 'Job' || kind === 'Pod');
+}
+
+function hookTermsOf({ hook }: Manifest) {
+  return hook?.isArgo === true
+    ? { tool: 'Argo CD', before: 'PreSync', after: 'PostSync' }
+    : { tool: 'Helm', before: 'pre-install', after: 'post-install' };
+}
+
+export function isSameRelease({ release: a }: Manifest, { release: b }: Manifest): boolean {
+  return a?.kind === b?.kind && a?.namespace === b?.namespace && a?.name === b?.name;
 }

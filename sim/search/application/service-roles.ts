@@ -8,7 +8,7 @@ import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from './assumptions.ts';
 import { servicesIn } from './container-facts.ts';
 import { isMetricsPort, type Trait } from './guesses/trait.ts';
-import { withoutPodIdentity } from './select-services.ts';
+import { withoutPodIdentity } from './input-checks/selectors.ts';
 
 interface Context {
   readonly manifests: readonly Manifest[];

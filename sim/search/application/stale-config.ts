@@ -1,9 +1,11 @@
 /** Finds the containers whose configuration a new version changes without restarting them. */
 
-import { equalJson, mapOf } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { compareStrings } from '../../../src/base/order.ts';
+import { matchesGlob } from '../../../src/base/text.ts';
 import { isPort } from '../../checks/availability/service-workload.ts';
 import { subjectOf } from '../../checks/operations/damage.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
 import { identityOf, namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
 import { podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
 import type { Cause, Diagnosis } from '../../cluster/service-report.ts';
@@ -45,20 +47,20 @@ export function findStaleConfig(
     )
       continue;
     if (equalJson(environmentOf(facts), environmentOf(before))) continue;
-    if (
-      /reloader\.stakater\.com\/\w+":"(?!false)/.test(
-        JSON.stringify([manifest.object.metadata, template?.['metadata']]),
-      )
-    ) {
-      reloaded.add(manifest);
-      continue;
-    }
-    const sources = changed.filter(
-      (one) =>
-        namespaceOf(one) === namespace &&
-        JSON.stringify([container.env, container.envFrom]).includes(`"name":"${one.object.metadata.name}"`),
+    const { env = [], envFrom = [] } = container;
+    const read = {
+      ConfigMap: [
+        ...env.map((one) => one.valueFrom?.configMapKeyRef),
+        ...envFrom.map((one) => one.configMapRef),
+      ],
+      Secret: [...env.map((one) => one.valueFrom?.secretKeyRef), ...envFrom.map((one) => one.secretRef)],
+    };
+    const neighbours = changed.filter((one) => namespaceOf(one) === namespace);
+    const sources = neighbours.filter(({ object: { kind, metadata } }) =>
+      read[kind === 'Secret' ? kind : 'ConfigMap'].some((one) => one?.name === metadata.name),
     );
-    if (sources.length === 0) continue;
+    if (neighbours.some((one) => isReloadedBy(one, manifest, sources.includes(one)))) reloaded.add(manifest);
+    if (sources.length === 0 || reloaded.has(manifest)) continue;
     const cause = `${sources.map(({ object }) => titleOf(object)).join(' and ')} changed, but nothing restarts ${manifest.object.metadata.name}`;
     const remedy = "put a checksum of the configuration in an annotation of the pod's template";
     const lost = before.calls.find(
@@ -88,6 +90,31 @@ export function findStaleConfig(
       });
   }
   return { causes, reloaded };
+}
+
+/** Follows the annotations of https://github.com/stakater/Reloader. `isRead` is set if the pods use the object. */
+function isReloadedBy(
+  { object: { kind, metadata } }: Manifest,
+  workload: Manifest,
+  isRead: boolean,
+): boolean {
+  const [domain, type] = ['reloader.stakater.com', kind.toLowerCase()];
+  const { name = '', annotations: own = {} } = metadata;
+  const annotations = {
+    ...mapOf(fieldAt(podTemplateOf(workload), 'metadata', 'annotations')),
+    ...workload.object.metadata.annotations,
+  };
+  const lists = (key: string): boolean =>
+    textOf(annotations[key])
+      .split(',')
+      .some((one) => matchesGlob(one.trim().replaceAll('.*', '*'), name));
+  if (own[`${domain}/ignore`] === 'true' || lists(`${type}s.exclude.${domain}/reload`)) return false;
+  const switches = [
+    `${domain}/auto`,
+    `${type}.${domain}/auto`,
+    ...(own[`${domain}/match`] === 'true' ? [`${domain}/search`] : []),
+  ];
+  return lists(`${type}.${domain}/reload`) || (isRead && switches.some((key) => annotations[key] === 'true'));
 }
 
 function dataOf({ object }: Manifest): unknown {

@@ -1,16 +1,31 @@
 /** Creates the objects that a real cluster would provide for an application, but its manifests do not contain. */
 
-import { classAnnotation, storageClassOf } from '../../../src/api/kinds/volumes.ts';
+import { storageClassOf } from '../../../src/api/kinds/volumes.ts';
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { classFieldsFor } from '../../cluster/cloud/storage-classes.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
 import type { Manifest } from '../../cluster/manifests/manifest.ts';
+import { podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
 import type { Workload } from '../../cluster/manifests/workloads.ts';
 import type { ObjectNote } from '../../cluster/manifests/notices.ts';
 
 export interface StandIn {
   readonly object: NewObject<ApiObject>;
   readonly note: ObjectNote;
+}
+
+const classFields = {
+  StorageClass: /storage[_-]?class_?(?:name)?$/i,
+  PriorityClass: /priority_?class_?(?:name)?$/i,
+};
+
+/** Returns the strings in the fields whose names match, at any depth. */
+function valuesOf(field: RegExp, value: unknown): readonly string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([key, item]) =>
+    typeof item === 'string' && field.test(key) ? item : valuesOf(field, item),
+  );
 }
 
 export function standInsFor(
@@ -20,7 +35,7 @@ export function standInsFor(
   return [
     ...storageStandIns(
       manifests,
-      storageClassesOf(manifests, workloads),
+      manifests.flatMap(storageClassesOf),
       classFieldsFor,
       'with the storage that its name suggests, by default zonal disks',
     ),
@@ -36,19 +51,18 @@ export function standInsFor(
  * `changes` are searched for the usual field names.
  */
 export function standInsForController(manifests: readonly Manifest[], changes: unknown): readonly StandIn[] {
-  const text = JSON.stringify([manifests.map(({ object }) => object), changes]);
-  const named = (field: string): readonly string[] =>
-    [...text.matchAll(new RegExp(`"\\w*${field}_?(?:name)?":"([^"]*)"`, 'gi'))]
-      .map(([, name]) => name!)
-      .filter((name) => /^[a-z\d]([a-z\d.-]*[a-z\d])?$/.test(name));
+  const named = (field: RegExp): readonly string[] =>
+    valuesOf(field, [manifests.map(({ object }) => object), changes]).filter((name) =>
+      /^[a-z\d]([a-z\d.-]*[a-z\d])?$/.test(name),
+    );
   return [
     ...storageStandIns(
       manifests,
-      named(`(?:storage_?class|${classAnnotation})`),
+      named(classFields.StorageClass),
       () => ({ ...classFieldsFor('local'), allowVolumeExpansion: true }),
       'with volumes that are local to one node',
     ),
-    ...priorityStandIns(manifests, named('priority_?class')),
+    ...priorityStandIns(manifests, named(classFields.PriorityClass)),
   ];
 }
 
@@ -59,7 +73,11 @@ function storageStandIns(
   fieldsFor: (name: string) => object,
   what: string,
 ): readonly StandIn[] {
-  const provided = new Set(objectsOf(manifests, 'PersistentVolume').map(storageClassOf));
+  const provided = new Set(
+    manifests.flatMap(({ object, isStandIn }) =>
+      object.kind === 'PersistentVolume' && isStandIn !== true ? storageClassOf(object) : [],
+    ),
+  );
   const missing = names.filter((name) => name !== 'local-path' && !provided.has(name));
   return standIns(
     manifests,
@@ -75,13 +93,13 @@ function priorityStandIns(
   names: readonly (string | undefined)[],
 ): readonly StandIn[] {
   const missing = names.filter((name) => name?.startsWith('system-') !== true);
-  const type = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass' };
+  const type = { apiVersion: 'scheduling.k8s.io/v1', kind: 'PriorityClass' } as const;
   return standIns(manifests, type, missing, () => ({ value: 0 }), 'with priority 0');
 }
 
 function standIns(
   manifests: readonly Manifest[],
-  { apiVersion, kind }: { readonly apiVersion: string; readonly kind: string },
+  { apiVersion, kind }: { readonly apiVersion: string; readonly kind: keyof typeof classFields },
   names: readonly unknown[],
   fieldsFor: (name: string) => object,
   what: string,
@@ -95,27 +113,22 @@ function standIns(
         type: 'stand-in' as const,
         object: `${kind} ${String(name)}`,
         location:
-          manifests.find(({ object }) =>
-            ['ClassName', classAnnotation].some((key) =>
-              JSON.stringify(object).includes(`${key}":${JSON.stringify(name)}`),
-            ),
-          )?.location ?? '',
+          manifests.find(({ object }) => valuesOf(classFields[kind], object).includes(String(name)))
+            ?.location ?? '',
         text: `is created ${what}, because no manifest defines it`,
       },
     }));
 }
 
-function objectsOf(manifests: readonly Manifest[], kind: string) {
-  return manifests.filter(({ object }) => object.kind === kind).map(({ object }) => mapOf(object));
-}
-
-/** Returns the classes that claims name. */
-function storageClassesOf(manifests: readonly Manifest[], workloads: readonly Workload[]): readonly string[] {
+/** Returns the classes that the claims of an object name. */
+export function storageClassesOf(manifest: Manifest): readonly string[] {
+  const { object } = manifest;
   const claims = [
-    ...objectsOf(manifests, 'StatefulSet').flatMap(({ spec }) => listOf(mapOf(spec)['volumeClaimTemplates'])),
-    ...workloads.flatMap(({ spec }) =>
-      (spec.volumes ?? []).map(({ ephemeral }) => mapOf(ephemeral)['volumeClaimTemplate']),
+    ...(object.kind === 'PersistentVolumeClaim' ? [object] : []),
+    ...(object.kind === 'StatefulSet' ? listOf(fieldAt(object, 'spec', 'volumeClaimTemplates')) : []),
+    ...listOf(fieldAt(podTemplateOf(manifest), 'spec', 'volumes')).map((one) =>
+      fieldAt(one, 'ephemeral', 'volumeClaimTemplate'),
     ),
-  ].map(mapOf);
-  return [...objectsOf(manifests, 'PersistentVolumeClaim'), ...claims].map(storageClassOf);
+  ];
+  return claims.map(mapOf).map(storageClassOf);
 }

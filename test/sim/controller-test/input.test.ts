@@ -62,7 +62,11 @@ describe('the input of a controller test', () => {
     'has a stand-in for the class in a beta annotation (%#)',
     (find) => {
       const metadata = { name: 'data', annotations: { 'volume.beta.kubernetes.io/storage-class': 'old' } };
-      const manifest = { object: { kind: 'PersistentVolumeClaim', metadata }, location: 'claim.yaml' };
+      const manifest = {
+        resource: {},
+        object: { kind: 'PersistentVolumeClaim', metadata },
+        location: 'claim.yaml',
+      };
       expect(find([manifest], [])).toMatchObject([
         { note: { object: 'StorageClass old', location: 'claim.yaml' } },
       ]);

@@ -24,7 +24,8 @@ export function sourceOf(outage: Outage, services: readonly ServiceReport[]): Ou
     if (services.some(({ service, role }) => service === name && role === 'member'))
       return { ...current, remedy: 'call a Service of all members, because each member is down at times' };
     const next = closestTo(current, outagesOf(services.filter(({ service }) => service === name)));
-    if (next === undefined) return current;
+    if (next === undefined)
+      return current.source === undefined ? current : { ...current, details: {}, ...current.source };
     current = next;
   }
   if (current.reason !== 'dependency') return current;
@@ -89,9 +90,10 @@ export function isAcceptedRisk(outage: Outage, fault: FaultKind, plan: TestPlan)
   const singleton = singletonOf(workload, plan.traits);
   if (singleton === undefined)
     return workload.kind === 'StatefulSet' && hasTrait(trigger, 'host-failure') && hasClaims(workload);
-  // A strategy does not excuse the outage that it causes, because it may be the mistake.
-  if (trigger === 'rollout' || trigger === 'recreate-strategy') return singleton.restsOnStrategy !== true;
-  return hasTrait(trigger, 'host-failure') || trigger === 'eviction' || trigger === 'no-readiness-probe';
+  return (
+    hasTrait(trigger, 'host-failure') ||
+    ['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe'].includes(trigger)
+  );
 }
 
 /** Many teams require `imagePullPolicy: Always` for security, so by default a registry outage only warns. */
@@ -121,7 +123,19 @@ export function countedLossOf(outage: Outage, plan: TestPlan): number {
 }
 
 function selectsZone({ spec: { nodeSelector, affinity } }: Workload): boolean {
-  return JSON.stringify([nodeSelector, affinity?.nodeAffinity, affinity?.podAffinity]).includes('/zone"');
+  const { nodeAffinity: nodes, podAffinity: pods } = affinity ?? {};
+  const terms = [
+    ...(nodes?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? []),
+    ...(nodes?.preferredDuringSchedulingIgnoredDuringExecution ?? []).map(({ preference }) => preference),
+  ];
+  return [
+    ...Object.keys(nodeSelector ?? {}),
+    ...terms.flatMap(({ matchExpressions = [] }) => matchExpressions.map(({ key }) => key)),
+    ...(pods?.requiredDuringSchedulingIgnoredDuringExecution ?? []).map(({ topologyKey }) => topologyKey),
+    ...(pods?.preferredDuringSchedulingIgnoredDuringExecution ?? []).map(
+      (one) => one.podAffinityTerm.topologyKey,
+    ),
+  ].some((key) => key.endsWith('/zone'));
 }
 
 function requiresSpread({ spec }: Workload, overZones: boolean): boolean {

@@ -1,5 +1,8 @@
 /** The findings that the guesses and the manifests show without a run. */
 
+import type { Service } from '../../../../src/api/types/service.ts';
+import { excessHeap } from '../../../cluster/containers/infer-behaviour.ts';
+import { selects } from '../../../cluster/containers/pod-ports.ts';
 import type { Manifest } from '../../../cluster/manifests/manifest.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import type { Cause, Explanation } from '../../../cluster/service-report.ts';
@@ -8,8 +11,8 @@ import { portClashOf, wrongProbePorts } from './ports.ts';
 import { fatalStartOf, probesOtherHost } from './probes.ts';
 import { omittedPullSecret } from './registries.ts';
 import { unitSlipOf } from './resource-units.ts';
-import { unusedAlternative, uses } from './similar-names.ts';
-import { subjectOf } from './trait.ts';
+import { subjectOf, type Trait } from './trait.ts';
+import { whyDataStore } from './workload-traits.ts';
 
 function doubt({ kind, namespace, manifest }: Workload, isCertain: boolean, explanation: Explanation): Cause {
   const { name = '' } = manifest.object.metadata;
@@ -24,6 +27,7 @@ function doubt({ kind, namespace, manifest }: Workload, isCertain: boolean, expl
 export function* containerDoubts(
   all: readonly ContainerFacts[],
   manifests: readonly Manifest[],
+  traits: readonly Trait[],
 ): Iterable<Cause> {
   for (const [i, facts] of all.entries()) {
     const { workload, stated, references, calls } = facts;
@@ -44,6 +48,33 @@ export function* containerDoubts(
         cause: `the ${start.probe} probe kills ${subject} unless it starts within ${start.limitSeconds} s, but its readiness probe waits ${start.seconds} s; the runs assumed a quick start`,
         remedy: 'use a startupProbe that allows for the start',
         details: { container, probe: start.probe, startMillis: 1000 * start.seconds, assumed: true },
+      });
+    const heap = stated.memory === undefined && excessHeap(workload, facts.container, facts.settings);
+    if (heap)
+      yield doubt(workload, false, {
+        reason: 'memory-limit',
+        cause: `${subject} is OOMKilled if it fills its heap, which takes ${Math.ceil(heap.bytes / 1024 ** 2)}Mi in all; the runs assumed that it stays within its limit`,
+        remedy: 'raise the memory limit, or configure the process to use less',
+        details: { container, bytes: heap.bytes },
+      });
+    if (
+      workload.manifest.hook &&
+      traits.some(
+        (one) => one.workload === workload && one.container === container && one.statement.exit === 'never',
+      )
+    )
+      yield doubt(workload, false, {
+        reason: 'job-sidecar',
+        cause: `${subject} keeps running, so the hook never completes; the runs assumed that it exits`,
+        remedy: 'make it a sidecar: an init container with restartPolicy Always',
+        details: { container },
+      });
+    for (const { service, prefix } of clashingLinks(facts, servicesIn(manifests)))
+      yield doubt(workload, false, {
+        reason: 'service-link',
+        cause: `${subject} seems to read the variables ${prefix}*, and for Service ${service} Kubernetes sets ${prefix}PORT to a URL instead of a number`,
+        remedy: `set enableServiceLinks: false, or set ${prefix}PORT`,
+        details: { container, service },
       });
     if (probesOtherHost(facts, servicesIn(manifests)))
       yield doubt(workload, false, {
@@ -86,19 +117,20 @@ export function* containerDoubts(
   }
 }
 
-export function* referenceDoubts(
-  manifests: readonly Manifest[],
-  workloads: readonly Workload[],
-  foreign: readonly object[],
-): Iterable<Cause> {
-  for (const standIn of manifests.filter(({ isStandIn }) => isStandIn === true)) {
-    const { kind, metadata } = standIn.object;
-    const unused = unusedAlternative(standIn, manifests, workloads, foreign);
-    for (const workload of unused === undefined ? [] : workloads.filter((one) => uses(one, standIn)))
-      yield doubt(workload, false, {
-        reason: 'mismatched-reference',
-        cause: `${subjectOf({ workload })} needs the ${kind} ${metadata.name}, which is not in the manifests, while no pod uses their ${kind} ${unused}`,
-        remedy: `use ${unused}, or create ${metadata.name}`,
-      });
-  }
+/** Returns the pod's own Services whose variables have the same prefix as several of the container's settings. */
+function clashingLinks({ workload, settings }: ContainerFacts, services: readonly Service[]) {
+  // Data stores usually have a Service of their own name, and their images allow for that.
+  if (workload.spec.enableServiceLinks === false || whyDataStore(workload) !== undefined) return [];
+  const sources = [...new Set(settings.map(({ source }) => source))];
+  return services
+    .filter((one) => one.spec.clusterIP !== 'None' && selects(one, { metadata: workload }))
+    .map(({ metadata: { name } }) => ({
+      service: name,
+      prefix: `${name.toUpperCase().replaceAll('-', '_')}_`,
+    }))
+    .filter(
+      ({ prefix }) =>
+        !sources.includes(`env ${prefix}PORT`) &&
+        sources.filter((one) => one.startsWith(`env ${prefix}`)).length > 1,
+    );
 }

@@ -4,6 +4,7 @@ import { formatYaml } from '../../../../src/api/yaml/format.ts';
 import type { Behaviour, Dependency } from '../../../cluster/containers/behaviour.ts';
 import { heapFillTime } from '../../../cluster/containers/infer-behaviour.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
+import { guessesMax } from '../../../cluster/traffic/resolve-calls.ts';
 import type { Assumption } from '../assumptions.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { selectorOf, subjectOf, type Trait } from './trait.ts';
@@ -60,7 +61,7 @@ export function guessAssumptions(traits: readonly Trait[]): readonly Assumption[
     )
     .map((trait) => ({
       topic: 'depends-on' in trait.statement ? 'dependency' : 'container',
-      text: `${guessText(trait).replace(/^container /, 'Container ')}.`,
+      text: `${guessText(trait).replace(/^container /, 'Container ')}${trait.inRuns === undefined ? '' : '; the runs do not apply that'}.`,
     }));
 }
 
@@ -71,7 +72,9 @@ export function unusedReferences(facts: ContainerFacts): readonly Assumption[] {
   const add = (
     target: string,
     source: string | undefined,
-    reason = 'its depends-on does not list it',
+    reason = stated['depends-on'] === undefined
+      ? `at most ${guessesMax} dependencies are guessed`
+      : 'its depends-on does not list it',
   ): void => {
     if (!reasons.has(target)) reasons.set(target, `${target} (${source}), because ${reason}`);
   };

@@ -3,7 +3,7 @@
 import type { Service } from '../../../../src/api/types/service.ts';
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { appliedEntries, workloadKeys, type Behaviour } from '../../../cluster/containers/behaviour.ts';
-import { daemonExit, excessHeap } from '../../../cluster/containers/infer-behaviour.ts';
+import { daemonExit, excessHeap, promptExit } from '../../../cluster/containers/infer-behaviour.ts';
 import { selects } from '../../../cluster/containers/pod-ports.ts';
 import { repeatsReadinessProbe } from '../../../cluster/containers/probe-targets.ts';
 import type { Manifest } from '../../../cluster/manifests/manifest.ts';
@@ -61,7 +61,7 @@ function containerTraits(
   const isShallow =
     repeatsReadinessProbe(container, 'liveness') && references.some((one) => one.for === 'requests');
   const caveat = isShallow ? '; the request that both probes send is assumed to check no dependency' : '';
-  const guesses: readonly (Pick<Trait, 'statement' | 'evidence' | 'isFatal'> | undefined)[] = [
+  const guesses: readonly (Pick<Trait, 'statement' | 'evidence' | 'inRuns'> | undefined)[] = [
     (references[0] ?? localReferences[0]) && {
       statement: { 'depends-on': dependencies.map(({ dependency }) => dependency) },
       evidence:
@@ -72,13 +72,18 @@ function containerTraits(
     heap && {
       statement: { memory: 'heap' },
       evidence: `${heap.source} allows a heap that exceeds the memory limit`,
+      inRuns: { memory: '1Mi' },
     },
     start && {
       statement: { start: `${start.seconds}s` },
       evidence: 'its readiness probe waits that long',
-      isFatal: true,
+      inRuns: {},
     },
-    daemon && { statement: { exit: daemon.exit }, evidence: daemon.evidence },
+    daemon && {
+      statement: { exit: daemon.exit },
+      evidence: daemon.evidence,
+      ...(workload.manifest.hook && { inRuns: { exit: promptExit } }),
+    },
     delay && { statement: { stop: `${delay.millis / 1000}s` }, evidence: delay.evidence },
     guessPorts(versions[0]!, all, services),
   ];
@@ -108,15 +113,15 @@ export function scenarioBehaviours(
   traits: readonly Trait[],
 ): readonly Behaviour[] {
   const entries = new Map<string, Behaviour>();
-  for (const trait of traits.filter(
-    ({ container, isFatal }) => container !== undefined && isFatal !== true,
-  )) {
+  for (const trait of traits) {
+    const statement = trait.inRuns ?? trait.statement;
+    if (trait.container === undefined || Object.keys(statement).length === 0) continue;
     const key = JSON.stringify(selectorOf(trait));
     const { guessed = [], ...entry } = entries.get(key) ?? selectorOf(trait);
     entries.set(key, {
       ...entry,
-      ...trait.statement,
-      guessed: [...guessed, ...Object.keys(trait.statement)],
+      ...statement,
+      guessed: [...guessed, ...Object.keys(statement)],
     });
   }
   const isForRuns = ([key]: readonly [string, unknown]): boolean => !workloadKeys.some((one) => one === key);

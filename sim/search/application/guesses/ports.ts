@@ -1,6 +1,6 @@
 /** Guesses on which ports containers listen, where their manifests are incomplete or contradict themselves. */
 
-import type { Service } from '../../../../src/api/types/service.ts';
+import type { Service, ServicePort } from '../../../../src/api/types/service.ts';
 import { probeKinds } from '../../../cluster/containers/behaviour.ts';
 import { keyWordsOf } from '../../../cluster/containers/container-settings.ts';
 import { mayListenOn } from '../../../cluster/containers/infer-behaviour.ts';
@@ -13,6 +13,8 @@ import {
   servedPorts,
   targetPorts,
 } from '../../../cluster/containers/pod-ports.ts';
+import type { Cause } from '../../../cluster/service-report.ts';
+import { wrongTargetPort } from '../../../cluster/traffic/request-failures.ts';
 import { podOf, type ContainerFacts } from '../container-facts.ts';
 import type { Trait } from './trait.ts';
 
@@ -102,7 +104,7 @@ export function guessPorts(
   facts: ContainerFacts,
   all: readonly ContainerFacts[],
   services: readonly Service[],
-): Pick<Trait, 'statement' | 'evidence' | 'isFatal'> | undefined {
+): Pick<Trait, 'statement' | 'evidence' | 'inRuns'> | undefined {
   const { workload, container, settings } = facts;
   const mates = podMates(facts, all);
   const own = services.map(forAllMembers).filter((one) => selects(one, podOf(workload)));
@@ -142,8 +144,39 @@ export function guessPorts(
       closed === undefined
         ? 'its ports, probes, settings and Services name these'
         : `neither its ports nor its settings name ${closed}`,
-    isFatal: clash !== undefined || wrong.length > 0,
+    ...((clash !== undefined || wrong.length > 0) && { inRuns: { port: served } }),
   };
+}
+
+/** Opens the ports to which clients send, if only a guess closes them, and returns a finding for each. */
+export function withTestedPorts(
+  guessed: readonly Trait[],
+  tested: readonly (readonly [Service, ServicePort])[],
+  all: readonly ContainerFacts[],
+): { readonly traits: readonly Trait[]; readonly causes: readonly Cause[] } {
+  const traits = [...guessed];
+  const causes: Cause[] = [];
+  for (const [service, servicePort] of tested) {
+    const { port, targetPort = port } = servicePort;
+    const isBackend = ({ workload }: Trait | ContainerFacts) =>
+      selects(forAllMembers(service), podOf(workload));
+    const own = guessed.filter((one) => 'port' in one.statement && isBackend(one));
+    const open = [
+      ...all.filter(isBackend).flatMap(({ stated, container }) => stated.port ?? declaredPorts(container)),
+      ...own.flatMap(({ statement, inRuns = statement }) => inRuns.port!),
+    ];
+    if (typeof targetPort === 'string' || open.includes(targetPort)) continue;
+    for (const trait of own.filter((one) => one.container === one.workload.spec.containers[0]?.name)) {
+      const index = guessed.indexOf(trait);
+      const { statement, inRuns = statement } = traits[index]!;
+      traits[index] = { ...trait, inRuns: { port: [...new Set([inRuns.port!, targetPort].flat())] } };
+      causes.push({
+        ...wrongTargetPort(service, servicePort, trait.workload).diagnosis!,
+        severity: 'warning',
+      });
+    }
+  }
+  return { traits, causes };
 }
 
 function forAllMembers(service: Service): Service {

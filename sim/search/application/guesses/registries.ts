@@ -3,8 +3,8 @@
 import { listOf, mapOf } from '../../../../src/api/formats/json.ts';
 import { dataIn } from '../../../cluster/containers/container-settings.ts';
 import { namespaceOf, titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
+import { referencesIn } from '../../../cluster/manifests/placeholders.ts';
 import type { ContainerFacts } from '../container-facts.ts';
-import { uses } from './similar-names.ts';
 
 function registryOf({ container }: ContainerFacts): string {
   return /^([^/]*[.:][^/]*)\//.exec(container.image)?.[1] ?? 'docker.io';
@@ -27,7 +27,10 @@ export function omittedPullSecret(
   if (secret === undefined || hasSecrets(facts)) return undefined;
   // One registry can have both public and private projects.
   const projectOf = ({ container }: ContainerFacts): string => container.image.replace(/[^/]*$/, '');
-  const users = all.filter((one) => hasSecrets(one) || uses(one.workload, secret));
+  const readsSecret = ({ workload: { namespace, spec } }: ContainerFacts): boolean =>
+    namespace === namespaceOf(secret) &&
+    referencesIn(spec).some(({ name }) => name === secret.object.metadata.name);
+  const users = all.filter((one) => hasSecrets(one) || readsSecret(one));
   const isMeant = users.length === 0 || users.some((one) => projectOf(one) === projectOf(facts));
   return isMeant ? secret.object.metadata.name : undefined;
 }

@@ -21,10 +21,8 @@ export interface Trait {
   readonly basis: 'stated' | 'manifest' | 'inferred';
   /** A clause that can follow "because". It never has the value of a setting, which may be a secret. */
   readonly evidence: string;
-  /** Set if the runs ignore it, because the pod could not start, which would hide all other findings. */
-  readonly isFatal?: boolean;
-  /** Set if nothing but its rollout strategy shows that the workload is a singleton. */
-  readonly restsOnStrategy?: boolean;
+  /** What the runs use instead, if the guess would keep the pods from serving and so hide all other findings. */
+  readonly inRuns?: Statement;
 }
 
 /** Returns the selectors of the trait's entry in a behaviours file. */

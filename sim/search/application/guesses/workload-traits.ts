@@ -9,9 +9,8 @@ import { selects } from '../../../cluster/containers/pod-ports.ts';
 import { namespaceOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import { roleAllows } from '../../../cluster/manifests/placeholders.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
-import { hasClaims } from '../assumptions.ts';
 import { servicesIn, type ContainerFacts } from '../container-facts.ts';
-import { hasExclusiveClaim } from '../exposure.ts';
+import { hasExclusiveClaim, mountsClaim } from '../exposure.ts';
 import { portNumber, type Trait } from './trait.ts';
 
 type Guess = Omit<Trait, 'workload'> | undefined;
@@ -121,32 +120,25 @@ function guessSingleton(
   if (hasExclusiveClaim(workload, manifests)) return because('manifest', 'only one node can use its claim');
   const election = containers.flatMap(({ settings }) => settings).find(({ text }) => electionOff.test(text));
   if (election !== undefined) return because('manifest', `${election.source} switches leader election off`);
-  const state = whyStateful(workload);
-  const restsOnStrategy =
-    state === undefined &&
-    !hasClaims(workload) &&
-    roleNamesOf(workload, manifests).length === 0 &&
-    !containers.some(({ stated }) => stated.singleton === true);
-  if (type === 'Recreate')
-    return { ...because('manifest', 'it has one replica and the strategy Recreate'), restsOnStrategy };
+  if (type === 'Recreate') return because('manifest', 'it has one replica and the strategy Recreate');
   if (Number.parseInt(String(mapOf(rollingUpdate)['maxSurge'])) === 0)
-    return { ...because('inferred', 'it has one replica and maxSurge 0'), restsOnStrategy };
+    return because('inferred', 'it has one replica and maxSurge 0');
+  if (manifests.some((one) => one.isStandIn === true && mountsClaim(workload, one)))
+    return because('inferred', 'it has one replica and a claim whose access mode is unknown');
   if (isUnelectedController(workload, manifests))
     return because('inferred', 'it updates custom resources, but has no right to a Lease for an election');
+  const state =
+    workload.kind === 'StatefulSet' ? 'each pod of a StatefulSet has its own state' : whyDataStore(workload);
   return state === undefined ? undefined : because('inferred', state);
 }
 
-function whyStateful(workload: Workload): string | undefined {
-  if (workload.kind === 'StatefulSet') return 'each pod of a StatefulSet has its own state';
-  const program = statefulImages.find((one) => runs(workload, one));
+export function whyDataStore({ spec }: Workload, container = spec.containers[0]): string | undefined {
+  const program = statefulImages.find((one) => matchesImage(one, container?.image ?? ''));
   if (program !== undefined) return `each ${program} process has its own state`;
-  const port = workload.spec.containers[0]?.ports?.find(({ containerPort }) =>
-    dataStorePorts.has(containerPort),
-  );
+  const port = container?.ports?.find(({ containerPort }) => dataStorePorts.has(containerPort));
   return port && `port ${port.containerPort} suggests a data store with its own state`;
 }
 
-/** A workload with a role is probably a controller, whose strategy takes the place of leader election. */
 function roleNamesOf({ spec }: Workload, manifests: readonly Manifest[]): readonly unknown[] {
   const isOwn = ({ kind, name }: JsonMap) => kind === 'ServiceAccount' && name === spec.serviceAccountName;
   return manifests

@@ -1,6 +1,6 @@
 /** Decides which remedies must not be offered, as patches or as advice, because no run would show their harm. */
 
-import { namespaceOf } from '../../../cluster/manifests/manifest.ts';
+import { namespaceOf, titleOf } from '../../../cluster/manifests/manifest.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
 import { blamedWorkload } from '../findings/classify.ts';
 import type { Finding } from '../findings/finding.ts';
@@ -20,6 +20,13 @@ export function objectionTo(
   const workload = blamedWorkload(finding, plan);
   if (risk !== 'adds-pod' || workload === undefined) return undefined;
   const reason = whyNoSecondPod(workload, plan);
+  const scaler = plan.scalers.find(
+    (one) =>
+      (one.metadata.namespace ?? workload.namespace) === workload.namespace &&
+      valueAt(one, 'spec', 'scaleTargetRef', 'name') === nameOf(workload),
+  );
+  if (reason === undefined && scaler !== undefined && finding.cause === 'single-replica')
+    return `if two pods may run at once, raise the minimum of ${titleOf(scaler)} to 2; do not set replicas, which each deployment would reset`;
   return (
     reason &&
     `do not just add a pod, because ${reason}; use the application's own mode for high availability, or accept this in a baseline`

@@ -8,19 +8,18 @@ import { zoneLabel } from '../../../cluster/node-groups.ts';
 import { zonesOf } from '../application-scenario.ts';
 import { hasClaims } from '../assumptions.ts';
 import { hasExclusiveClaim } from '../exposure.ts';
+import { whyDataStore } from '../guesses/workload-traits.ts';
 import { copyOf, itemsAt, open, valueAt, type Fields } from './draft.ts';
 import { nameOf, onlyIf, podPatch, type Patch, type Patches, type PodTarget } from './patch.ts';
 
 const required = 'requiredDuringSchedulingIgnoredDuringExecution';
-const dataStores =
-  /(?:^|\/)(?:redis|valkey|memcached|postgres|postgresql|mysql|mariadb|mongo|mongodb|rabbitmq|etcd|kafka|zookeeper|elasticsearch|minio|nats)(?:[:@]|$)/;
 
 /** A second replica of a data store would pass the test, because no data is simulated, but would split the data. */
 function hasOwnData({ workload, plan }: PodTarget): boolean {
   return (
     workload.kind === 'StatefulSet' ||
     hasExclusiveClaim(workload, plan.manifests) ||
-    workload.spec.containers.some(({ image = '' }) => dataStores.test(image))
+    workload.spec.containers.some((one) => whyDataStore(workload, one) !== undefined)
   );
 }
 
@@ -154,8 +153,9 @@ const stopFirst = podPatch((target) =>
     : undefined,
 );
 
-const recreate = podPatch(({ workload, object }) => {
-  if (workload.kind !== 'Deployment' || workload.replicas > 1) return undefined;
+const recreate = podPatch(({ workload, object, finding }) => {
+  if (workload.kind !== 'Deployment' || workload.replicas > 1 || finding.details.rival !== undefined)
+    return undefined;
   open(object, 'spec')['strategy'] = { type: 'Recreate' };
   return 'use strategy Recreate, which releases the disk first but stops the Service during a rollout';
 });
@@ -201,7 +201,9 @@ const bindLate: Patch = ({ draft }) => {
 
 const raiseQuota: Patch = ({ object, finding }) => {
   const hard = open(object, 'spec', 'hard');
-  const exceeded = Object.keys(hard).filter((resource) => finding.message.includes(`${resource}=`));
+  const exceeded = Object.keys(hard).filter((resource) =>
+    finding.details.exceeded?.split(',').includes(resource),
+  );
   for (const resource of exceeded) {
     const limit = mustParseQuantity(String(hard[resource]));
     hard[resource] = formatQuantity(addQuantities(limit, limit));
