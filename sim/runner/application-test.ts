@@ -1,126 +1,205 @@
-/** Runs the test of an application, and repeats it to verify remedies. */
+/** Tests the groups of an input, and repeats their runs to verify remedies. */
 
-import { invocation } from '../../src/host/command-line.ts';
-import type { PlanOptions, TestPlan } from '../search/application/plan-application.ts';
-import { Draft, type Change } from '../search/application/remedies/draft.ts';
+import { Semaphore } from '../../src/base/semaphore.ts';
+import { invocation, quoteArgument } from '../../src/host/command-line.ts';
+import { workloadId } from '../cluster/containers/behaviour.ts';
+import { idleFaults, isOfCopy, workloadGap } from '../search/application/findings/workload-coverage.ts';
+import { mergeFindings } from '../search/application/findings/run-findings.ts';
+import { mergeReports, type GroupReport } from '../search/application/groups/merge-reports.ts';
+import type { PlannedGroup } from '../search/application/groups/plan-groups.ts';
+import type { TestPlan } from '../search/application/plan-application.ts';
 import { withSafeAdvice } from '../search/application/remedies/advice.ts';
+import type { Change } from '../search/application/remedies/draft.ts';
+import { mergeChanges } from '../search/application/remedies/merge-changes.ts';
 import { repeatedSeeds } from '../search/application/remedies/repeated-seeds.ts';
 import { replan } from '../search/application/remedies/replan.ts';
-import { roundsMax, verifyRemedies } from '../search/application/remedies/verify.ts';
+import { verifyRemedies, type Verification } from '../search/application/remedies/verify.ts';
 import { withRemedies } from '../search/application/remedies/with-remedies.ts';
-import { TestSummary, type Gate, type TestReport } from '../search/application/test-report.ts';
+import {
+  emptyReport,
+  isDrydockViolation,
+  TestSummary,
+  withVerdict,
+  type Gate,
+  type RunReport,
+  type TestReport,
+} from '../search/application/test-report.ts';
 import { defaultSeeds } from '../search/application/trials.ts';
-import { seedCount, type Seeds } from './seeds.ts';
-import type { SimulationThread } from './simulation-thread.ts';
+import { ApplicationRunner } from './application-runner.ts';
+import type { ReportCache } from './report-cache.ts';
+import { seedCount, seedsIn, type Seeds } from './seeds.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
-import { sweep } from './sweep.ts';
 
 export interface ApplicationTest {
-  readonly plan: TestPlan;
-  readonly planOptions: PlanOptions;
-  readonly source: Extract<ScenarioSource, { type: 'application' }>;
-  /** The user's objects for each path, and the namespace of those that have none. */
-  readonly sources: readonly (readonly object[])[];
-  readonly namespace: string | undefined;
+  readonly groups: readonly PlannedGroup[];
+  /** Whether the input has several groups, so that a replay command has to name one. */
+  readonly isSplit: boolean;
+  /** The notes and gaps that belong to no group. */
+  readonly rest: TestReport;
+  readonly source: Omit<Extract<ScenarioSource, { type: 'application' }>, 'application'>;
+}
+
+/** What has finished so far. */
+export interface TestProgress {
+  groups: number;
+  failed: number;
+  runs: number;
 }
 
 export interface RunOptions extends Gate {
-  /** If undefined, the faults that can affect the application select the seeds. */
+  /** If undefined, the faults that can affect a group select its seeds. */
   readonly seeds: Seeds | readonly number[] | undefined;
   readonly jobs: number;
   readonly failFast: boolean;
   readonly verify: 'always' | 'on-failure' | 'never';
-  readonly onProgress: (text: string) => void;
+  readonly cache?: ReportCache | undefined;
+  readonly onProgress: (progress: Readonly<TestProgress>) => void;
 }
-
-type SharedOptions = RunOptions & { readonly threads: Map<number, SimulationThread> };
 
 interface TestResult {
   readonly report: TestReport;
   readonly changes: readonly Change[];
 }
 
+/**
+ * A test of up to about this many runs uses the main thread as one of its jobs, because that has already loaded the
+ * simulator. A longer one uses only workers, which can be replaced if they retain too much memory.
+ */
+const mainThreadRunsMax = 100;
+
 export async function runApplicationTest(test: ApplicationTest, options: RunOptions): Promise<TestResult> {
-  const threads = new Map<number, SimulationThread>();
-  const { source, plan } = test;
-  // The checkers do not change a run, so its replay shows whether drydock itself caused a finding.
-  const trustsCluster =
-    options.seeds === undefined &&
-    plan.application.settings.controlPlane === 'lean' &&
-    (source.replace ?? source.policy) === undefined;
+  const { jobs, seeds, cache, onProgress } = options;
+  const runs =
+    test.groups.length * (seeds === undefined ? Object.keys(test.rest.faults).length : seedCount(seeds));
+  const runner = new ApplicationRunner(jobs, runs <= mainThreadRunsMax);
+  const progress = { groups: 0, failed: 0, runs: 0 };
+  const lanes = new Semaphore(jobs);
+  const testGroup = async (group: PlannedGroup) => {
+    const result = await new GroupTest(group, test, { ...options, runner, progress }).run();
+    progress.groups++;
+    if (result.report.verdict === 'failed') progress.failed++;
+    onProgress(progress);
+    return result;
+  };
   try {
-    const { report, changes } = await testAndVerify(
-      { ...test, source: { ...source, trustsCluster } },
-      { ...options, threads },
-    );
-    return { report: withSafeAdvice(report, plan), changes };
+    const results = await Promise.all(test.groups.map((group) => lanes.run(() => testGroup(group))));
+    return {
+      report: mergeReports(results, test.rest, options),
+      changes: mergeChanges(results.flatMap(({ changes }) => changes)),
+    };
   } finally {
-    for (const thread of threads.values()) await thread.terminate();
+    await runner.close();
+    cache?.prune();
   }
 }
 
-async function testAndVerify(test: ApplicationTest, options: SharedOptions): Promise<TestResult> {
-  const { plan, planOptions, sources, namespace } = test;
-  const summary = await runSeeds(test, options, 'testing');
-  const report = summary.report();
-  if (options.verify === 'never' || (options.verify === 'on-failure' && report.verdict === 'passed'))
-    return { report, changes: [] };
-  const seeds = options.failFast ? [...summary.runs.keys()] : options.seeds;
-  const verification = await verifyRemedies(
-    { findings: report.findings, runs: summary.runs },
-    {
-      plan,
-      newDraft: () => new Draft(sources, namespace),
-      async test(draft, round) {
-        const patched = replan(draft, plan, planOptions);
-        if (!patched.ok) return undefined;
-        const phase = `verifying remedies, round ${round} of at most ${roundsMax}`;
-        const repeated = await runSeeds(
-          { ...test, plan: patched.value },
-          {
-            ...options,
-            seeds: seeds ?? repeatedSeeds(patched.value.application, report.findings),
-            failFast: false,
-          },
-          phase,
-        );
-        const { findings, drydockViolations } = repeated.report();
-        return drydockViolations.length > 0 ? undefined : { findings, runs: repeated.runs };
-      },
-    },
-  );
-  return { report: withRemedies(report, verification, plan), changes: verification.changes };
-}
+type SharedOptions = RunOptions & { readonly runner: ApplicationRunner; readonly progress: TestProgress };
 
-async function runSeeds(
-  { plan, source }: ApplicationTest,
-  options: SharedOptions,
-  phase: string,
-): Promise<TestSummary> {
-  const { application } = plan;
-  const { seeds = defaultSeeds(application), jobs, threads, failFast, onProgress } = options;
-  const summary = new TestSummary(
-    plan,
-    (seed) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`,
-    options,
-  );
-  const stop = new AbortController();
-  const showProgress = (): void => onProgress(`${phase}: ${summary.runs.size} of ${seedCount(seeds)} runs`);
-  showProgress();
-  await sweep({
-    source: { ...source, application },
-    seeds,
-    jobs,
-    threads,
-    twice: false,
-    quiet: true,
-    millisMax: undefined,
-    signal: stop.signal,
-    onReport: (report) => {
-      summary.add(report);
-      showProgress();
-      if (summary.hasFailedToStart || (failFast && summary.hasFailed(report.seed))) stop.abort();
-    },
-  });
-  return summary;
+class GroupTest {
+  readonly #group: PlannedGroup;
+  readonly #source: ApplicationTest['source'];
+  readonly #options: SharedOptions;
+  #isCached = true;
+
+  constructor(group: PlannedGroup, { source, isSplit }: ApplicationTest, options: SharedOptions) {
+    // The checkers do not change a run, so its replay shows whether drydock itself caused a finding.
+    const trustsCluster =
+      options.seeds === undefined &&
+      group.options.settings.controlPlane === 'lean' &&
+      (source.replace ?? source.policy) === undefined;
+    const words = isSplit ? `${source.words} --group ${quoteArgument(group.name)}` : source.words;
+    this.#group = group;
+    this.#source = { ...source, words, trustsCluster };
+    this.#options = options;
+  }
+
+  async run(): Promise<GroupReport & TestResult> {
+    const group = this.#group;
+    const { seeds, failFast, verify, progress } = this.#options;
+    if (!group.plan.ok) return this.#skip(group.plan.error);
+    if (failFast && progress.failed > 0) return this.#skip('--fail-fast ended the test');
+    const plan = group.plan.value;
+    const summary = await this.#runSeeds(
+      plan,
+      seeds ?? defaultSeeds(plan.application, idleFaults(plan)),
+      failFast,
+    );
+    const found = summary.report();
+    const isVerified = verify === 'always' || (verify === 'on-failure' && found.verdict === 'failed');
+    const verification = isVerified ? await this.#verify(plan, found, summary) : undefined;
+    const report = withSafeAdvice(verification ? withRemedies(found, verification, plan) : found, plan);
+    return { group, report, changes: verification?.changes ?? [], isCached: this.#isCached };
+  }
+
+  #skip(reason: string): GroupReport & TestResult {
+    const group = this.#group;
+    const manifests = group.workloads.map(({ manifest }) => manifest);
+    const report = {
+      ...emptyReport(group.options.settings),
+      coverage: { tested: [], idle: [], untested: manifests.map(({ object }) => workloadId(object)) },
+      untested: manifests.map(({ object, location }) => workloadGap(workloadId(object), location, reason)),
+    };
+    return { group, report: withVerdict(report, this.#options), changes: [], isCached: false };
+  }
+
+  #verify(plan: TestPlan, { findings }: TestReport, { runs }: TestSummary): Promise<Verification> {
+    const { newDraft, options, copies } = this.#group;
+    return verifyRemedies(
+      { findings, runs },
+      {
+        plan,
+        newDraft,
+        // Only the caller's group shows that a policy blocks its calls.
+        isExcluded: (finding) => isOfCopy(finding, copies) && finding.culprit?.kind !== 'NetworkPolicy',
+        test: async (draft, patched) => {
+          const next = replan(draft, plan, options);
+          if (!next.ok) return undefined;
+          const seeds = repeatedSeeds(plan.application, runs, patched);
+          const repeated = await this.#runSeeds(next.value, seeds, false);
+          const after = repeated.report();
+          if (after.drydockViolations.length > 0) return undefined;
+          const others = findings.filter(({ seed }) => seed !== undefined && !seeds.includes(seed));
+          return { findings: mergeFindings([...after.findings, ...others]), runs: repeated.runs };
+        },
+      },
+    );
+  }
+
+  async #runSeeds(plan: TestPlan, seeds: Seeds | readonly number[], failFast: boolean): Promise<TestSummary> {
+    const { jobs, progress, onProgress } = this.#options;
+    const source = { ...this.#source, application: plan.application };
+    const replayOf = (seed: number) => `${invocation()} sim ${sourceText(source)} --seed ${seed}`;
+    const summary = new TestSummary(plan, replayOf, this.#options, this.#group);
+    const pending = seedsIn(seeds);
+    // Leaving one loop closes the generator, which ends the loops of the other jobs.
+    const work = async (): Promise<void> => {
+      for (const seed of pending) {
+        try {
+          summary.add(await this.#simulate(source, seed));
+        } catch (error) {
+          // The user's own policy or program would fail in every group.
+          if ((source.policy ?? source.replace) !== undefined) throw error;
+          return summary.addCrash(seed, String(error));
+        }
+        progress.runs++;
+        onProgress(progress);
+        if (summary.hasFailedToStart || (failFast && summary.hasFailed(seed))) return;
+      }
+    };
+    await Promise.all(Array.from({ length: jobs }, work));
+    return summary;
+  }
+
+  async #simulate(source: ScenarioSource, seed: number): Promise<RunReport> {
+    const { cache, runner } = this.#options;
+    // The source has the objects themselves, so the paths on the command line do not matter.
+    const input = { ...source, words: undefined, seed };
+    const stored = cache?.get(input);
+    if (stored !== undefined) return stored;
+    this.#isCached = false;
+    const report = await runner.run(source, seed);
+    // A limit of real time or memory may have ended the run, and need not do so again.
+    if (!report.violations.some(isDrydockViolation)) cache?.set(input, report);
+    return report;
+  }
 }

@@ -1,7 +1,8 @@
 import { groupedBy } from '../../src/base/lists.ts';
+import { compareStrings } from '../../src/base/order.ts';
 import { stdoutColors } from '../../src/host/terminal/colors.ts';
 import type { Finding } from '../search/application/findings/finding.ts';
-import type { TestReport } from '../search/application/test-report.ts';
+import { openGaps, type TestReport } from '../search/application/test-report.ts';
 import {
   counted,
   drydockViolationLines,
@@ -13,7 +14,9 @@ import {
 import { verdictText } from './report-text.ts';
 
 /** With more causes than this, warnings are shown without their replay commands and effects. */
-const fullGroupsMax = 3;
+const fullCausesMax = 3;
+/** With more groups than this, the report starts with an overview. */
+const plainGroupsMax = 3;
 const namesShownMax = 12;
 /** The number of notes that are shown for a topic, if it is not 1. */
 const notesShownMax: Readonly<Record<string, number>> = {
@@ -23,6 +26,7 @@ const notesShownMax: Readonly<Record<string, number>> = {
   input: 3,
   reference: 3,
   everything: 3,
+  workload: 3,
   service: 3,
   fault: 2,
   object: 3,
@@ -38,8 +42,10 @@ export function renderTest(report: TestReport, details = false): string {
         details || guess !== undefined
           ? id
           : `${cause} ${severity} ${basis} ${remedy?.isVerified} ${remedy?.condition}`,
-    ).map((group, _, { length }) => groupLines(group, !details && length > fullGroupsMax));
+    ).map((group, _, { length }) => causeLines(group, !details && length > fullCausesMax));
+  const gaps = openGaps(report).filter(({ id }) => id !== undefined);
   const paragraphs = [
+    report.groups.length > plainGroupsMax ? overviewLines(report) : [],
     blocks(findings).flat(),
     section('Found only after patching the above:', blocks(verification?.followUps ?? []).flat()),
     ...drydockViolations.map((one) => [`${stdoutColors.red('✘')} ${drydockViolationLines(one).join('\n')}`]),
@@ -52,15 +58,62 @@ export function renderTest(report: TestReport, details = false): string {
     section('In the baseline, but not found:', unusedBaseline),
     [
       ...section('Assumed:', noteLines(report.assumptions, details)),
-      ...section('Not tested:', noteLines(report.untested, details)),
+      ...section(
+        'Not tested:',
+        noteLines(
+          report.untested.filter((one) => !gaps.includes(one)),
+          details,
+        ),
+      ),
     ],
+    section(
+      'Incomplete; fix these, or accept them with --write-baseline:',
+      gaps.map(({ text }) => text),
+    ),
     summaryLines(report),
   ];
   return `${paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [lines.join('\n')])).join('\n\n')}\n`;
 }
 
+/** Returns one line for each group that needs attention, the failed ones first. */
+function overviewLines({ groups, findings, coverage }: TestReport): readonly string[] {
+  const lines = groups
+    .toSorted((a, b) => compareStrings(a.outcome, b.outcome))
+    .flatMap((group) => {
+      const open = findings.filter(
+        ({ id, isAccepted }) => isAccepted !== true && group.findings.includes(id),
+      );
+      if (group.outcome === 'passed' && open.length === 0) return [];
+      const untested = group.workloads.filter((id) => coverage.untested.includes(id)).length;
+      const parts = [
+        open.length > 0 &&
+          `${severitiesText(open)} (${[...new Set(open.map(({ cause }) => cause))].join(', ')})`,
+        untested > 0 && `${counted(untested, 'workload')} not tested`,
+      ];
+      const mark = group.outcome === 'passed' ? stdoutColors.yellow('! warning') : outcomeText(group.outcome);
+      return `${mark}  ${group.name}  ${parts.filter(Boolean).join('; ')}`;
+    });
+  return section(
+    `Groups that need attention (${lines.length} of ${groups.length}); test one with --group:`,
+    lines,
+  );
+}
+
+function outcomeText(outcome: TestReport['outcome']): string {
+  return verdictText(outcome === 'incomplete' ? { verdict: 'passed', untested: [] } : { verdict: outcome });
+}
+
+function coverageText({ coverage: { tested, untested, idle }, untested: gaps }: TestReport): string {
+  const accepted = gaps.filter(({ topic, isAccepted }) => topic === 'workload' && isAccepted === true).length;
+  const others = [accepted > 0 && `${accepted} accepted`, idle.length > 0 && `${idle.length} idle`].filter(
+    Boolean,
+  );
+  const total = counted(tested.length + untested.length + idle.length, 'workload');
+  return `${tested.length} of ${total} went through faults${others.length > 0 ? ` (${others.join(', ')})` : ''}`;
+}
+
 /** Describes the worst finding of a cause, and names the objects of the others. */
-function groupLines(
+function causeLines(
   [worst, ...others]: readonly [Finding, ...Finding[]],
   isCrowded: boolean,
 ): readonly string[] {
@@ -95,7 +148,7 @@ function noteLines(
 }
 
 function summaryLines(report: TestReport): readonly string[] {
-  const { verdict, outcome, findings, services, workloads, cronJobs, cluster, seeds, verification, failOn } =
+  const { groups, outcome, findings, services, workloads, cronJobs, cluster, seeds, verification, failOn } =
     report;
   const open = findings.filter(({ isAccepted }) => isAccepted !== true);
   const accepted = findings.length - open.length;
@@ -104,9 +157,16 @@ function summaryLines(report: TestReport): readonly string[] {
     worker: workloads.length,
     CronJob: cronJobs.length,
   });
+  const cached = groups.filter(({ isCached }) => isCached).length;
+  const place =
+    groups.length === 1
+      ? `on ${counted(cluster.nodes, 'node')} in ${counted(cluster.zones.length, 'zone')}`
+      : `of ${groups.length} groups`;
   const parts = [
     `${severitiesText(open)}${accepted > 0 ? `, ${accepted} accepted` : ''}${failOn === 'error' ? '' : ` (--fail-on ${failOn})`}`,
-    `${subjects || 'nothing'} measured in ${counted(seeds, 'run')} on ${counted(cluster.nodes, 'node')} in ${counted(cluster.zones.length, 'zone')}`,
+    coverageText(report),
+    `${subjects || 'nothing'} measured${seeds > 0 ? ` in ${counted(seeds, 'run')} ${place}` : ''}`,
+    ...(cached > 0 ? [`${counted(cached, 'group')} from the cache`] : []),
   ];
   return [
     ...(verification !== undefined && verification.verified > 0
@@ -114,7 +174,7 @@ function summaryLines(report: TestReport): readonly string[] {
           `With all verified patches, the same runs have ${severitiesText(verification.remaining)}. --patch FILE writes the patches.`,
         ]
       : []),
-    `${verdictText({ verdict, ...(outcome === 'incomplete' && { untested: [] }) })}  ${parts.join('; ')}`,
+    `${outcomeText(outcome)}  ${parts.join('; ')}`,
   ];
 }
 

@@ -3,11 +3,11 @@
  * is a function of the test, the request and the programs, so a stored record equals a new one.
  */
 
-import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 import type { RunRecord, RunRequest } from '../scenario/controller-run/run-record.ts';
+import { hashOf, pruneEntries, writeEntry } from './cache-files.ts';
 
 interface StoredRuns {
   /** The hashes of the programs' files, by path. */
@@ -62,22 +62,7 @@ export class RunCache {
   /** Writes the runs, and removes those of the oldest tests. */
   save(): void {
     if (!this.#hasChanged) return;
-    try {
-      // Only the user can read them, because they may contain Secrets.
-      mkdirSync(this.#directory, { recursive: true, mode: 0o700 });
-      const partial = `${this.#path}.${process.pid}`;
-      writeFileSync(partial, JSON.stringify(this.#runs), { mode: 0o600 });
-      renameSync(partial, this.#path);
-      const paths = readdirSync(this.#directory).map((name) => join(this.#directory, name));
-      for (const path of paths.toSorted((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs).slice(testsMax))
-        rmSync(path);
-    } catch (error) {
-      // Without a writable cache, a replay only takes longer.
-      if ((error as NodeJS.ErrnoException).syscall === undefined) throw error;
-    }
+    writeEntry(this.#path, JSON.stringify(this.#runs));
+    pruneEntries(this.#directory, testsMax);
   }
-}
-
-function hashOf(data: string | Uint8Array): string {
-  return createHash('sha256').update(data).digest('hex');
 }

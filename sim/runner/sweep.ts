@@ -7,10 +7,10 @@ import type { Counts } from '../scenario/report.ts';
 import { crashPoints, rareBranches } from '../../src/platform/fault-points.ts';
 import { tuneEngineForGuests } from './engine-tuning.ts';
 import { SimulationThread } from './simulation-thread.ts';
-import { runTimedSimulation, type TimedReport } from './scenario-run.ts';
+import type { TimedReport } from './scenario-run.ts';
 import { orderSeeds } from './seed-order.ts';
 import { seedCount, type Seeds } from './seeds.ts';
-import { loadScenario, type ScenarioSource } from './source.ts';
+import type { ScenarioSource } from './source.ts';
 import { Progress } from './sweep-progress.ts';
 import { scopeOf, type SwarmScope } from '../search/swarm/scopes.ts';
 import type { FailLevel } from '../search/fail-on.ts';
@@ -36,8 +36,6 @@ export interface SweepOptions {
   readonly onReport?: (report: TimedReport) => void;
   /** Suppresses the progress output on standard error. */
   readonly quiet?: boolean;
-  /** Keeps each job's thread for the next sweep, because a new one starts cold. The caller terminates them. */
-  readonly threads?: Map<number, SimulationThread>;
 }
 
 /** For each name, the number of runs in which it occurred and its total number of occurrences. */
@@ -80,11 +78,6 @@ export interface SweepReport {
 /** The maximum number of failure reports that a sweep retains. */
 const failureReportsMax = 100;
 const noticesMax = 50;
-/**
- * An application test of up to this many seeds uses the main thread as one of its jobs, because that has already
- * loaded the simulator. A longer one uses only workers, which can be replaced if they retain too much memory.
- */
-const mainThreadSeedsMax = 100;
 
 /**
  * Runs a scenario, or generated swarm scenarios, with many seeds in parallel. A swarm sweep without a last seed
@@ -104,19 +97,13 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
     performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
     options.signal?.aborted === true ||
     (options.failFast === true && totals.failures > 0);
-  const work = async (job: number): Promise<void> => {
-    const { twice, threads } = options;
-    const isHere = job === 0 && source.type === 'application' && total <= mainThreadSeedsMax;
-    const task = { source, twice };
-    const thread = isHere ? undefined : (threads?.get(job) ?? new SimulationThread(task));
-    if (thread !== undefined) threads?.set(job, thread);
+  const work = async (): Promise<void> => {
+    const thread = new SimulationThread({ source, twice: options.twice });
     try {
       while (!isOver()) {
         const seed = order.next();
         if (seed === undefined) return;
-        const report = outcome.add(
-          await (thread?.run(seed, task) ?? runTimedSimulation(loadScenario(source, seed), { seed, twice })),
-        );
+        const report = outcome.add(await thread.run(seed));
         totals.add(report);
         if (options.source.type === 'file') totals.addDetails(report);
         if (source.type === 'swarm')
@@ -127,13 +114,11 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
         progress?.show(totals);
       }
     } finally {
-      if (threads === undefined) await thread?.terminate();
+      await thread.terminate();
     }
   };
   try {
-    const finished = Promise.all(
-      Array.from({ length: Math.min(options.jobs, total) }, (_, job) => work(job)),
-    );
+    const finished = Promise.all(Array.from({ length: Math.min(options.jobs, total) }, work));
     await Promise.race([finished, options.interruption ?? finished]);
   } finally {
     progress?.stop();

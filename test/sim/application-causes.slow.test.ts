@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { ApplicationInput } from '../../sim/runner/application-input.ts';
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
-import { loadTest } from '../../src/cli/commands/sim/test-application.ts';
+import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 import { service, workload } from './application-manifests.ts';
 
 const graceful = { lifecycle: { preStop: { sleep: { seconds: 2 } } } };
@@ -17,7 +17,7 @@ async function run(objects, flags, baseline = []) {
   writeFileSync(file, objects.map((object) => JSON.stringify(object, null, 1)).join('\n---\n'));
   const input = new ApplicationInput();
   await input.add(file);
-  const { report } = await runApplicationTest(loadTest(input, new ApplicationInput(), flags, false), {
+  const { report } = await runApplicationTest(loadGroups(input, new ApplicationInput(), flags), {
     seeds: [1],
     failOn: 'error',
     baseline,

@@ -100,6 +100,9 @@ function summarize(runs, { failOn = 'error', baseline = [], ...flags } = {}) {
       podProblems: [],
       steps: {},
       notices: [],
+      disrupted: plan.workloads.map(
+        ({ kind, manifest }) => `${kind} default/${manifest.object.metadata.name}`,
+      ),
       services,
     });
   }

@@ -7,7 +7,7 @@ import { onTestFinished } from 'vitest';
 
 import { ApplicationInput } from '../../sim/runner/application-input.ts';
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
-import { loadTest } from '../../src/cli/commands/sim/test-application.ts';
+import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 
 export const plain = (kind, name, fields = {}) => ({ apiVersion: 'v1', kind, metadata: { name }, ...fields });
 export const documentsOf = (objects) => objects.map((one) => JSON.stringify(one)).join('\n---\n');
@@ -66,11 +66,13 @@ export async function rolloutFindings(objects, old = undefined, { behaviours = [
   }
   const file = join(directory, 'behaviours.yaml');
   writeFileSync(file, JSON.stringify(behaviours));
-  const test = loadTest(
-    ...inputs,
-    { faults: 'rollout', nodes: '1', zones: '1', behaviours: file, from: inputs[1].paths[0] },
-    false,
-  );
+  const test = loadGroups(...inputs, {
+    faults: 'rollout',
+    nodes: '1',
+    zones: '1',
+    behaviours: file,
+    from: inputs[1].paths[0],
+  });
   const { report } = await runApplicationTest(test, {
     failOn: 'error',
     baseline: [],

@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 
 import { ApplicationInput } from '../../sim/runner/application-input.ts';
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
-import { loadTest } from '../../src/cli/commands/sim/test-application.ts';
+import { loadGroups, loadTest } from '../../src/cli/commands/sim/test-application.ts';
 
 export const root = resolve(import.meta.dirname, '../../examples/outages');
 const page = readFileSync(join(root, 'README.md'), 'utf8');
@@ -38,16 +38,16 @@ export function fileWith(content: string | readonly object[]): string {
   return file;
 }
 
-export async function load(file, flags = {}) {
+export async function load(file, flags = {}, loader = loadTest) {
   const [input, old] = [new ApplicationInput(), new ApplicationInput()];
   await input.add(file);
   if (flags.from !== undefined) await old.add(flags.from);
-  return loadTest(input, old, flags, false);
+  return loader(input, old, flags, false);
 }
 
 export async function run(file, flags, verify = 'never') {
   const test = await load(file, flags);
-  const { report } = await runApplicationTest(test, {
+  const { report } = await runApplicationTest(await load(file, flags, loadGroups), {
     seeds: flags.seed && [Number(flags.seed)],
     failOn: flags.failOn ?? 'error',
     baseline: [],

@@ -106,10 +106,13 @@ it.each([
   },
 );
 
-it('repeats a variant of another run only for a finding of its own', async () => {
+it('repeats the runs that showed a finding, and a variant only if it was worst there', async () => {
   const { application } = (await load(fileWith([workload('app')]))).plan;
-  expect(repeatedSeeds(application, [])).toEqual([1, 2, 3, 4, 7, 8]);
-  expect(repeatedSeeds(application, [{ seed: 5 }, { seed: 11 }])).toEqual(defaultSeeds(application));
+  const runs = new Map(
+    defaultSeeds(application).map((seed) => [seed, { findings: [{ id: seed % 2 === 1 ? 'odd' : 'even' }] }]),
+  );
+  expect(repeatedSeeds(application, runs, [{ id: 'odd', seed: 3 }])).toEqual([1, 3, 7]);
+  expect(repeatedSeeds(application, runs, [{ id: 'odd', seed: 11 }])).toEqual([1, 3, 7, 11]);
 });
 
 it(

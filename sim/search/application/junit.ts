@@ -1,7 +1,7 @@
 import { reaches, type FailLevel } from '../fail-on.ts';
 import type { Finding } from './findings/finding.ts';
 import type { ServiceResult } from './service-summary.ts';
-import type { TestReport } from './test-report.ts';
+import { openGaps, type TestReport } from './test-report.ts';
 import { drydockViolationLines, figuresText, findingLines, headingText, indented } from './test-text.ts';
 
 export interface TestCase {
@@ -12,12 +12,12 @@ export interface TestCase {
 
 /** Formats a report as JUnit XML: one test for each Service, one for the pods, and one for drydock's checks. */
 export function junitText(report: TestReport): string {
-  const { services, findings, untested, failOn, drydockViolations } = report;
+  const { services, findings, isFailOnExplicit, failOn, drydockViolations } = report;
   const general = findings.filter(
     (one) => one.services.length === 0 || one.stall === 'start' || one.stall === 'recovery',
   );
   const message = firstFailure(general, report)?.message;
-  const gaps = untested.flatMap(({ isGap, text }) => (isGap ? text : []));
+  const gaps = openGaps(report).map(({ text }) => text);
   const violationLines = drydockViolations.flatMap(drydockViolationLines);
   const cases: readonly TestCase[] = [
     {
@@ -26,7 +26,7 @@ export function junitText(report: TestReport): string {
       lines: general.flatMap(linesOf),
     },
     ...services.map((one) => serviceCase(one, report)),
-    ...completenessCases(gaps, failOn),
+    ...completenessCases(gaps, isFailOnExplicit ? failOn : 'incomplete'),
     {
       name: "drydock's own checks hold",
       ...(violationLines.length > 0 && { outcome: { element: 'error', message: violationLines[0]! } }),

@@ -32,7 +32,9 @@ export function sarifText(
   });
   const toolExecutionNotifications = [
     ...drydockViolations.map((one) => entry('error', drydockViolationLines(one).join('\n'))),
-    ...untested.map(({ text, isGap }) => entry(isGap ? 'warning' : 'note', `Not tested: ${text}`)),
+    ...untested.map(({ text, isGap, isAccepted }) =>
+      entry(isGap && isAccepted !== true ? 'warning' : 'note', `Not tested: ${text}`),
+    ),
     ...assumptions.map(({ text }) => entry('note', `Assumed: ${text}`)),
   ];
   const run = {

@@ -10,22 +10,46 @@ import type { FaultKind, TestSettings } from './application.ts';
 import type { TestPlan } from './plan-application.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { downtimes } from './trial-steps.ts';
-import { trialOf, trialText, type Origin } from './trials.ts';
+import { trialOf, trialText, whyInapplicable, type Origin } from './trials.ts';
 import { HealthSummary, type HealthResult } from './health-summary.ts';
-import { outcomeOf, reaches, type FailLevel } from '../fail-on.ts';
+import { reaches, verdictOf, type FailLevel } from '../fail-on.ts';
 import { accepts, hasId, type Baseline } from './findings/baseline.ts';
 import { isAdvisoryFault } from './findings/classify.ts';
 import { allAssumptions, untestedOf, type Untested } from './findings/coverage.ts';
 import type { Finding } from './findings/finding.ts';
 import { locate } from './findings/locate.ts';
 import { causeFindings, findingOf, mergeFindings, withoutConsequences } from './findings/run-findings.ts';
+import {
+  coverageOf,
+  idleFaults,
+  isLongRunning,
+  isOfCopy,
+  workloadLabel,
+  type Coverage,
+} from './findings/workload-coverage.ts';
+import type { PlannedGroup } from './groups/plan-groups.ts';
 import type { RunResult } from './remedies/verify.ts';
 import { ServiceSummary, unmeasured, type Limits, type ServiceResult } from './service-summary.ts';
 
 /** Which findings fail the test. */
 export interface Gate {
-  readonly failOn: FailLevel;
+  readonly failOn: FailLevel | undefined;
   readonly baseline: Baseline;
+}
+
+export type RunReport = Pick<
+  SimulationReport,
+  'seed' | 'violations' | keyof ApplicationReport | 'podProblems' | 'steps' | 'stepNotices'
+>;
+
+export interface GroupResult {
+  readonly name: string;
+  readonly outcome: TestReport['outcome'];
+  /** The IDs of its workloads and findings. */
+  readonly workloads: readonly string[];
+  readonly findings: readonly string[];
+  /** Whether all its runs came from the cache. */
+  readonly isCached: boolean;
 }
 
 /** The application did not start or did not recover, or an operation damaged it. */
@@ -41,9 +65,12 @@ interface Problem extends Origin {
 export interface TestReport extends Omit<HealthResult, 'notTested'> {
   /** `failed` if the exit code is 1. */
   readonly verdict: 'passed' | 'failed';
-  /** The verdict, or `incomplete` instead of `passed` if `untested` has a gap. */
-  readonly outcome: ReturnType<typeof outcomeOf>;
+  /** The verdict, or `incomplete` if `untested` has a gap and nothing reaches `failOn`. */
+  readonly outcome: ReturnType<typeof verdictOf>['outcome'];
   readonly failOn: FailLevel;
+  readonly isFailOnExplicit: boolean;
+  readonly coverage: Coverage;
+  readonly groups: readonly GroupResult[];
   /** The worst first. */
   readonly findings: readonly Finding[];
   /** Set if remedies were tried. `remaining` has the findings of the test with all verified patches. */
@@ -53,7 +80,7 @@ export interface TestReport extends Omit<HealthResult, 'notTested'> {
     readonly followUps: readonly Finding[];
     readonly remaining: readonly Pick<Finding, 'id' | 'severity'>[];
   };
-  /** The IDs in the baseline that no finding has. */
+  /** The IDs in the baseline that no finding or gap has. */
   readonly unusedBaseline: readonly string[];
   readonly untested: readonly Untested[];
   readonly seeds: number;
@@ -90,36 +117,117 @@ const boundNames = new Set([
 /** A notice of one of these actions means that a part of a fault was left out. */
 const faultActions = new Set(['fail-in-turn', 'upgrade-nodes', 'take-down', 'chaos']);
 
-/** Accumulates the reports of an application's runs. */
+/** These faults can reach a workload whose pods all stay ready. */
+const indirectFaults = new Set<FaultKind>(['chaos', 'dependency', 'registry', 'spot']);
+
+/** Reports whether a violation is drydock's fault, and not the application's. */
+export function isDrydockViolation({ checker, diagnosis }: Violation): boolean {
+  return diagnosis === undefined && ![...boundNames, 'scenario', recoveryName].includes(checker);
+}
+
+/** Returns the gaps that make a test incomplete. */
+export function openGaps({
+  untested,
+  isFailOnExplicit,
+}: Pick<TestReport, 'untested' | 'isFailOnExplicit'>): readonly Untested[] {
+  return untested.filter(
+    ({ isGap, id, isAccepted }) => isGap && isAccepted !== true && (isFailOnExplicit || id !== undefined),
+  );
+}
+
+export function withVerdict(
+  report: Omit<TestReport, 'verdict' | 'outcome' | 'failOn' | 'isFailOnExplicit' | 'unusedBaseline'>,
+  { failOn, baseline }: Gate,
+): TestReport {
+  const { findings, drydockViolations } = report;
+  const isFailOnExplicit = failOn !== undefined;
+  const untested = report.untested.map((gap): Untested =>
+    baseline.some(({ id }) => id === gap.id) ? { ...gap, isAccepted: true } : gap,
+  );
+  const levels = [
+    ...findings.flatMap(({ severity, isAccepted }) => (isAccepted === true ? [] : severity)),
+    ...drydockViolations.map(() => 'error' as const),
+    ...openGaps({ untested, isFailOnExplicit }).map(() => 'incomplete' as const),
+  ];
+  const unusedBaseline = baseline
+    .map(({ id }) => id)
+    .filter((id) => !findings.some((one) => hasId(one, id)) && !untested.some((gap) => gap.id === id));
+  return {
+    ...report,
+    ...verdictOf(levels, failOn),
+    failOn: failOn ?? 'error',
+    isFailOnExplicit,
+    untested,
+    unusedBaseline,
+  };
+}
+
+/** Returns the report of a test without runs. */
+export function emptyReport(settings: TestSettings): TestReport {
+  const { failover, faults, outageMax, lostRequestsMax = 0, availabilityMin = '0' } = settings;
+  const report = {
+    findings: [],
+    groups: [],
+    coverage: { tested: [], untested: [], idle: [] },
+    untested: [],
+    seeds: 0,
+    faults: Object.fromEntries(faults.map((kind) => [kind, 0])),
+    leanRuns: 0,
+    skipped: [],
+    assumptions: [],
+    cluster: {
+      nodes: 0,
+      zones: [],
+      failover,
+      nodeDowntimeMillis: durationMillis(downtimes[failover]['node-loss']),
+    },
+    limits: {
+      outageMillisMax: durationMillis(outageMax),
+      lostRequestsMax,
+      availabilityMin: Number.parseFloat(availabilityMin) / 100,
+    },
+    services: [],
+    problems: [],
+    causes: [],
+    workloads: [],
+    cronJobs: [],
+    drydockViolations: [],
+    notices: [],
+  };
+  return withVerdict(report, { failOn: undefined, baseline: [] });
+}
+
+type Scope = Pick<PlannedGroup, 'name' | 'workloads' | 'copies'>;
+
+/** Accumulates the reports of a group's runs. */
 export class TestSummary {
   /** By seed. */
   readonly runs = new Map<number, RunResult>();
   readonly #gate: Gate;
   readonly #plan: TestPlan;
   readonly #replayOf: (seed: number) => string;
-  readonly #limits: TestReport['limits'];
+  readonly #scope: Scope;
+  /** The objects that a fault reached, as `Kind namespace/name`. */
+  readonly #reached = new Set<string>();
   readonly #faults: Partial<Record<FaultKind, number>> = {};
   readonly #services: ReadonlyMap<string, ServiceSummary>;
   readonly #problems = new Map<string, Problem>();
   readonly #violations = new Map<string, Violation & Origin>();
   /** What the steps of the runs left out. */
-  readonly #gaps = new Set<string>();
+  readonly #gaps = new Map<string, FaultKind>();
   readonly #health: HealthSummary;
   #leanRuns = 0;
 
-  constructor(plan: TestPlan, replayOf: (seed: number) => string, gate: Gate) {
+  constructor(plan: TestPlan, replayOf: (seed: number) => string, gate: Gate, scope?: Scope) {
+    this.#scope = scope ?? { name: 'all', workloads: plan.workloads, copies: new Set() };
     this.#gate = gate;
     const { settings, services } = plan.application;
     this.#plan = plan;
     this.#replayOf = replayOf;
     this.#health = new HealthSummary(plan);
-    this.#limits = {
-      outageMillisMax: durationMillis(settings.outageMax),
-      lostRequestsMax: settings.lostRequestsMax ?? 0,
-      availabilityMin: Number.parseFloat(settings.availabilityMin ?? '0') / 100,
-    };
+    const { limits } = emptyReport(settings);
     this.#services = new Map(
-      services.map(targetLabel).map((label) => [label, new ServiceSummary(label, plan, this.#limits)]),
+      services.map(targetLabel).map((label) => [label, new ServiceSummary(label, plan, limits)]),
     );
   }
 
@@ -130,27 +238,22 @@ export class TestSummary {
 
   /** Reports whether the test fails, as far as the run of this seed shows. */
   hasFailed(seed: number): boolean {
-    const { failOn, baseline } = this.#gate;
+    const { failOn = 'error', baseline } = this.#gate;
     return (
       this.#violations.size > 0 ||
       this.runs.get(seed)!.findings.some((one) => reaches(one.severity, failOn) && !accepts(baseline, one))
     );
   }
 
-  add(
-    report: Pick<
-      SimulationReport,
-      'seed' | 'violations' | keyof ApplicationReport | 'podProblems' | 'steps' | 'stepNotices'
-    >,
-  ): void {
+  /** Records a run that ended without a report. */
+  addCrash(seed: number, message: string): void {
+    keepFirst(this.#violations, 'crash', { checker: 'crash', atMillis: 0, message, ...this.#originOf(seed) });
+  }
+
+  add(report: RunReport): void {
     const { seed, violations, services = [], workloads = [], stepNotices = [] } = report;
     const trial = trialOf(this.#plan.application.settings, seed);
-    const origin = {
-      seed,
-      fault: trial.kind,
-      trial: trialText(trial, this.#plan.application),
-      replay: this.#replayOf(seed),
-    };
+    const origin = this.#originOf(seed);
     this.#faults[trial.kind] = (this.#faults[trial.kind] ?? 0) + 1;
     if (this.#plan.application.settings.controlPlane === 'lean') this.#leanRuns++;
     const found: Finding[] = [];
@@ -181,8 +284,10 @@ export class TestSummary {
         keepFirst(this.#problems, key, { ...problem, ...origin });
       } else keepFirst(this.#violations, violation.checker, { ...violation, ...origin });
     }
-    for (const { action, text } of stepNotices)
-      if (faultActions.has(action)) this.#gaps.add(`${trial.kind}: ${action} ${text}`);
+    const hasTargets =
+      this.#plan.workloads.some(isLongRunning) && !idleFaults(this.#plan).includes(trial.kind);
+    const omissions = stepNotices.filter(({ action }) => hasTargets && faultActions.has(action));
+    for (const { action, text } of omissions) this.#gaps.set(`${trial.kind}: ${action} ${text}`, trial.kind);
     found.push(...causeFindings([...hooks, ...this.#health.add(report, origin)], stalled, this.#plan));
     const outageMillis = new Map(workloads.map((one) => [one.workload, one.longestOutageMillis]));
     for (const service of services) {
@@ -203,14 +308,52 @@ export class TestSummary {
     const isAdvisory = stalled?.stall === 'recovery' && isAdvisoryFault(trial.kind, this.#plan);
     const common = { ...origin, ...(isAdvisory && { severity: 'warning' as const }) };
     const findings = mergeFindings(withoutConsequences(found.map((one) => ({ ...one, ...common }))));
-    this.runs.set(seed, { findings, outageMillis });
+    this.runs.set(seed, { findings: findings.filter((one) => this.#concerns(one)), outageMillis });
+    if (stalled?.stall !== 'start' && whyInapplicable(this.#plan.application, trial.kind) === undefined)
+      this.#addReached(report, indirectFaults.has(trial.kind) && omissions.length === 0, findings);
+  }
+
+  #addReached(
+    { disrupted = [], cronJobs = [], violations }: RunReport,
+    reachesAll: boolean,
+    findings: readonly Finding[],
+  ): void {
+    const lasting = this.#plan.workloads.filter(isLongRunning).map(workloadLabel);
+    // A workload that blocks a drain or a rollout keeps its pods.
+    const blocking = [
+      ...violations.flatMap(({ diagnosis }) => diagnosis ?? []),
+      ...findings.filter(({ stall }) => stall === 'recovery'),
+    ];
+    const affected = new Set([
+      ...disrupted,
+      ...blocking.flatMap(({ objects, details }) => [...objects, details?.workload]),
+    ]);
+    for (const label of lasting) if (reachesAll || affected.has(label)) this.#reached.add(label);
+    for (const { cronJob, started } of cronJobs) if (started > 0) this.#reached.add(cronJob);
+  }
+
+  /** The finding of a copy belongs to the group of its original, unless it also harms this one. */
+  #concerns(finding: Finding): boolean {
+    const { copies, workloads } = this.#scope;
+    return (
+      !isOfCopy(finding, copies) ||
+      finding.stall !== undefined ||
+      finding.services.some((service) => !copies.has(`Service ${service}`)) ||
+      workloads.map(workloadLabel).some((label) => [...finding.objects, finding.details.from].includes(label))
+    );
+  }
+
+  #originOf(seed: number): Origin {
+    const { application } = this.#plan;
+    const trial = trialOf(application.settings, seed);
+    return { seed, fault: trial.kind, trial: trialText(trial, application), replay: this.#replayOf(seed) };
   }
 
   report(): TestReport {
     const { application, notices } = this.#plan;
-    const { failOn, baseline } = this.#gate;
-    const { failover, faults } = application.settings;
-    const services = [
+    const { name, workloads, copies } = this.#scope;
+    const empty = emptyReport(application.settings);
+    const services: readonly ServiceResult[] = [
       ...[...this.#services.values()].map((summary) => summary.result()),
       ...this.#plan.untested.map(({ service, reason }) => ({
         ...unmeasured,
@@ -218,60 +361,65 @@ export class TestSummary {
         verdict: 'not-tested' as const,
         reason,
       })),
-    ];
+    ].filter(({ service }) => !copies.has(`Service ${service}`));
     const problems = [...this.#problems.values()].toSorted(bySeed);
     const drydockViolations = [...this.#violations.values()].toSorted(bySeed);
     const { notTested, ...health } = this.#health.result();
     const findings = this.#findings();
-    const steps = [...this.#gaps].toSorted(compareStrings);
+    const steps = [...this.#gaps.keys()].toSorted(compareStrings);
     const untested = untestedOf(this.#plan, {
       faults: this.#faults,
       hasStarted: !this.hasFailedToStart,
       hasMeasured:
         services.some(({ requests }) => requests > 0) || health.workloads.length + health.cronJobs.length > 0,
       services: this.hasFailedToStart ? [] : services.filter(({ requests }) => requests === 0),
-      steps,
       traffic: notTested,
     });
-    const outcome = outcomeOf(
-      [
-        ...findings.flatMap(({ severity, isAccepted }) => (isAccepted === true ? [] : severity)),
-        ...drydockViolations.map(() => 'error' as const),
-        ...untested.flatMap(({ isGap }) => (isGap ? ('incomplete' as const) : [])),
-      ],
-      failOn,
-    );
-    return {
-      verdict: outcome === 'failed' ? outcome : 'passed',
-      outcome,
-      failOn,
+    const crash = this.#violations.has('crash') ? 'a run of its group crashed' : undefined;
+    const { coverage, gaps } = coverageOf(workloads, this.#plan, {
+      reached: this.#reached,
+      silent: services.flatMap(({ service, requests, verdict, role }) =>
+        requests === 0 && verdict !== 'not-tested' && role === undefined ? service : [],
+      ),
       findings,
-      unusedBaseline: baseline.map(({ id }) => id).filter((id) => !findings.some((one) => hasId(one, id))),
-      untested,
+      stop: this.hasFailedToStart ? 'its group did not start' : crash,
+    });
+    const stepGaps = steps.map((text): Untested => ({
+      topic: 'step',
+      id: `untested/${this.#gaps.get(text)}/${name}`,
+      text: `${text}.`,
+      isGap: true,
+    }));
+    const report = {
+      ...empty,
+      findings,
+      coverage,
+      untested: [...gaps, ...stepGaps, ...untested],
       seeds: Object.values(this.#faults).reduce((sum, runs) => sum + runs, 0),
-      faults: Object.fromEntries(faults.map((kind) => [kind, this.#faults[kind] ?? 0])),
+      faults: { ...empty.faults, ...this.#faults },
       leanRuns: this.#leanRuns,
       skipped: this.#plan.skipped,
       assumptions: allAssumptions(this.#plan),
       cluster: {
+        ...empty.cluster,
         nodes: application.nodeGroups.reduce((sum, { count }) => sum + count, 0),
         zones: zonesOf(application),
-        failover,
-        nodeDowntimeMillis: durationMillis(downtimes[failover]['node-loss']),
       },
-      limits: this.#limits,
       services,
       problems,
       ...health,
+      causes: health.causes.filter((one) => !isOfCopy(one, copies)),
+      workloads: health.workloads.filter(({ workload }) => !copies.has(workload)),
       drydockViolations,
       notices: [...notices, ...steps],
     };
+    return withVerdict(report, this.#gate);
   }
 
   #findings(): readonly Finding[] {
     const plan = this.#plan;
     const all = [
-      ...causeFindings(plan.doubts, undefined, plan),
+      ...causeFindings(plan.doubts, undefined, plan).filter((one) => this.#concerns(one)),
       ...[...this.runs.values()].flatMap(({ findings }) => findings),
     ];
     return mergeFindings(all).map((finding) => ({

@@ -69,14 +69,15 @@ export function whyInapplicable(application: Application, kind: FaultKind): stri
 /**
  * Returns the seeds of a test without `--seeds`: one for each kind that can affect the application, and the partition
  * of nodes. A change from another version also runs without restarts.
- * If no kind can, seed 1 still tests that the application starts.
+ * The `idle` kinds are left out. If none remains, seed 1 still tests that the application starts.
  */
-export function defaultSeeds(application: Application): readonly number[] {
+export function defaultSeeds(application: Application, idle: readonly FaultKind[] = []): readonly number[] {
   const { faults } = application.settings;
   const seeds = faults.flatMap((kind, i) => (whyInapplicable(application, kind) === undefined ? i + 1 : []));
   if (faults.includes('node-loss')) seeds.push(faults.length + faults.indexOf('node-loss') + 1);
   if (application.previous !== undefined) seeds.push(faults.length + faults.indexOf('rollout') + 1);
-  return seeds.length === 0 ? [1] : seeds;
+  const useful = seeds.filter((seed) => !idle.includes(trialOf(application.settings, seed).kind));
+  return useful.length === 0 ? [1] : useful;
 }
 
 /** Reports whether no manifest could keep a Service up in this trial, so that it only has to recover. */

@@ -1,4 +1,4 @@
-/** A baseline is a YAML file of accepted findings: `accepted: [{id, severity, note}]`. */
+/** A baseline is a YAML file of accepted findings and gaps: `accepted: [{id, severity, note}]`. */
 
 import { isMap, mapOf } from '../../../../src/api/formats/json.ts';
 import { parseYaml } from '../../../../src/api/yaml/document.ts';
@@ -55,10 +55,22 @@ export function accepts(baseline: Baseline, finding: Finding): boolean {
   );
 }
 
-/** Returns a baseline that accepts the findings, with the notes that `previous` has for them. */
-export function baselineText(findings: readonly Finding[], previous: Baseline): string {
-  const accepted = findings
-    .map((one) => ({ ...previous.find(({ id }) => hasId(one, id)), id: one.id, severity: one.severity }))
+/** Returns a baseline that accepts the findings and the gaps, with the notes that `previous` has for them. */
+export function baselineText(
+  findings: readonly Finding[],
+  previous: Baseline,
+  gaps: readonly { readonly id?: string }[] = [],
+): string {
+  const entries = [
+    ...findings.map((one) => ({
+      ...previous.find(({ id }) => hasId(one, id)),
+      id: one.id,
+      severity: one.severity,
+    })),
+    ...gaps.flatMap(({ id }) => (id === undefined ? [] : { ...previous.find((one) => one.id === id), id })),
+  ];
+  const accepted = entries
+    .filter(({ id }, i) => entries.findIndex((one) => one.id === id) === i)
     .toSorted((a, b) => compareStrings(a.id, b.id));
-  return `# Findings that do not fail \`drydock sim test --baseline\`.\n${formatYaml({ accepted })}`;
+  return `# Findings and gaps that do not fail \`drydock sim test --baseline\`.\n${formatYaml({ accepted })}`;
 }

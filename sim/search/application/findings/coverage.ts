@@ -12,6 +12,8 @@ import { downtimes } from '../trial-steps.ts';
 export interface Untested {
   readonly topic:
     | 'everything'
+    | 'workload'
+    | 'idle'
     | 'service'
     | 'step'
     | 'fault'
@@ -22,6 +24,9 @@ export interface Untested {
   readonly text: string;
   /** Whether the test set out to cover this, and is therefore incomplete. */
   readonly isGap: boolean;
+  /** Set for a gap that fails a test without `--fail-on`. A baseline accepts it by this ID. */
+  readonly id?: string;
+  readonly isAccepted?: true;
 }
 
 /** What the runs achieved. */
@@ -34,7 +39,6 @@ interface Reach {
     readonly verdict: string;
     readonly reason?: string;
   }[];
-  readonly steps: readonly string[];
   readonly traffic: readonly string[];
 }
 
@@ -57,6 +61,15 @@ export function allAssumptions({
       text: `Containers take ${startDefault} to start and stop at once; use --behaviours to describe yours.`,
     },
     ...assumptions,
+    ...inputAssumptions(notes, notices),
+  ];
+}
+
+export function inputAssumptions(
+  notes: readonly ObjectNote[],
+  notices: readonly string[],
+): readonly Assumption[] {
+  return [
     ...notes
       .filter(({ type }) => type === 'stand-in' || type === 'adapted')
       .map((note) => ({ topic: 'stand-in' as const, text: noteText(note) })),
@@ -94,11 +107,6 @@ export function untestedOf(
           `Service ${service}: ${verdict === 'failed' ? 'it never answered, which hides its other faults' : reason}.`,
       ),
     ),
-    ...entries(
-      'step',
-      true,
-      reach.steps.map((text) => `${text}.`),
-    ),
     ...entries('fault', false, [
       reach.hasStarted && omitted.length > 0 && `No run had the faults ${omitted.join(', ')}.`,
       losesHosts &&
@@ -111,7 +119,7 @@ export function untestedOf(
       false,
       skipped.map(({ fault, reason }) => `Skipped ${fault}: ${reason}.`),
     ),
-    ...entries('object', false, notes.filter(({ type }) => type === 'skipped').map(noteText)),
+    ...skippedObjects(notes),
     ...entries('traffic', false, reach.traffic),
     ...entries('control-plane', false, [
       settings.controlPlane === 'lean' &&
@@ -120,6 +128,12 @@ export function untestedOf(
         "The checkers of drydock's own components run only with --seed, --seeds, --policy or --replace.",
     ]),
   ];
+}
+
+export function skippedObjects(notes: readonly ObjectNote[]): readonly Untested[] {
+  return notes
+    .filter(({ type }) => type === 'skipped')
+    .map((note) => ({ topic: 'object', text: noteText(note), isGap: false }));
 }
 
 function noteText({ object, text, location }: ObjectNote): string {

@@ -127,7 +127,7 @@ export function mergeFindings(findings: readonly Finding[]): readonly Finding[] 
 
 const stalls: readonly Effect['stall'][] = ['start', 'response', 'recovery', undefined];
 
-function worstFirst(a: Finding, b: Finding): number {
+export function worstFirst(a: Finding, b: Finding): number {
   // These runs combine two faults, so another run shows the same cause more clearly.
   const isCombined = ({ fault }: Finding): number =>
     Number(fault === 'placement' || fault === 'control-plane');

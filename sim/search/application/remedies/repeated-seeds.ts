@@ -1,17 +1,24 @@
 import type { Application } from '../application.ts';
 import type { Finding } from '../findings/finding.ts';
-import { defaultSeeds, trialOf } from '../trials.ts';
+import { trialOf } from '../trials.ts';
+import type { Results } from './verify.ts';
 
 /**
- * Returns the default seeds that verify the patches for `findings`. Two runs only vary another one: the partition of
+ * Returns the seeds of the runs that showed the `patched` findings. Two runs only vary another one: the partition of
  * nodes, and the rollout during which the control plane fails. They are repeated only if a finding was worst in them.
  */
-export function repeatedSeeds(application: Application, findings: readonly Finding[]): readonly number[] {
-  const { settings } = application;
-  return defaultSeeds(application).filter((seed) => {
+export function repeatedSeeds(
+  { settings }: Application,
+  runs: Results['runs'],
+  patched: readonly Finding[],
+): readonly number[] {
+  const isRepeated = (seed: number): boolean => {
     const { kind, isPartition } = trialOf(settings, seed);
-    const isVariant =
-      kind === 'control-plane' ? settings.faults.includes('rollout') : kind === 'node-loss' && isPartition;
-    return !isVariant || findings.some((finding) => finding.seed === seed);
-  });
+    const isVariant = kind === 'control-plane' || (kind === 'node-loss' && isPartition);
+    const { findings } = runs.get(seed)!;
+    return patched.some(
+      (one) => one.seed === seed || (!isVariant && findings.some(({ id }) => id === one.id)),
+    );
+  };
+  return [...runs.keys()].filter(isRepeated).toSorted((a, b) => a - b);
 }

@@ -2,12 +2,13 @@ import { err, ok, type Result } from '../../../../src/base/result.ts';
 import { targetLabel } from '../../../checks/availability/service-workload.ts';
 import { identityOf } from '../../../cluster/manifests/manifest.ts';
 import { ObjectCatalog } from '../../../cluster/manifests/object-catalog.ts';
-import { planApplication, type PlanOptions, type TestPlan } from '../plan-application.ts';
+import { planServed, type GroupOptions } from '../groups/plan-groups.ts';
+import type { TestPlan } from '../plan-application.ts';
 import type { Draft } from './draft.ts';
 import { helmTimeoutMillis } from '../../../cluster/manifests/helm.ts';
 
 /** Plans the test of a draft with the nodes, faults and quorums of `original`, so that no patch can evade them. */
-export function replan(draft: Draft, original: TestPlan, options: PlanOptions): Result<TestPlan, string> {
+export function replan(draft: Draft, original: TestPlan, options: GroupOptions): Result<TestPlan, string> {
   const items = draft.items();
   const catalog = new ObjectCatalog(
     { readFile: () => '', directory: '' },
@@ -20,7 +21,7 @@ export function replan(draft: Draft, original: TestPlan, options: PlanOptions): 
     const { location, locate } = sources.get(identityOf(manifest)) ?? manifest;
     return { ...manifest, location, ...(locate && { locate }) };
   });
-  const planned = planApplication(manifests, items, options);
+  const planned = planServed(manifests, items, options);
   if (!planned.ok) return planned;
   const { application } = planned.value;
   const { nodeGroups, exposure, services } = original.application;

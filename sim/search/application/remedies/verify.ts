@@ -1,5 +1,5 @@
 /**
- * Verifies remedies. Each round applies all patches together and repeats the test. Only a round in which every
+ * Verifies remedies. Each round applies all patches together and repeats their runs. Only a round in which every
  * patched finding is gone and no run is worse verifies its patches, so that exactly this set has been tested.
  */
 
@@ -15,7 +15,7 @@ import { patches } from './patches.ts';
 import { replicaPatches } from './replica-patches.ts';
 import { routePatches } from './route-patches.ts';
 
-export const roundsMax = 6;
+const roundsMax = 6;
 /** Later rounds only remove patches, so that the rest can still be verified. */
 const growingRoundsMax = 4;
 /** Any patch shifts the timing of a run, so an outage is worse only if it grows by this factor and this time. */
@@ -35,8 +35,10 @@ export interface Results {
 export interface Verifier {
   readonly plan: TestPlan;
   newDraft(): Draft;
-  /** Repeats the test. Returns undefined if the draft is invalid, or a run violated one of drydock's own checks. */
-  test(draft: Draft, round: number): Promise<Results | undefined>;
+  /** Reports whether a finding gets no patch. */
+  isExcluded?(finding: Finding): boolean;
+  /** Repeats the runs of the `patched` findings. Returns undefined if the draft is invalid, or drydock itself failed. */
+  test(draft: Draft, patched: readonly Finding[]): Promise<Results | undefined>;
 }
 
 export interface Verification {
@@ -83,7 +85,11 @@ class RemedySearch {
       const draft = this.#verifier.newDraft();
       for (const { finding, candidates } of attempts)
         apply(candidates[0]!.patch, finding, draft, this.#verifier.plan);
-      const after = await this.#verifier.test(draft, ++this.#rounds);
+      this.#rounds++;
+      const after = await this.#verifier.test(
+        draft,
+        attempts.map(({ finding }) => finding),
+      );
       if (after === undefined) this.#attempts = attempts.slice(0, Math.floor(attempts.length / 2));
       else if (!this.#revise(after)) return this.#result(attempts, after, draft.changes());
     }
@@ -136,7 +142,7 @@ class RemedySearch {
 
   #attemptsFor(findings: readonly Finding[]): readonly Attempt[] {
     return findings
-      .filter(({ isAccepted }) => isAccepted !== true)
+      .filter((one) => one.isAccepted !== true && this.#verifier.isExcluded?.(one) !== true)
       .flatMap((finding) => {
         const candidates = (patches[finding.cause] ?? []).flatMap((patch) => {
           const draft = this.#verifier.newDraft();

@@ -16,17 +16,28 @@ import {
   type ScenarioSource,
 } from '../../../../sim/runner/source.ts';
 import { behavioursText } from '../../../../sim/search/application/guesses/guess-text.ts';
-import { planApplication } from '../../../../sim/search/application/plan-application.ts';
+import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
+import type { Unsimulated } from '../../../../sim/cluster/manifests/manifest.ts';
+import { ReportCache } from '../../../../sim/runner/report-cache.ts';
+import { inputAssumptions, skippedObjects } from '../../../../sim/search/application/findings/coverage.ts';
+import { workloadGap } from '../../../../sim/search/application/findings/workload-coverage.ts';
+import {
+  guessesOf,
+  planGroups,
+  type PlannedGroup,
+} from '../../../../sim/search/application/groups/plan-groups.ts';
+import { isNamed } from '../../../../sim/search/application/select-services.ts';
+import { emptyReport } from '../../../../sim/search/application/test-report.ts';
+import { suggestion } from '../../../base/nearest.ts';
+import { planApplication, type TestPlan } from '../../../../sim/search/application/plan-application.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { parseSeed } from './scenario-arguments.ts';
 import { argumentsText, parseCluster, parseSettings, writeOutput, type TestOptions } from './test-options.ts';
 import { loadBaseline, prepareOutputs, writeBehaviours, writeOutputs } from './test-outputs.ts';
-import { progressPrinter } from './test-progress.ts';
+import { groupProgress } from './test-progress.ts';
 import { helmTimeoutMillis } from '../../../../sim/cluster/manifests/helm.ts';
 
-/** A test that ends sooner prints no progress. */
-const quietMillis = 3000;
 const placementNotice =
   'The scheduler is replaced, so no run tests the worst placement that the manifests allow';
 
@@ -43,48 +54,50 @@ export async function testApplication(
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   for (const path of paths) await input.add(path);
   if (options.from !== undefined) await oldInput.add(options.from);
-  const isExport = options.print === true || options.save !== undefined;
-  const test = loadTest(input, oldInput, options, isExport);
-  const { source, plan, sources } = test;
-  // Report an invalid scenario or policy before any thread starts.
-  loadScenario(source, chosen?.from ?? 1);
-  if (options.from !== undefined)
-    loadScenario(source, plan.application.settings.faults.indexOf('rollout') + 1);
-  if (isExport) {
-    exportScenario(source, chosen?.from ?? 1, options.save);
+  if (options.print === true || options.save !== undefined) {
+    exportScenario(input, oldInput, options, chosen?.from ?? 1);
     return false;
   }
   const baseline = options.baseline === undefined ? [] : loadBaseline('--baseline', options.baseline);
+  const cache = options.cache === undefined ? undefined : new ReportCache(options.cache);
+  const test = loadGroups(input, oldInput, options);
+  const { groups, current, behaviours } = test;
+  const plans = groups.flatMap(({ plan }) => (plan.ok ? plan.value : []));
+  if (plans[0] !== undefined && (!test.isSplit || (options.policy ?? options.replace) !== undefined))
+    validateScenarios({ ...test.source, application: plans[0].application }, chosen?.from ?? 1);
   prepareOutputs(
     input.paths,
-    plan.manifests.map(({ location }) => location.replace(/:\d+$/, '')),
+    current.manifests.map(({ location }) => location.replace(/:\d+$/, '')),
     options,
   );
   if (options.writeBehaviours !== undefined)
-    writeBehaviours(options.writeBehaviours, behavioursText(plan, test.planOptions.settings.behaviours));
+    writeBehaviours(options.writeBehaviours, behavioursText(guessesOf(groups), behaviours));
+  const progress = groupProgress(groups.length);
   const whenUseful = options.patch === undefined ? 'on-failure' : 'always';
   const { report, changes } = await runApplicationTest(test, {
     seeds: chosen,
     jobs,
     baseline,
-    failOn: options.failOn ?? 'error',
+    failOn: options.failOn,
     failFast: options.failFast === true,
     verify: options.skipRemedies === true ? 'never' : whenUseful,
-    onProgress: progressPrinter(quietMillis),
-  });
-  writeOutputs(report, changes, sources[0]![0]!, options);
+    onProgress: progress.show,
+    cache,
+  }).finally(progress.stop);
+  writeOutputs(report, changes, current.sources.flat()[0] ?? {}, options);
   const json = JSON.stringify(report, null, 2);
   process.stdout.write(options.json === true ? `${json}\n` : renderTest(report, options.details));
   if (report.verdict === 'failed') process.exitCode = 1;
   return json.includes('"replay":');
 }
 
-export function loadTest(
+/** Reads the whole input. */
+function loadInput(
   input: ApplicationInput,
   oldInput: ApplicationInput,
   options: TestOptions,
   isExport: boolean,
-): ApplicationTest {
+) {
   const [settings, cluster] = [parseSettings(options), parseCluster(options)];
   const load = (version: ApplicationInput) => {
     const upgrade = version === input && options.from !== undefined;
@@ -100,10 +113,13 @@ export function loadTest(
     return {
       ...loaded,
       manifests: all,
+      sources: loaded.catalog.sources,
+      unapplied: [...loaded.catalog.foreign, ...loaded.catalog.experiments],
       objects: isInline ? [...new Set(all.map(({ object }) => object))] : loaded.references,
     };
   };
-  const { manifests, objects, catalog, notices, notes } = load(input);
+  const current = load(input);
+  const { catalog, notes } = current;
   const { nodes, experiments, foreign } = catalog;
   const faults = settings.faults.concat(
     options.faults === undefined && experiments.length > 0 ? 'chaos' : [],
@@ -116,25 +132,135 @@ export function loadTest(
     settings: { ...settings, faults, behaviours },
     input: { nodes, experiments, foreign, notes },
     cluster,
+    isComplete: options.complete === true,
     services: options.service ?? [],
     ...(from && { from }),
   };
-  const planned = planApplication(manifests, objects, planOptions);
-  if (!planned.ok) throw usageError(planned.error);
-  const plan = {
-    ...planned.value,
-    notices: [...notices, ...planned.value.notices, ...(replacesScheduler(options) ? [placementNotice] : [])],
-  };
+  const notices = [...current.notices, ...(replacesScheduler(options) ? [placementNotice] : [])];
   const source: ApplicationTest['source'] = {
     type: 'application',
-    application: plan.application,
     words: argumentsText(input.paths, { ...options, ...(from && { from: oldInput.paths[0]! }) }),
     ...parseOverrides(options),
   };
-  return { plan, planOptions, source, sources: catalog.sources, namespace: options.namespace };
+  return { current, from, planOptions, source, notices };
 }
 
-function exportScenario(source: ScenarioSource, seed: number, file: string | undefined): void {
+/** Plans the whole input as one application. */
+export function loadTest(
+  input: ApplicationInput,
+  oldInput: ApplicationInput,
+  options: TestOptions,
+  isExport: boolean,
+) {
+  const loaded = loadInput(input, oldInput, options, isExport);
+  const { current, planOptions, source } = loaded;
+  const plan = planWhole(loaded);
+  return {
+    plan,
+    planOptions,
+    source: { ...source, application: plan.application },
+    sources: current.sources,
+  };
+}
+
+function planWhole({ current, planOptions, notices }: ReturnType<typeof loadInput>): TestPlan {
+  const planned = planApplication(current.manifests, current.objects, planOptions);
+  if (!planned.ok) throw usageError(planned.error);
+  return { ...planned.value, notices: [...notices, ...planned.value.notices] };
+}
+
+/** Plans the groups that the flags select. */
+export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, options: TestOptions) {
+  const loaded = loadInput(input, oldInput, options, false);
+  const { current, from, planOptions, source, notices } = loaded;
+  const { settings, services } = planOptions;
+  const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
+  const isSelection = options.group !== undefined || services.length > 0;
+  const unsimulated = isSelection ? [] : current.catalog.unsimulated;
+  const planned = all.filter(({ plan }) => plan.ok);
+  const isUnknown = (name: string) =>
+    !planned.some((group) => group.services.some((one) => isNamed(one, name)));
+  // The plan of the whole input explains an invalid flag, and why there is nothing to test.
+  if (
+    [...services, ...settings.quorums.map(({ service }) => service)].some(isUnknown) ||
+    planned.length + unsimulated.length === 0
+  )
+    planWhole(loaded);
+  const rest = {
+    ...emptyReport(settings),
+    coverage: { tested: [], idle: [], untested: unsimulated.filter((one) => one.deploysPods).map(idOf) },
+    untested: [
+      ...unsimulated.map((one) =>
+        workloadGap(idOf(one), one.location, `it is not simulated, because ${one.reason}`),
+      ),
+      ...(isSelection ? [] : skippedObjects(current.notes)),
+    ],
+    assumptions: inputAssumptions(current.notes, notices).filter(
+      ({ topic }) => !isSelection || topic === 'input',
+    ),
+    notices,
+  };
+  const groups = selectGroups(all, options);
+  return {
+    groups,
+    isSplit: all.length + unsimulated.length > 1,
+    rest,
+    source,
+    current,
+    behaviours: settings.behaviours,
+  };
+}
+
+function idOf({ kind, namespace, name }: Unsimulated): string {
+  return `${kind}/${namespace}/${name}`;
+}
+
+function selectGroups(
+  all: readonly PlannedGroup[],
+  { group: name, service }: TestOptions,
+): readonly PlannedGroup[] {
+  const groups = all.filter(
+    ({ services }) => service?.some((one) => services.some((label) => isNamed(label, one))) ?? true,
+  );
+  if (name === undefined) return groups;
+  const named = groups.filter(({ workloads }) =>
+    workloads.some(({ manifest }) => isNamed(workloadId(manifest.object), name)),
+  );
+  if (named.length === 1) return named;
+  const names = groups.flatMap(({ workloads }) =>
+    workloads.flatMap(({ manifest }) => manifest.object.metadata.name ?? []),
+  );
+  const reason =
+    named.length === 0
+      ? `no tested workload has this name${suggestion(name, names)}`
+      : `choose one of ${named.map((one) => one.name).join(', ')}`;
+  throw usageError(`invalid --group ${JSON.stringify(name)}: ${reason}`);
+}
+
+/** Reports an invalid scenario or policy before any thread starts. */
+function validateScenarios(source: Extract<ScenarioSource, { type: 'application' }>, seed: number): void {
+  const { previous, settings } = source.application;
+  loadScenario(source, seed);
+  if (previous !== undefined) loadScenario(source, settings.faults.indexOf('rollout') + 1);
+}
+
+function groupSource({ groups: [group], source }: ApplicationTest) {
+  if (!group!.plan.ok) throw usageError(group!.plan.error);
+  return { ...source, application: group!.plan.value.application };
+}
+
+function exportScenario(
+  input: ApplicationInput,
+  oldInput: ApplicationInput,
+  options: TestOptions,
+  seed: number,
+): void {
+  const { save: file, group } = options;
+  const source =
+    group === undefined
+      ? loadTest(input, oldInput, options, true).source
+      : groupSource(loadGroups(input, oldInput, options));
+  validateScenarios(source, seed);
   const scenario = rebaseManifests(loadRawScenario(source, seed), '.', dirname(file ?? '.'));
   const text = `# Run this scenario with --seed ${seed}.\n${scenarioText(scenario)}`;
   if (file === undefined) process.stdout.write(text);

@@ -23,6 +23,7 @@ import { nodesMax } from '../../../../sim/search/application/plan-application.ts
 
 /** The flags on which the scenario of a seed depends. */
 export interface ScenarioFlags extends RenderOptions {
+  readonly complete?: boolean;
   readonly from?: string;
   readonly behaviours?: string;
   readonly service?: readonly string[];
@@ -46,6 +47,7 @@ export interface TestOptions extends ScenarioFlags, ControllerFlags, ReplaceFlag
   readonly seed?: string;
   readonly seeds?: string;
   readonly pullCharts?: boolean;
+  readonly group?: string;
   readonly cache?: string;
   readonly jobs?: string;
   readonly failFast?: boolean;
@@ -163,6 +165,7 @@ export function argumentsText(paths: readonly string[], flags: ScenarioFlags): s
   const given = scenarioFlags.flatMap((name) =>
     [flags[name] ?? []].flat().flatMap((value) => [flagOf(name), value]),
   );
+  if (flags.complete === true) given.push('--complete');
   return [...paths.map((path) => (path.startsWith('-') ? `./${path}` : path)), ...given]
     .map(quoteArgument)
     .join(' ');

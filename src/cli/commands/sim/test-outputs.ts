@@ -93,7 +93,7 @@ export function writeOutputs(
     writeOutput(
       '--write-baseline',
       writeBaseline,
-      baselineText(report.findings, previousBaseline(writeBaseline)),
+      baselineText(report.findings, previousBaseline(writeBaseline), report.untested),
     );
   if (patch === undefined) return;
   const resources = resourcesPathOf(patch);

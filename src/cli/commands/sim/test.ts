@@ -15,6 +15,7 @@ import { outageMaxDefault, waitDefault, type TestOptions } from './test-options.
 
 /** The flags that concern an application's findings. */
 const findingFlags = [
+  'cache',
   'baseline',
   'writeBaseline',
   'writeBehaviours',
@@ -42,6 +43,7 @@ export function addTestCommand(sim: Command): void {
     .option('--release <name>', 'release name of the charts (default: release)')
     .option('--charts <dir>', 'directory that has the remote charts, as archives or directories')
     .option('--pull-charts', 'let Helm download missing remote charts into the directory of --charts')
+    .option('--complete', 'the input has every object that it refers to, so a missing one is an error')
     .option(
       '--from <path>',
       'manifests of the version that is running; the rollout then tests the change from that version',
@@ -55,6 +57,10 @@ export function addTestCommand(sim: Command): void {
       'write what the test guesses about the application, to correct and pass to --behaviours',
     )
     .option('--service <name>', 'test only this Service, as NAME or NAMESPACE/NAME; can be repeated', collect)
+    .option(
+      '--group <workload>',
+      'test only the group of this workload, as NAME, NAMESPACE/NAME or KIND/NAMESPACE/NAME',
+    )
     .option(
       '--faults <list>',
       `kinds of fault to inject (default: ${faultKinds.join(',')}; with --controller: ${strategies.join(',')})`,
@@ -124,12 +130,21 @@ export function addTestCommand(sim: Command): void {
     .option('--jobs <n>', 'number of threads (default: one per core)')
     .addOption(
       new Option(
+        '--cache <dir>',
+        'keep results in this directory, and simulate only the groups that have changed',
+      ).conflicts(['policy', 'replace']),
+    )
+    .addOption(
+      new Option(
         '--fail-on <level>',
-        'what fails the test: errors, also warnings, or also an incomplete test (default: error)',
+        'what fails the test: errors, also warnings, or also an incomplete test (default: errors and untested workloads; with --controller: error)',
       ).choices(failLevels),
     )
-    .option('--baseline <file>', 'YAML file of accepted findings, which do not fail the test')
-    .option('--write-baseline <file>', 'write a baseline that accepts the findings of this test')
+    .option(
+      '--baseline <file>',
+      'YAML file of accepted findings and untested workloads, which do not fail the test',
+    )
+    .option('--write-baseline <file>', 'write a baseline that accepts the findings and gaps of this test')
     .option(
       '--patch <file>',
       'write the verified remedies as patches for kustomize, and new objects to NAME.resources.yaml beside it',
@@ -172,8 +187,8 @@ Examples:
   drydock sim test ./manifests --controller ./cmd/manager --changes changes.yaml
 
 Exit codes:
-  0  nothing reached the level of --fail-on
-  1  a finding that is not in the baseline, or an incomplete test, reached the level of --fail-on,
+  0  nothing failed the test
+  1  an error or an untested workload is not in the baseline, or something reached the level of --fail-on,
      or drydock violated one of its own checks
   2  a manifest or a flag is invalid, or helm or kubectl is missing;
      with --controller, also if it does nothing or RBAC denies it without faults`,
@@ -211,6 +226,8 @@ function rejectUnusedChartFlags(paths: readonly string[], options: TestOptions):
 const applicationFlags = [
   'from',
   'service',
+  'group',
+  'complete',
   'failover',
   'maxOutage',
   'minAvailability',

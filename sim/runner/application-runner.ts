@@ -1,0 +1,48 @@
+import { Semaphore } from '../../src/base/semaphore.ts';
+import type { RunReport } from '../search/application/test-report.ts';
+import { tuneEngineForGuests } from './engine-tuning.ts';
+import { runTimedSimulation } from './scenario-run.ts';
+import { SimulationThread } from './simulation-thread.ts';
+import { loadScenario, type ScenarioSource } from './source.ts';
+
+/** Simulates the runs of all groups on the same threads, because a new thread starts cold. */
+export class ApplicationRunner {
+  readonly #slots: Semaphore;
+  readonly #idle: SimulationThread[] = [];
+  #isMainThreadFree: boolean;
+
+  constructor(jobs: number, usesMainThread: boolean) {
+    tuneEngineForGuests();
+    this.#slots = new Semaphore(jobs);
+    this.#isMainThreadFree = usesMainThread;
+  }
+
+  /** Rejects if the simulator throws, or its thread exits. Later runs are not affected. */
+  async run(source: ScenarioSource, seed: number): Promise<RunReport> {
+    const report = await this.#slots.run(() =>
+      this.#isMainThreadFree ? this.#runHere(source, seed) : this.#runOnWorker(source, seed),
+    );
+    // The generated scenario is not a file, so its positions mean nothing to the user.
+    return JSON.parse(JSON.stringify(report).replaceAll(/\bapplication-\d+\.yaml:\d+: /g, '')) as RunReport;
+  }
+
+  /** All runs must have ended. */
+  async close(): Promise<void> {
+    for (const thread of this.#idle) await thread.terminate();
+  }
+
+  async #runHere(source: ScenarioSource, seed: number): Promise<RunReport> {
+    this.#isMainThreadFree = false;
+    try {
+      return await runTimedSimulation(loadScenario(source, seed), { seed });
+    } finally {
+      this.#isMainThreadFree = true;
+    }
+  }
+
+  #runOnWorker(source: ScenarioSource, seed: number): Promise<RunReport> {
+    const job = { source, twice: false };
+    const thread = this.#idle.pop() ?? new SimulationThread(job);
+    return thread.run(seed, job).finally(() => this.#idle.push(thread));
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * The directory of `sim test --cache`. An entry is the report of one finished run of one group. Findings, their
+ * positions, patches and the verdict are derived again each time, so that they follow the files and the baseline.
+ *
+ * A report can quote a host name from a Secret, and CI caches are widely readable. An entry is therefore encrypted
+ * with the hash of its input, which also detects any damage to it.
+ */
+
+import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import { gunzipSync, gzipSync } from 'node:zlib';
+
+import { usageError } from '../../src/host/options.ts';
+import { packageCommit, packageVersion, scriptPath } from '../../src/host/program.ts';
+import type { RunReport } from '../search/application/test-report.ts';
+import { hashOf, pruneEntries, writeEntry } from './cache-files.ts';
+
+const entriesMax = 20_000;
+const algorithm = 'aes-256-gcm';
+const nonceBytes = 12;
+const tagBytes = 16;
+
+export class ReportCache {
+  readonly #directory: string;
+  readonly #build: readonly string[];
+
+  /** @throws UserError (exit code 2) */
+  constructor(directory: string) {
+    this.#directory = join(directory, 'runs');
+    // The bundle names its chunks by their hashes, so it also identifies a build with uncommitted changes.
+    const script = scriptPath('sim-worker');
+    this.#build = [packageVersion(), packageCommit(), existsSync(script) ? hashOf(readFileSync(script)) : ''];
+    try {
+      mkdirSync(this.#directory, { recursive: true });
+      accessSync(this.#directory, constants.W_OK);
+    } catch (error) {
+      throw usageError(
+        `invalid --cache ${JSON.stringify(directory)}: ${(error as Error).message}; name a writable directory`,
+      );
+    }
+  }
+
+  /** `input` is everything that the run depends on. */
+  get(input: unknown): RunReport | undefined {
+    const { path, key } = this.#entryOf(input);
+    try {
+      const bytes = readFileSync(path);
+      const decipher = createDecipheriv(algorithm, key, bytes.subarray(0, nonceBytes), {
+        authTagLength: tagBytes,
+      });
+      decipher.setAuthTag(bytes.subarray(-tagBytes));
+      const packed = Buffer.concat([
+        decipher.update(bytes.subarray(nonceBytes, -tagBytes)),
+        decipher.final(),
+      ]);
+      utimesSync(path, new Date(), new Date());
+      return JSON.parse(gunzipSync(packed).toString()) as RunReport;
+    } catch {
+      // If the entry is missing or damaged, the run is performed again.
+      return undefined;
+    }
+  }
+
+  set(input: unknown, report: RunReport): void {
+    const { path, key } = this.#entryOf(input);
+    const nonce = randomBytes(nonceBytes);
+    const cipher = createCipheriv(algorithm, key, nonce);
+    const packed = gzipSync(JSON.stringify(report));
+    writeEntry(path, Buffer.concat([nonce, cipher.update(packed), cipher.final(), cipher.getAuthTag()]));
+  }
+
+  prune(): void {
+    pruneEntries(this.#directory, entriesMax);
+  }
+
+  #entryOf(input: unknown): { readonly path: string; readonly key: Buffer } {
+    const hash = hashOf(JSON.stringify([this.#build, input]));
+    return { path: join(this.#directory, hashOf(hash)), key: Buffer.from(hash, 'hex') };
+  }
+}
