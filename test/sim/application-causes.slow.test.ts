@@ -177,6 +177,18 @@ describe('sim test', () => {
     expect(outage.objects).toContain('PodDisruptionBudget default/typo');
   });
 
+  it('moves a disk that is mounted with a subPath', async () => {
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    const files = workload('files', {
+      kind: 'StatefulSet',
+      spec: { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec }] },
+      container: { volumeMounts: [{ name: 'data', mountPath: '/data', subPath: 'html' }] },
+    });
+    expect((await run([files], { faults: 'drain' })).found).toEqual([
+      'files: single-replica warning simulated',
+    ]);
+  });
+
   it('points to a security context that forbids its user, and accepts the former ID', async () => {
     const securityContext = { runAsNonRoot: true, runAsUser: 0 };
     const { found, fields, report } = await run(

@@ -185,6 +185,9 @@ describe('other guesses', () => {
     [{ container: { args: ['--leader-elect=false'] } }, 'manifest'],
     [{ container: { args: ['--disable-leader-election=false'] } }, undefined],
     [{ container: { image: 'redis:7' } }, 'inferred'],
+    [{ container: { env: [{ name: 'APP_DB_TYPE', value: 'h2' }] } }, 'inferred'],
+    [{ container: { env: [{ name: 'FILE_STORAGE', value: 'local' }] } }, 'inferred'],
+    [{ container: { env: [{ name: 'FILE_STORAGE', value: 's3' }] } }, undefined],
     [{ container: { image: 'redis-exporter' } }, undefined],
   ])('decide whether %j is a singleton', async (options, basis) => {
     expect((await planOf([workload('web', options)])).traits[0]?.basis).toBe(basis);

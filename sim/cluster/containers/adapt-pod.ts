@@ -40,7 +40,7 @@ type Volume = NonNullable<Pod['spec']['volumes']>[number];
 export function adaptPod(pod: Pod, isModelled: (container: Container) => boolean): Pod {
   const { containers, initContainers, securityContext, volumes } = pod.spec;
   const adapt = (container: Container): Container =>
-    withoutKernelFeatures(isModelled(container) ? withModelledHandlers(container) : container);
+    withoutKernelFeatures(isModelled(container) ? withModelledHandlers(container) : container, volumes);
   const spec = {
     ...without(pod.spec, 'shareProcessNamespace', 'hostUsers', 'runtimeClassName', 'resourceClaims'),
     containers: containers.map(adapt),
@@ -75,13 +75,22 @@ function adaptVolume(volume: Volume): Volume {
   return apiSources.some((source) => source in volume) ? volume : { name: volume.name, emptyDir: {} };
 }
 
-function withoutKernelFeatures(container: Container): Container {
+function withoutKernelFeatures(container: Container, volumes: readonly Volume[] = []): Container {
   const { env, securityContext, volumeMounts } = container;
+  // A simulated disk is not a real mount, so the directory of a subPath would stay behind and block the teardown.
+  const subPathsOf = (name: string): readonly string[] =>
+    volumes.some((one) => one.name === name && ('persistentVolumeClaim' in one || 'ephemeral' in one))
+      ? ['subPath', 'subPathExpr']
+      : [];
   return {
     ...container,
     ...(env && { env: env.map(withOptionalFile) }),
     ...(securityContext && { securityContext: without(securityContext, 'appArmorProfile', 'procMount') }),
-    ...(volumeMounts && { volumeMounts: volumeMounts.map((mount) => without(mount, 'recursiveReadOnly')) }),
+    ...(volumeMounts && {
+      volumeMounts: volumeMounts.map((mount) =>
+        without(mount, 'recursiveReadOnly', ...subPathsOf(mount.name)),
+      ),
+    }),
   };
 }
 

@@ -25,6 +25,9 @@ const statefulImages = [
 ].flatMap((line) => line.split(' '));
 /** The default ports of MySQL, PostgreSQL, AMQP, Redis, Memcached and MongoDB identify them under any image name. */
 const dataStorePorts = new Set([3306, 5432, 5672, 6379, 11211, 27017]);
+/** Selects an embedded database, or the pod's own disk for uploads. */
+const localState =
+  /^\w*(?:(?:DB|DATABASE)\w*=(?:jdbc:)?(?:h2|sqlite3?)\b|SQLITE_\w+=.|STORAGE(?:_SERVICE|_TYPE|_PROVIDER|_DRIVER|_BACKEND)?=(?:local|filesystem)$)/i;
 /** Programs of which any one replica can serve. */
 const leaderlessImages = [
   'alertmanager',
@@ -127,6 +130,8 @@ function guessSingleton(
     return because('inferred', 'it has one replica and a claim whose access mode is unknown');
   if (isUnelectedController(workload, manifests))
     return because('inferred', 'it updates custom resources, but has no right to a Lease for an election');
+  const local = containers.flatMap(({ settings }) => settings).find(({ text }) => localState.test(text));
+  if (local !== undefined) return because('inferred', `${local.source} keeps its data in local files`);
   const state =
     workload.kind === 'StatefulSet' ? 'each pod of a StatefulSet has its own state' : whyDataStore(workload);
   return state === undefined ? undefined : because('inferred', state);
