@@ -5,16 +5,18 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { readInput } from '../../src/host/files/input-file.ts';
+import { isDirectory } from '../../src/host/files/manifest-directory.ts';
 import { usageError } from '../../src/host/options.ts';
 import { parseBehaviours } from '../search/application/parse-behaviours.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
-import type { Manifest } from '../cluster/manifests/manifest.ts';
+import type { Manifest, Unsimulated } from '../cluster/manifests/manifest.ts';
 import { ObjectCatalog, type FileReference } from '../cluster/manifests/object-catalog.ts';
 import { formatErrors } from '../scenario/parse-scenario.ts';
 import { fileReader } from './manifest-files.ts';
 import type { ObjectNote } from '../cluster/manifests/notices.ts';
 import type { RenderOptions } from '../cluster/manifests/read-files.ts';
 import { toolFor } from './render-manifests.ts';
+import type { HostOptions } from './repository/workspace.ts';
 import { inTemplates } from './chart-sources.ts';
 
 const streamBytesMax = 64 * 1024 ** 2;
@@ -61,14 +63,19 @@ export class ApplicationInput {
 
   /** Parses and validates the manifests. @throws UserError (exit code 2) with the file and line */
   load(
-    { namespace, values, set, release, upgrade }: RenderOptions,
+    { namespace, values, set, release, upgrade, charts, pullCharts, cache }: RenderOptions & HostOptions,
     options?: ConstructorParameters<typeof ObjectCatalog>[1],
   ): {
     readonly references: readonly FileReference[];
     readonly catalog: ObjectCatalog;
     readonly notices: readonly string[];
     readonly notes: readonly ObjectNote[];
+    readonly unsimulated: readonly Unsimulated[];
   } {
+    if (pullCharts === true && charts === undefined)
+      throw usageError('--pull-charts needs a directory for the charts; add --charts DIR');
+    if (charts !== undefined && !isDirectory(charts) && (pullCharts !== true || existsSync(charts)))
+      throw usageError(`invalid --charts ${JSON.stringify(charts)}: expected a directory of charts`);
     const chart = {
       ...(values && { values }),
       ...(set && { set }),
@@ -78,10 +85,11 @@ export class ApplicationInput {
     const references = this.paths.map((file) => ({
       file,
       ...(namespace !== undefined && { namespace }),
+      ...(charts !== undefined && { charts }),
       ...(toolFor(file) === 'helm' && chart),
     }));
     const catalog = new ObjectCatalog(
-      { readFile: fileReader(process.cwd(), { sharesRenderings: true }), directory: '' },
+      { readFile: fileReader(process.cwd(), { sharesRenderings: true, pullCharts, cache }), directory: '' },
       options,
     );
     const added = catalog.add(references.map((item) => ({ item, locate: () => '' })));
@@ -91,6 +99,7 @@ export class ApplicationInput {
       references,
       catalog,
       notices: catalog.notices.map(named),
+      unsimulated: catalog.unsimulated.map((part) => ({ ...part, location: named(part.location) })),
       notes: catalog.notes.map((note) => ({ ...note, location: named(note.location) })),
     };
   }

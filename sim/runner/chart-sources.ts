@@ -1,7 +1,7 @@
 /** Reads the templates of a chart, so that a finding can point to them. */
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 
 import { readInput } from '../../src/host/files/input-file.ts';
@@ -14,14 +14,13 @@ const blockBytes = 512;
 const directoriesMax = 2000;
 const isTemplate = (file: string): boolean => /\b(?:templates|files|crds)[/\\].*\.(?:ya?ml|tpl)$/.test(file);
 
-/** `root` is relative to `directory`. The files of a packaged dependency get the paths that Helm prints. */
-export function chartSources(root: string, directory: string): Sources {
-  const path = resolve(directory, root);
+/** `root` is the name of `path` in messages. The files of a packaged dependency get the paths that Helm prints. */
+export function chartSources(root: string, path: string): Sources {
   const files = root.endsWith('.tgz')
-    ? [...unpack(path)].map(([file, text]) => [file.slice(file.indexOf('/')), text] as const)
+    ? templatesIn(path).map(([file, text]) => [file.slice(file.indexOf('/')), text] as const)
     : [...filesBelow(path)].flatMap((file) => {
         if (isTemplate(file)) return [[file, readInput(join(path, file)) ?? ''] as const];
-        const packed = /\bcharts[/\\][^/\\]+\.tgz$/.test(file) ? [...unpack(join(path, file))] : [];
+        const packed = /\bcharts[/\\][^/\\]+\.tgz$/.test(file) ? templatesIn(join(path, file)) : [];
         return packed.map(([name, text]) => [join(dirname(file), name), text] as const);
       });
   return Object.fromEntries(files.map(([file, text]) => [join(root, file), text]));
@@ -44,9 +43,15 @@ function* filesBelow(root: string): Iterable<string> {
   }
 }
 
-function* unpack(archive: string): Iterable<readonly [file: string, text: string]> {
+function templatesIn(archive: string): readonly (readonly [file: string, text: string])[] {
+  return [...unpack(readFileSync(archive))]
+    .filter(([file]) => isTemplate(file))
+    .map(([file, content]) => [file, content.toString()]);
+}
+
+export function* unpack(archive: Buffer): Iterable<readonly [file: string, content: Buffer]> {
   try {
-    let rest = gunzipSync(readFileSync(archive), { maxOutputLength: archiveBytesMax });
+    let rest = gunzipSync(archive, { maxOutputLength: archiveBytesMax });
     const textAt = (from: number, length: number) =>
       rest.toString('utf8', from, from + length).split('\0')[0]!;
     while (rest.length >= blockBytes) {
@@ -54,11 +59,11 @@ function* unpack(archive: string): Iterable<readonly [file: string, text: string
       const [name, octalSize, prefix] = [textAt(0, 100), textAt(124, 12), textAt(345, 155)];
       const size = Math.max(0, Number.parseInt(octalSize, 8) || 0);
       const file = prefix === '' ? name : `${prefix}/${name}`;
-      if (isTemplate(file)) yield [file, textAt(blockBytes, size)];
+      yield [file, rest.subarray(blockBytes, blockBytes + size)];
       rest = rest.subarray(blockBytes * (1 + Math.ceil(size / blockBytes)));
     }
   } catch {
-    // Helm has rendered the chart, so it does not use a damaged archive.
+    // Helm reports a damaged archive if it needs it.
   }
 }
 
@@ -92,6 +97,6 @@ export function inTemplates(
 function findChart(name: string): { readonly root: string; readonly sources: Sources } | undefined {
   for (const file of filesBelow('.'))
     if (file.endsWith('Chart.yaml') && /^name: *["']?([\w.-]+)/m.exec(readInput(file) ?? '')?.[1] === name)
-      return { root: dirname(file), sources: chartSources(dirname(file), '.') };
+      return { root: dirname(file), sources: chartSources(dirname(file), dirname(file)) };
   return undefined;
 }

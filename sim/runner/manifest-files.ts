@@ -7,7 +7,8 @@ import { readInput } from '../../src/host/files/input-file.ts';
 import { isDirectory, manifestsBelow } from '../../src/host/files/manifest-directory.ts';
 import { readKeyOf, type ReadFile } from '../cluster/manifests/read-files.ts';
 import type { Rendering } from '../cluster/manifests/rendering.ts';
-import { render, toolFor } from './render-manifests.ts';
+import { hasDeployers, render, toolFor } from './render-manifests.ts';
+import type { HostOptions } from './repository/workspace.ts';
 
 const contentBytesMax = 256 * 2 ** 20;
 
@@ -15,7 +16,10 @@ const contentBytesMax = 256 * 2 ** 20;
  * Returns a function that reads the manifests of a scenario in `directory`. With `sharesRenderings`, later readers
  * and threads reuse what this one renders, so that all runs of a test get the same objects.
  */
-export function fileReader(directory: string, { sharesRenderings = false } = {}): ReadFile {
+export function fileReader(
+  directory: string,
+  { sharesRenderings = false, ...host }: HostOptions & { readonly sharesRenderings?: boolean } = {},
+): ReadFile {
   const renderings = new Map<string, Rendering>();
   return (name, options = {}) => {
     const path = resolve(directory, name);
@@ -27,10 +31,10 @@ export function fileReader(directory: string, { sharesRenderings = false } = {})
       throw new Error(
         `${name} is not a chart, because it has no Chart.yaml; remove values, set, release and upgrade`,
       );
-    if (tool !== undefined) {
+    if (tool !== undefined || (options.follows === true && hasDeployers(path))) {
       const key = `drydock/rendering ${directory} ${readKeyOf(name, options)}`;
       const shared = sharesRenderings ? undefined : (getEnvironmentData(key) as Rendering | undefined);
-      const rendering = renderings.get(key) ?? shared ?? render(tool, name, directory, options);
+      const rendering = renderings.get(key) ?? shared ?? render(name, directory, options, host);
       renderings.set(key, rendering);
       if (sharesRenderings) setEnvironmentData(key, rendering);
       return rendering;

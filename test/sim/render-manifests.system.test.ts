@@ -1,7 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Worker } from 'node:worker_threads';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { ObjectCatalog } from '../../sim/cluster/manifests/object-catalog.ts';
 import { fileReader } from '../../sim/runner/manifest-files.ts';
@@ -11,6 +13,7 @@ import { execFileSync } from 'node:child_process';
 import { inTemplates } from '../../sim/runner/chart-sources.ts';
 import { gatewayDefinitionOf } from '../../sim/cluster/manifests/gateway-api.ts';
 import { helmConflicts } from '../../sim/search/application/release-checks.ts';
+import { application, loadFrom, object, podSpec, repository, repoURL, settings } from './repository-files.ts';
 
 /** Loads an item with only `tool` on the PATH. */
 function load(files: Record<string, string>, item: object, tool?: string) {
@@ -159,4 +162,168 @@ it.each([
   [{ file: '.' }, 'base/ in it is a chart or a kustomization'],
 ])('rejects %j with a remedy', (item, message) => {
   expect(load({ ...chart(1), ...overlay }, item).error).toContain(message);
+});
+
+describe('a repository', requires('helm', 'kubectl'), () => {
+  beforeEach(() => {
+    vi.stubEnv('PATH', ['helm', 'kubectl'].map((tool) => dirname(resolve(findTool(tool)))).join(':'));
+    return () => vi.unstubAllEnvs();
+  });
+  const sourceRef = { kind: 'GitRepository', name: 'flux-system' };
+  const flux = (name, spec) =>
+    object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', name, {
+      spec: { sourceRef, path: `./${name}`, ...spec },
+    });
+  const shop = (directory, value = '{{ .Values.a }} {{ .Values.b }} {{ .Values.c }}') => ({
+    [`${directory}/Chart.yaml`]: 'apiVersion: v2\nname: shop\nversion: 1.0.0',
+    [`${directory}/templates/map.yaml`]: configMap('{{ .Release.Name }}', value),
+  });
+  const adding = (kind, path, value) => [
+    { target: { kind }, patch: JSON.stringify([{ op: 'add', path, value }]) },
+  ];
+  const withCharts = { file: 'cluster', charts: '../charts' };
+
+  it('is rendered as Flux does', () => {
+    const spec = {
+      chart: { spec: { chart: 'shop', version: '1.x', sourceRef: { kind: 'HelmRepository', name: 'r' } } },
+      valuesFrom: [{ kind: 'ConfigMap', name: 'values' }],
+      values: { a: '${A}' },
+      postRenderers: [{ kustomize: { patches: adding('ConfigMap', '/data/post', 'x') } }],
+    };
+    const root = repository({
+      ...shop('../charts/shop'),
+      'cluster/flux-system/kustomization.yaml': 'resources: [sync.yaml]',
+      'cluster/flux-system/sync.yaml': flux('cluster', {
+        patches: adding('Kustomization', '/spec/commonMetadata', { labels: { by: 'flux' } }),
+      }),
+      'cluster/all.yaml': [
+        flux('apps', {
+          dependsOn: [{ name: 'base' }],
+          targetNamespace: 'shop',
+          components: ['../extra'],
+          patches: adding('HelmRelease', '/spec/values/c', 'patched'),
+          postBuild: { substituteFrom: [{ kind: 'ConfigMap', name: 'variables' }] },
+        }),
+        flux('base'),
+      ],
+      'base/variables.yaml': settings('variables', { A: 'substituted' }),
+      'apps/web.yaml': object('helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'web', { spec }),
+      'extra/kustomization.yaml': '{kind: Component, resources: [values.yaml]}',
+      'extra/values.yaml': settings('values', { 'values.yaml': '{a: lost, b: referenced}' }),
+    });
+    const before = readdirSync(root, { recursive: true });
+    const { names, manifests, gaps } = loadFrom(root, withCharts);
+    expect(gaps).toEqual({});
+    expect(names).toEqual(['/variables', 'shop/values', 'shop/web']);
+    expect(manifests[0].object.metadata.labels).toEqual({ by: 'flux' });
+    expect(manifests[2].object.data).toEqual({ a: 'substituted referenced patched', post: 'x' });
+    expect(manifests[2].location).toMatch(/^apps\/web.yaml:/);
+    expect(readdirSync(root, { recursive: true })).toEqual(before);
+  });
+
+  it('is rendered as Argo CD does', () => {
+    const helm = {
+      valueFiles: ['$own/values.yaml'],
+      valuesObject: { b: '{{ .name | upper }}' },
+      parameters: [{ name: 'c', value: 'x,y' }],
+    };
+    const sources = [
+      { repoURL: 'https://example.com', chart: 'shop', helm },
+      { repoURL, ref: 'own' },
+      { repoURL, path: 'web', kustomize: { images: ['web=host:5000/web:2'] } },
+    ];
+    const spec = {
+      goTemplate: true,
+      generators: [{ list: { elements: [{ name: 'eu' }] } }],
+      template: application('{{ .name }}', {}, { sources }),
+    };
+    const { names, manifests } = loadFrom(
+      repository({
+        ...shop('../charts/shop'),
+        'cluster/set.yaml': object('argoproj.io/v1alpha1', 'ApplicationSet', 'set', { spec }),
+        'values.yaml': '{a: file, b: lost}',
+        'web/kustomization.yaml': '{resources: [web.yaml], patches: [{path: patch.yaml}]}',
+        'web/web.yaml': object('apps/v1', 'Deployment', 'web', { spec: podSpec() }),
+        'web/patch.yaml': object('apps/v1', 'Deployment', 'web', { spec: { replicas: 2 } }),
+      }),
+      withCharts,
+    );
+    expect(names).toEqual(['eu/eu', 'eu/web']);
+    expect(manifests[0].object.data.a).toBe('file EU x,y');
+    expect(manifests[1].object.spec.template.spec.containers[0].image).toBe('host:5000/web:2');
+    expect(manifests[1].locate(['spec', 'replicas'])).toMatch(/^web\/patch.yaml:/);
+  });
+
+  it('uses the network only to pull charts on request', async () => {
+    const served = repository(shop('shop'));
+    const requests = new Int32Array(new SharedArrayBuffer(4));
+    // Rendering blocks this thread.
+    const server = new Worker(
+      `const { workerData: { served, requests }, parentPort } = require('node:worker_threads');
+      const server = require('node:http').createServer(({ url }, response) => {
+        Atomics.add(requests, 0, 1);
+        require('node:fs').readFile(served + url, (error, data) => response.writeHead(error ? 404 : 200).end(data));
+      }).listen(0, '127.0.0.1', () => parentPort.postMessage(server.address().port));`,
+      { eval: true, workerData: { served, requests } },
+    );
+    onTestFinished(() => server.terminate());
+    const url = `http://127.0.0.1:${(await once(server, 'message'))[0]}`;
+    vi.stubEnv('HELM_CACHE_HOME', join(served, 'cache'));
+    for (const words of ['package shop', 'repo index .'])
+      execFileSync('helm', words.split(' '), { cwd: served });
+    const root = repository({
+      'cluster/all.yaml': ['inflated', 'umbrella', 'patched', 'outside'].map((path) =>
+        application(path, { path }),
+      ),
+      'inflated/kustomization.yaml': {
+        resources: [`${url}/base.yaml`],
+        generators: ['plugin.yaml'],
+        helmCharts: [
+          { name: 'shop', repo: url, version: '1.0.0', releaseName: 'web', valuesInline: { a: 1 } },
+        ],
+      },
+      'inflated/plugin.yaml': object('example.com/v1', 'Generator', 'plugin'),
+      'umbrella/Chart.yaml': {
+        apiVersion: 'v2',
+        name: 'u',
+        version: '1.0.0',
+        dependencies: [{ name: 'shop', alias: 's', version: '^1', repository: url }],
+      },
+      'umbrella/values.yaml': 's: {a: 2}',
+      'umbrella/values.schema.json': JSON.stringify({ $ref: `${url}/schema.json` }),
+      'patched/kustomization.yaml': 'transformers: [patch.yaml]',
+      'patched/patch.yaml': object('builtin', 'PatchTransformer', 'p', { path: `${url}/patch.yaml` }),
+      'outside/kustomization.yaml': 'configMapGenerator: [{name: c, files: [../../private]}]',
+      '../private': 'x',
+    });
+    expect(loadFrom(root, withCharts).gaps).toEqual({
+      [`${url}/base.yaml`]: expect.stringContaining('is remote'),
+      plugin: expect.stringContaining('no plugin'),
+      web: expect.stringContaining(`helm pull shop --repo ${url} --version 1.0.0`),
+      umbrella: expect.stringContaining('helm pull shop'),
+      patched: expect.stringContaining('is remote'),
+      outside: expect.stringContaining('outside the repository'),
+    });
+    expect(requests[0]).toBe(0);
+    const { manifests } = loadFrom(root, withCharts, { pullCharts: true });
+    expect(manifests.map((one) => [one.object.data.a.trim(), one.location])).toEqual([
+      ['1', 'inflated/kustomization.yaml:1'],
+      ['2', 'umbrella/values.yaml:1'],
+    ]);
+    // One request is for the index, and one for the chart.
+    expect(requests[0]).toBe(2);
+  });
+
+  it('keeps a rendering until its input changes', () => {
+    const root = repository(shop('cluster', '{{ uuidv4 }}'));
+    const render = () => loadFrom(root, undefined, { cache: join(root, 'cache') }).manifests[0];
+    const first = render();
+    expect(first.randomKeys).toEqual(['a']);
+    expect(render().object).toEqual(first.object);
+    writeFileSync(
+      join(root, 'cluster/templates/map.yaml'),
+      configMap('kept', '{{ if .Release.IsInstall }}{{ uuidv4 }}{{ end }}'),
+    );
+    expect(render().randomKeys).toBeUndefined();
+  });
 });

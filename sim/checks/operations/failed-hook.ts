@@ -1,4 +1,4 @@
-/** Explains why a Helm hook stopped an installation or an upgrade. */
+/** Explains why a hook of Helm or Argo CD stopped an installation or an upgrade. */
 
 import { listOf, mapOf } from '../../../src/api/formats/json.ts';
 import { pods } from '../../../src/client/resources.ts';
@@ -11,13 +11,18 @@ import { workloadOf } from '../../cluster/pod-owner.ts';
 import { creationFailure, whyNotRunning } from '../../cluster/pod-problems.ts';
 import { subjectOf, type Damage } from './damage.ts';
 
+const argoEvents = { pre: 'PreSync', sync: 'Sync', post: 'PostSync', skipped: 'Skip' };
+
 /** `release` has the objects that were applied together with the hook. */
 export function failedHook(
   { manifest, cause }: HookError,
   release: readonly Manifest[],
   state: ClusterState,
 ): Damage {
-  const { phase, command } = manifest.hook!;
+  const { phase, command, isArgo = false } = manifest.hook!;
+  const [tool, operation, event, order] = isArgo
+    ? ['Argo CD', 'the sync', argoEvents[phase], 'argocd.argoproj.io/sync-wave']
+    : ['Helm', `\`helm ${command}\``, `${phase}-${command}`, 'helm.sh/hook-weight'];
   const stored = (one: Manifest) => state.get(one.resource, namespaceOf(one), one.object.metadata.name ?? '');
   const subject = { reason: 'helm-hook', ...subjectOf(manifest) } as const;
   const missing = release.find((one) => needs(manifest, one) && stored(one) === undefined);
@@ -26,8 +31,11 @@ export function failedHook(
     const isLater = missing.hook?.phase !== 'skipped' && (missing.hook?.phase !== 'pre' || phase === 'pre');
     return {
       ...subject,
-      cause: `\`helm ${command}\` fails, because the ${phase}-${command} hook ${titleOf(manifest.object)} needs ${title}, which ${isLater ? 'Helm creates only after that hook' : 'as a hook of another event does not exist then'}`,
-      remedy: `make ${title}, or a copy of it, a ${phase}-${command} hook with a lower helm.sh/hook-weight`,
+      cause: `${operation} fails, because the ${event} hook ${titleOf(manifest.object)} needs ${title}, which ${isLater ? `${tool} creates only after that hook` : 'as a hook of another event does not exist then'}`,
+      remedy:
+        phase === 'sync'
+          ? `give ${title} a lower ${order} than the hook`
+          : `make ${title}, or a copy of it, a ${event} hook with a lower ${order}`,
       objects: [...subject.objects, ...subjectOf(missing).objects],
     };
   }
@@ -39,7 +47,7 @@ export function failedHook(
         ...subject,
         reason: 'hook-dependency',
         basis: 'simulated',
-        cause: `\`helm ${command}\` fails, because the ${phase}-${command} hook ${titleOf(manifest.object)} waits for Service ${service}`,
+        cause: `${operation} fails, because the ${event} hook ${titleOf(manifest.object)} waits for Service ${service}`,
         remedy: 'run the hook after the Service is available',
         details: { container, service },
       };
@@ -47,7 +55,7 @@ export function failedHook(
     pod === undefined ? hook && creationFailure(hook, state)?.message : whyNotRunning(pod, state);
   return {
     ...subject,
-    cause: `\`helm ${command}\` fails, because ${(cause as Error).message}${problem === undefined ? '' : `: ${problem}`}`,
+    cause: `${operation} fails, because ${(cause as Error).message}${problem === undefined ? '' : `: ${problem}`}`,
   };
 }
 

@@ -20,17 +20,23 @@ const installOrder = [
 const phaseRanks = { pre: 0, none: 1, sync: 1, post: 2, skipped: 3 } as const;
 const knownEvent = /^(?:(?:pre|post)-(?:install|upgrade|delete|rollback)|test|test-success)$/;
 
-/** Sorts the objects of one file or directory. Objects of the same kind keep their order. */
+/** Sorts the objects of one release. Objects of the same kind keep their order. */
 export function inInstallOrder(manifests: readonly Manifest[]): readonly Manifest[] {
   return manifests.toSorted(
     (a, b) =>
       phaseRanks[a.hook?.phase ?? 'none'] - phaseRanks[b.hook?.phase ?? 'none'] ||
-      (a.hook?.weight ?? 0) - (b.hook?.weight ?? 0) ||
-      (a.hook === undefined
+      (a.hook?.weight ?? a.wave ?? 0) - (b.hook?.weight ?? b.wave ?? 0) ||
+      // Argo CD applies a whole wave before it waits for the hooks in it.
+      Number(isAwaitedByArgo(a)) - Number(isAwaitedByArgo(b)) ||
+      (a.hook === undefined || a.hook.isArgo === true
         ? 0
         : compareStrings(a.object.metadata.name ?? '', b.object.metadata.name ?? '')) ||
       rankOf(a) - rankOf(b),
   );
+}
+
+function isAwaitedByArgo({ hook, object }: Manifest): boolean {
+  return hook?.isArgo === true && ['Job', 'Pod'].includes(object.kind);
 }
 
 function rankOf({ resource }: Manifest): number {
@@ -69,7 +75,7 @@ export function hooksOf(
   return phases.map((phase) => ({ phase, command, weight, deletePolicies, timeoutMillis }));
 }
 
-function annotationItems({ metadata }: NewObject<ApiObject>, name: string): readonly string[] {
+export function annotationItems({ metadata }: NewObject<ApiObject>, name: string): readonly string[] {
   return String(metadata.annotations?.[name] ?? '')
     .split(',')
     .map((item) => item.trim().toLowerCase())

@@ -3,7 +3,6 @@
 import type { Resource } from '../../../src/api/meta/resource.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
-import type { Rendering } from './rendering.ts';
 
 /** An object that the operator applies. */
 export interface Manifest {
@@ -16,7 +15,7 @@ export interface Manifest {
   /** Returns the file and line of a field, or of the nearest enclosing field that the file has. */
   readonly locate?: (path: YamlPath) => string;
   /** Set if the object's file is a chart's template or a kustomization's resource. */
-  readonly renderedBy?: Rendering['tool'];
+  readonly renderedBy?: 'helm' | 'kustomize';
   /** Set if the user did not write the object. `location` is then that of the object which needs it. */
   readonly isStandIn?: true;
   /** The objects of the catalog's `sources` from which this one results. A placeholder has none. */
@@ -29,6 +28,8 @@ export interface Manifest {
   readonly randomKeys?: readonly string[];
   /** Set if the object is a hook of Helm or Argo CD. */
   readonly hook?: Hook;
+  /** Set if Argo CD applies the object, which it does in ascending waves. */
+  readonly wave?: number;
   /** The owners that the object names without a UID (owners.ts). */
   readonly owners?: readonly Owner[];
 }
@@ -40,6 +41,19 @@ export interface Release {
   readonly name: string;
   /** The file and line of its values or patches, or else of the object. */
   readonly location: string;
+}
+
+/** Keeps an object in its release when it is copied into a scenario. The value is that of `releaseKeyOf`. */
+export const releaseAnnotation = 'drydock.dev/release';
+
+export function releaseKeyOf({ kind, namespace, name }: Release): string {
+  return `${kind} ${namespace}/${name}`;
+}
+
+export function annotatedRelease({ metadata }: NewObject<ApiObject>, location: string): Release | undefined {
+  const [, kind, namespace = '', name = ''] =
+    /^(\w+) ([^/]*)\/(.*)/.exec(metadata.annotations?.[releaseAnnotation] ?? '') ?? [];
+  return kind === undefined ? undefined : { kind, namespace, name, location };
 }
 
 /** A part of the input that no run tests, because it cannot be rendered, is invalid, or needs an operator. */

@@ -14,6 +14,10 @@ export interface ObjectNote {
   readonly text: string;
 }
 
+export function repeatedKey(location: string): string {
+  return `${location}: a key is repeated, so only its last value applies`;
+}
+
 /** Collects notices. Objects of one kind with the same notice share a line. */
 export class Notices {
   /** The first notice and the names of the further objects, by kind and text. */
@@ -44,11 +48,15 @@ export class Notices {
     text: string,
     type: ObjectNote['type'],
   ): void {
-    const [key, line] = [`${object.kind} ${text}`, `${location}: ${titleOf(object)} ${text}`];
-    this.#notes.set(line, { type, object: titleOf(object), location, text });
+    this.addNote({ type, object: titleOf(object), location, text });
+  }
+
+  addNote(note: ObjectNote): void {
+    const [kind, ...name] = note.object.split(' ');
+    const [key, line] = [`${kind} ${note.text}`, `${note.location}: ${note.object} ${note.text}`];
+    this.#notes.set(line, note);
     const group = this.#groups.get(key);
     if (group === undefined) this.#groups.set(key, { first: line, others: new Set() });
-    else if (group.first !== line)
-      group.others.add(object.metadata.name ?? object.metadata.generateName ?? '');
+    else if (group.first !== line) group.others.add(name.join(' '));
   }
 }

@@ -7,10 +7,27 @@ import { namespaces } from '../../../src/api/kinds/namespaces.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
-import { replaceAddOnObject } from './add-ons.ts';
-import { hookEventsOf, hooksOf, inInstallOrder, type HelmCommand } from './helm.ts';
+import { addOnOf } from './add-ons.ts';
+import { scheduleOf } from './argo-sync.ts';
+import { isRepetition, releasesIn, unsimulated, withoutUnusedDefinitions } from './releases.ts';
+import {
+  deploysPods,
+  takesTemplate,
+  translate,
+  withTranslatedTarget,
+  type Translated,
+} from './translations.ts';
+import { inInstallOrder, type HelmCommand } from './helm.ts';
 import { isDefinition, Kinds } from './kinds.ts';
-import { identityOf, namespaceOf, titleOf, type Manifest, type Unsimulated } from './manifest.ts';
+import {
+  annotatedRelease,
+  identityOf,
+  namespaceOf,
+  releaseKeyOf,
+  titleOf,
+  type Manifest,
+  type Unsimulated,
+} from './manifest.ts';
 import { normalize } from './normalize.ts';
 import { Notices, type ObjectNote } from './notices.ts';
 import { ownersFirst, ownersOf, withOwnerUids } from './owners.ts';
@@ -24,14 +41,17 @@ import { gatewayDefinitionOf, gatewayGroup, isGatewayObject } from './gateway-ap
 import { customResourceDefinitions } from '../../../src/api/kinds/customresourcedefinitions.ts';
 
 /** A file or directory of manifests, a chart or a kustomization. */
-export interface FileReference extends RenderOptions {
+export interface FileReference extends Omit<RenderOptions, 'follows'> {
   readonly file: string;
 }
 
 /** What the items that are applied together share. */
 interface Batch {
-  /** The API version of each object so far, by identity. */
-  readonly seen: Map<string, string>;
+  /** The objects so far, by identity. */
+  readonly seen: Map<string, Manifest>;
+  /** The objects of a repository that would be rejected outside it. */
+  readonly dropped: Set<object>;
+  readonly located: readonly SourceObject[];
   readonly siblings: readonly NewObject<ApiObject>[];
   readonly exported: ClusterExport | undefined;
 }
@@ -151,19 +171,21 @@ export class ObjectCatalog {
       if (!result.ok) errors.push({ index, text: result.error });
       return result.ok ? result.value : [];
     };
-    const parsed = items.map((item, i) => orEmpty(this.parse(item), i));
+    const parsed = items.map((item, i) =>
+      withoutUnusedDefinitions(orEmpty(this.parse(item), i), this.#notices),
+    );
     const siblings = parsed.flat().map(({ object }) => object);
-    for (const objects of parsed) this.sources.push(objects.map(({ object }) => object));
     const builtin = new Kinds();
     const exported = this.#hasStandIns
       ? new ClusterExport(siblings.filter((one) => builtin.hasGroupOf(one)))
       : undefined;
-    const batch: Batch = { seen: new Map(), siblings, exported };
+    const batch: Batch = { seen: new Map(), dropped: new Set(), located: parsed.flat(), siblings, exported };
     const check = (isWanted: (object: NewObject<ApiObject>) => boolean) =>
-      parsed.map((objects, i) => {
-        const wanted = objects.filter(({ object }) => isWanted(object));
-        return orEmpty(this.#check(wanted, items[i]!.item, batch), i);
-      });
+      items.flatMap(({ item }, i) =>
+        releasesIn(parsed[i]!.filter(({ object }) => isWanted(object))).map((objects) =>
+          orEmpty(this.#checkRelease(objects, 'file' in item ? item.namespace : undefined, batch), i),
+        ),
+      );
     const definitions = check(isDefinition).flat();
     for (const { object } of definitions) this.#kinds = this.#kinds.withDefinition(object);
     if (this.#hasStandIns) definitions.push(...this.#defineGatewayKinds(parsed.flat()));
@@ -171,6 +193,8 @@ export class ObjectCatalog {
     const isReadable = (object: NewObject<ApiObject>): boolean =>
       !isDefinition(object) && (errors.length === 0 || this.#kinds.resourceOf(object).ok);
     const releases = check(isReadable).map(inInstallOrder);
+    for (const objects of parsed)
+      this.sources.push(objects.map(({ object }) => object).filter((one) => !batch.dropped.has(one)));
     if (errors.length > 0) {
       this.#isReadable = false;
       return err(errors);
@@ -183,7 +207,11 @@ export class ObjectCatalog {
     // Helm creates no other object of a release before its first hooks.
     const afterHooks = new Set(
       releases
-        .filter(([first]) => first?.hook?.phase === 'pre' && this.#hookTimeoutMillis !== undefined)
+        .filter(
+          (release) =>
+            release.some(({ hook }) => hook?.phase === 'pre' || hook?.phase === 'sync') &&
+            this.#hookTimeoutMillis !== undefined,
+        )
         .flat()
         .filter(({ resource }) => resource !== namespaces)
         .map(identityOf),
@@ -195,17 +223,32 @@ export class ObjectCatalog {
       !afterHooks.has(identityOf(one));
     const surroundings = { foreign: this.foreign, hasStandIns: this.#hasStandIns };
     const placeholders = this.#isVerbatim ? [] : placeholdersFor(all, known, surroundings);
-    for (const placeholder of placeholders)
-      this.#notices.addFor(
-        placeholder,
-        'is created as a placeholder, because no manifest defines it; on a real cluster, something else must create it',
-        'stand-in',
+    // The Secret of an operator exists from the start like a placeholder, and has the keys that pods need.
+    const supplied = all.filter(
+      (one) =>
+        one.isStandIn === true &&
+        one.translatedFrom !== undefined &&
+        addOnOf(one.translatedFrom) === undefined,
+    );
+    const standIns = new Map(supplied.map((one) => [identityOf(one), one]));
+    for (const placeholder of placeholders) {
+      const translated = standIns.get(identityOf(placeholder));
+      standIns.set(
+        identityOf(placeholder),
+        translated === undefined ? placeholder : { ...translated, object: placeholder.object },
       );
+      if (translated === undefined)
+        this.#notices.addFor(
+          placeholder,
+          'is created as a placeholder, because no manifest defines it; on a real cluster, something else must create it',
+          'stand-in',
+        );
+    }
     const ordered = ownersFirst([
       ...this.#missingNamespaces(all),
       ...inInstallOrder(all.filter(isEarly)),
-      ...placeholders,
-      ...all.filter((manifest) => !isEarly(manifest)),
+      ...standIns.values(),
+      ...all.filter((manifest) => !isEarly(manifest) && !supplied.includes(manifest)),
     ]);
     this.#versions.push(...ordered);
     return ok(ordered);
@@ -213,7 +256,12 @@ export class ObjectCatalog {
 
   /** Returns the objects of an item, without validating or recording them. */
   parse({ item, locate }: LocatedItem): Result<readonly SourceObject[], string> {
-    if ('file' in item) return readFiles(item, locate([]), this.#files, (text) => this.#notices.add(text));
+    if ('file' in item) {
+      const reference = { ...item, ...(this.#hasStandIns && !this.#hasControllers && { follows: true }) };
+      return readFiles(reference, locate([]), this.#files, this.#notices, (part) =>
+        this.#addUnsimulated(part),
+      );
+    }
     const found = manifestsIn(item, locate([]));
     if (!found.ok) return found;
     return ok(
@@ -242,15 +290,47 @@ export class ObjectCatalog {
     });
   }
 
+  /** An export has what its operators created, and a scenario's controllers may be those operators. */
+  #translates(object: NewObject<ApiObject>): boolean {
+    return this.#hasStandIns && !this.#hasControllers && !isExported(object);
+  }
+
+  #translate(
+    source: LocatedObject,
+    namespace: string | undefined,
+    { located, siblings }: Batch,
+  ): Translated | undefined {
+    const { object, locate } = source;
+    const lacksAddOn = !this.#isVerbatim && addOnOf(object) !== undefined && !this.#kinds.hasGroupOf(object);
+    const translated = this.#translates(object) || lacksAddOn ? translate(source, located) : undefined;
+    if (translated === undefined) return undefined;
+    const { kind } = translated.object;
+    const keyOf = (one: NewObject<ApiObject>) =>
+      `${titleOf(one)} ${one.metadata.namespace ?? namespace ?? 'default'}`;
+    if (
+      kind !== object.kind &&
+      kind !== 'Deployment' &&
+      siblings.some((one) => one.kind === kind && keyOf(one) === keyOf(translated.object))
+    )
+      return undefined;
+    if (kind === 'Secret' && object.kind !== kind) this.foreign.push(object);
+    this.#notices.addFor(
+      { object, location: locate([]) },
+      translated.notice,
+      kind === 'Secret' ? 'stand-in' : 'adapted',
+    );
+    return translated;
+  }
+
   /** Returns the object to apply for one that the user gave, or undefined if none is applied. */
   #substitute(
-    { object, locate }: LocatedObject,
+    { object, locate, isInRepository }: SourceObject,
     namespace: string | undefined,
-    { siblings, exported }: Batch,
+    { siblings, exported, dropped }: Batch,
   ): Result<NewObject<ApiObject> | undefined, ManifestError> {
-    const instead = (other: NewObject<ApiObject> | undefined, text: string, type: ObjectNote['type']) => {
+    const skip = (text: string, type: ObjectNote['type']) => {
       this.#notices.addFor({ object, location: locate([]) }, text, type);
-      return ok(other);
+      return ok(undefined);
     };
     const isUndefined = !this.#isVerbatim && !this.#kinds.hasGroupOf(object);
     if (isChaosObject(object) && (this.#hasStandIns || isUndefined)) {
@@ -262,20 +342,35 @@ export class ObjectCatalog {
         ...object,
         metadata: { ...object.metadata, namespace: experiment.value.namespace },
       });
-      return instead(undefined, 'is not applied; it runs only as a chaos fault', 'info');
+      return skip('is not applied; it runs only as a chaos fault', 'info');
     }
-    const addOn = isUndefined ? replaceAddOnObject(object, siblings) : undefined;
+    const isCustom = new Kinds().isForeign(object);
+    if (this.#translates(object) && isCustom && deploysPods(object)) {
+      const reason = `only the operator of ${object.apiVersion} can create its pods`;
+      this.#addUnsimulated(unsimulated(object, namespace, locate([]), reason));
+    }
+    if (this.#translates(object) && siblings.some((one) => takesTemplate(one, object)))
+      return skip('only supplies the pod template of a Rollout', 'info');
+    const addOn = isUndefined ? addOnOf(object) : undefined;
+    // The definitions of one group may come from several releases, of which some are not rendered.
+    if (isInRepository === true && isCustom && !isUndefined && !this.#kinds.resourceOf(object).ok)
+      dropped.add(object);
     // In a controller's test, an undefined kind is probably the controller's own.
-    if (addOn !== undefined || (isUndefined && !this.#hasControllers && this.#kinds.isForeign(object))) {
+    if (
+      addOn !== undefined ||
+      dropped.has(object) ||
+      (isUndefined && !this.#hasControllers && this.#kinds.isForeign(object))
+    ) {
       this.foreign.push(object);
-      const text =
-        addOn?.notice ?? `is skipped, because no CustomResourceDefinition defines it in ${object.apiVersion}`;
-      return instead(addOn?.object, text, addOn?.object === undefined ? 'skipped' : 'stand-in');
+      const cause =
+        addOn === undefined
+          ? `no CustomResourceDefinition defines it in ${object.apiVersion}`
+          : `the cluster does not run ${addOn}`;
+      return skip(`is skipped, because ${cause}`, 'skipped');
     }
     if (exported === undefined || isExportedNode(object)) return ok(object);
     const reason = exported.whySkipped(object);
-    if (reason !== undefined)
-      return instead(undefined, `is left out of the export, because ${reason}`, 'info');
+    if (reason !== undefined) return skip(`is left out of the export, because ${reason}`, 'info');
     if (isExported(object))
       this.#notices.add(
         'exported objects are applied without their status, owners and other fields that their cluster assigned',
@@ -283,100 +378,154 @@ export class ObjectCatalog {
     return ok(exported.restore(object));
   }
 
-  /** Validates the objects of one item. */
-  #check(objects: readonly SourceObject[], item: RawObject, batch: Batch): Result<Manifest[], string> {
-    const namespace = 'file' in item ? item.namespace : undefined;
+  #addUnsimulated(part: Unsimulated): void {
+    if (
+      this.unsimulated.some((one) => releaseKeyOf(one) === releaseKeyOf(part) && one.reason === part.reason)
+    )
+      return;
+    this.unsimulated.push(part);
+    this.#notices.add(`${part.location}: ${part.kind} ${part.name} is not simulated, because ${part.reason}`);
+  }
+
+  /** Validates the objects of one release. `namespace` applies to those that have none. */
+  #checkRelease(
+    objects: readonly SourceObject[],
+    namespace: string | undefined,
+    batch: Batch,
+  ): Result<Manifest[], string> {
     const command = this.#commandFor(objects, namespace);
     const manifests: Manifest[] = [];
-    const { seen, siblings } = batch;
     for (const source of objects) {
-      const { object: given, ...origin } = source;
-      const location = origin.locate([]);
-      const notice = (text: string, type: ObjectNote['type'] = 'skipped'): void =>
-        this.#notices.addFor({ object: given, location }, text, type);
-      const reject = ({ path, message }: ManifestError) => err(`${origin.locate(path)}: ${message}`);
-      const substitute = this.#substitute(source, namespace, batch);
-      if (!substitute.ok) return reject(substitute.error);
-      const raw = substitute.value;
-      if (raw === undefined) continue;
-      const [events, hooks] = [hookEventsOf(raw), hooksOf(raw, command, this.#hookTimeoutMillis)];
-      if (events.length > 0 && hooks.length === 0) {
-        notice(`is skipped, because \`helm ${command}\` does not run ${events.join(', ')} hooks`);
+      const checked = this.#check(source, namespace, command, batch);
+      if (checked.ok) {
+        manifests.push(...checked.value);
         continue;
       }
-      if (isRequestOnly(raw)) {
-        notice('is skipped, because the API server does not store this kind');
-        continue;
-      }
-      const resource = this.#kinds.resourceOf(raw);
-      if (!resource.ok) return reject(resource.error);
-      for (const path of resolveAmbiguities(raw, resource.value.schema))
-        notice(
-          `has unquoted text in ${path.join('.')} that kubectl would not read as a string; put it in quotes`,
-          'info',
-        );
-      const normalized = normalize(raw, resource.value, namespace);
-      if (resource.value === ingresses && !('spec' in normalized)) {
-        notice('is skipped, because it has no spec. A real cluster would reject it');
-        continue;
-      }
-      const owners = ownersOf(normalized, this.#kinds);
-      if (!owners.ok) return reject(owners.error);
-      const manifest: Manifest = {
-        object: normalized,
-        resource: resource.value,
-        location,
-        owners: owners.value,
-        sources: [given],
-        ...(raw.kind === given.kind ? origin : { isStandIn: true }),
-      };
-      const anyUids = owners.value.map(({ index }) => `uid-${index}`);
-      const error = validateObject(withOwnerUids(manifest, anyUids), resource.value);
-      if (error !== undefined) return reject(error);
-      // A hook replaces an existing object of its name.
-      if (hooks.length === 0 && raw.metadata.name !== undefined) {
-        const earlier = seen.get(identityOf(manifest));
-        // kubebuilder gives the samples of all versions of a kind the same name.
-        if (this.#hasControllers && earlier !== undefined && earlier !== raw.apiVersion) {
-          notice(`is skipped, because it is also defined in ${earlier}; rename it to apply both`);
-          continue;
-        }
-        if (earlier !== undefined) {
-          return reject({
-            path: ['metadata', 'name'],
-            message: `${titleOf(raw)} is defined twice; rename or remove one`,
-          });
-        }
-        seen.set(identityOf(manifest), raw.apiVersion);
-      }
-      if (this.#hasStandIns && isExportedNode(given)) {
-        this.nodes.push(manifest);
-        notice('is not applied; it only describes a node for `sim test` to simulate', 'info');
-        continue;
-      }
-      const { object, notice: difference } = this.#isVerbatim
-        ? { object: manifest.object, notice: undefined }
-        : adapt(manifest, siblings, { hasDriver: this.#hasDriver, hasControllers: this.#hasControllers });
-      const isReconciled = this.#hasControllers && resource.value.isCustom === true;
-      const isRestored = this.#callsWebhooks && webhooksOf(normalized).length > 0;
-      if (difference !== undefined && !isReconciled && !isRestored)
-        notice(difference, object === undefined ? 'skipped' : 'adapted');
-      if (object === undefined) continue;
-      // Deleting a definition or a namespace, as for other hooks, would delete the objects in it. An exported
-      // hook has already run.
-      const isPermanent =
-        hooks.length === 0 ||
-        isDefinition(object) ||
-        resource.value === namespaces ||
-        (this.#hasStandIns && isExported(given));
-      const original =
-        raw === given || manifest.isStandIn === true
-          ? normalized
-          : normalize(given, resource.value, namespace);
-      const adapted = { ...manifest, object, ...(object !== original && { original }) };
-      manifests.push(...(isPermanent ? [adapted] : hooks.map((hook) => ({ ...adapted, hook }))));
+      const { location, message } = checked.error;
+      if (source.isInRepository !== true) return err(`${location}: ${message}`);
+      const reason = `it is invalid: ${message.replace(`${titleOf(source.object)}: `, '')}`;
+      this.#addUnsimulated(unsimulated(source.object, namespace, location, reason));
+      batch.dropped.add(source.object);
     }
     return ok(manifests);
+  }
+
+  #check(
+    source: SourceObject,
+    namespace: string | undefined,
+    command: HelmCommand,
+    batch: Batch,
+  ): Result<readonly Manifest[], { readonly location: string; readonly message: string }> {
+    const { seen, siblings } = batch;
+    const { object: given, isInRepository = false, ...origin } = source;
+    const location = origin.locate([]);
+    const notice = (text: string, type: ObjectNote['type'] = 'skipped'): void =>
+      this.#notices.addFor({ object: given, location }, text, type);
+    const release = origin.release ?? annotatedRelease(given, location);
+    const schedule = (object: NewObject<ApiObject>) =>
+      scheduleOf(object, release, command, this.#hookTimeoutMillis);
+    const { whySkipped } = schedule(given);
+    if (whySkipped !== undefined) {
+      notice(`is skipped, because ${whySkipped}`);
+      return ok([]);
+    }
+    const translated = this.#translate(source, namespace, batch);
+    const { locate } = translated ?? origin;
+    const reject = ({ path, message }: ManifestError) => err({ location: locate(path), message });
+    const substitute =
+      translated === undefined ? this.#substitute(source, namespace, batch) : ok(translated.object);
+    if (!substitute.ok) return reject(substitute.error);
+    if (substitute.value === undefined) return ok([]);
+    const raw = this.#translates(given) ? withTranslatedTarget(substitute.value) : substitute.value;
+    const { hooks, wave } = schedule(raw);
+    if (isRequestOnly(raw)) {
+      notice('is skipped, because the API server does not store this kind');
+      return ok([]);
+    }
+    const resource = this.#kinds.resourceOf(raw);
+    if (!resource.ok) return reject(resource.error);
+    for (const path of resolveAmbiguities(raw, resource.value.schema))
+      notice(
+        `has unquoted text in ${path.join('.')} that kubectl would not read as a string; put it in quotes`,
+        'info',
+      );
+    const normalized = normalize(raw, resource.value, namespace);
+    if (resource.value === ingresses && !('spec' in normalized)) {
+      notice('is skipped, because it has no spec. A real cluster would reject it');
+      return ok([]);
+    }
+    const owners = ownersOf(normalized, this.#kinds);
+    if (!owners.ok) return reject(owners.error);
+    const manifest: Manifest = {
+      object: normalized,
+      resource: resource.value,
+      location,
+      owners: owners.value,
+      ...origin,
+      locate,
+      sources: translated?.sources ?? [given],
+      ...(release && { release }),
+      ...(wave !== undefined && { wave }),
+      ...(raw.kind !== given.kind && {
+        translatedFrom: given,
+        ...(raw.kind === 'Secret' && { isStandIn: true }),
+      }),
+    };
+    const anyUids = owners.value.map(({ index }) => `uid-${index}`);
+    const error = validateObject(withOwnerUids(manifest, anyUids), resource.value);
+    if (error !== undefined) return reject(error);
+    // A hook replaces an existing object of its name.
+    if (hooks.length === 0 && raw.metadata.name !== undefined) {
+      const earlier = seen.get(identityOf(manifest));
+      // kubebuilder gives the samples of all versions of a kind the same name.
+      if (this.#hasControllers && earlier !== undefined && earlier.object.apiVersion !== raw.apiVersion) {
+        notice(
+          `is skipped, because it is also defined in ${earlier.object.apiVersion}; rename it to apply both`,
+        );
+        return ok([]);
+      }
+      if (
+        earlier !== undefined &&
+        (isInRepository || manifest.isStandIn === true) &&
+        isRepetition(manifest, earlier)
+      ) {
+        notice(`is applied once, as ${earlier.location} defines it`, 'info');
+        batch.dropped.add(given);
+        return ok([]);
+      }
+      if (earlier !== undefined) {
+        const other = earlier.release === undefined ? '' : `, also by ${releaseKeyOf(earlier.release)}`;
+        return reject({
+          path: ['metadata', 'name'],
+          message: `${titleOf(raw)} is defined twice${other}; rename or remove one`,
+        });
+      }
+      seen.set(identityOf(manifest), manifest);
+    }
+    if (this.#hasStandIns && isExportedNode(given)) {
+      this.nodes.push(manifest);
+      notice('is not applied; it only describes a node for `sim test` to simulate', 'info');
+      return ok([]);
+    }
+    const { object, notice: difference } = this.#isVerbatim
+      ? { object: manifest.object, notice: undefined }
+      : adapt(manifest, siblings, { hasDriver: this.#hasDriver, hasControllers: this.#hasControllers });
+    const isReconciled = this.#hasControllers && resource.value.isCustom === true;
+    const isRestored = this.#callsWebhooks && webhooksOf(normalized).length > 0;
+    if (difference !== undefined && !isReconciled && !isRestored)
+      notice(difference, object === undefined ? 'skipped' : 'adapted');
+    if (object === undefined) return ok([]);
+    // Deleting a definition or a namespace, as for other hooks, would delete the objects in it. An exported
+    // hook has already run.
+    const isPermanent =
+      hooks.length === 0 ||
+      isDefinition(object) ||
+      resource.value === namespaces ||
+      (this.#hasStandIns && isExported(given));
+    const original =
+      raw === given || translated !== undefined ? normalized : normalize(given, resource.value, namespace);
+    const adapted = { ...manifest, object, ...(object !== original && { original }) };
+    return ok(isPermanent ? [adapted] : hooks.map((hook) => ({ ...adapted, hook })));
   }
 
   /** Objects are an upgrade of a chart if one of them was applied before. */

@@ -1,6 +1,8 @@
 import { parseLocatedManifests } from '../../../src/api/manifests/manifest.ts';
 import { err, ok, type Result } from '../../../src/base/result.ts';
 import { newestVersions } from '../dumps/items.ts';
+import type { Unsimulated } from './manifest.ts';
+import { repeatedKey, type Notices } from './notices.ts';
 import { dropUnknownFields, parseDump } from './read-dump.ts';
 import { renderedObjects, type Rendering, type SourceObject } from './rendering.ts';
 
@@ -15,14 +17,16 @@ export interface RenderOptions {
   readonly upgrade?: boolean;
   /** The directory that has the remote charts. */
   readonly charts?: string;
+  /** Follows the objects of Flux and Argo CD, and reports what cannot be rendered instead of throwing. */
+  readonly follows?: boolean;
 }
 
 /** Returns a key that is equal for two reads with the same result. */
 export function readKeyOf(
   path: string,
-  { namespace, values, set, release, upgrade }: RenderOptions = {},
+  { namespace, values, set, release, upgrade, charts, follows }: RenderOptions = {},
 ): string {
-  return JSON.stringify([path, namespace, values, set, release, upgrade]);
+  return JSON.stringify([path, namespace, values, set, release, upgrade, charts, follows]);
 }
 
 /**
@@ -45,17 +49,16 @@ export function readFiles(
   { file: path, ...options }: RenderOptions & { readonly file: string },
   location: string,
   { readFile, directory }: ManifestFiles,
-  notice: (text: string) => void,
+  notices: Notices,
+  onUnsimulated: (part: Unsimulated) => void,
 ): Result<readonly SourceObject[], string> {
   const shown = (file: string): string => (file.startsWith('/') ? file : `${directory}${file}`);
   const at = location === '' ? '' : `${location}: `;
-  const onDuplicateKey = (where: string): void =>
-    notice(`${where}: a key is repeated, so only its last value applies`);
   let contents: readonly (readonly [file: string, content: string | Rendering])[];
   try {
     const found = readFile(path, options);
     contents =
-      typeof found === 'string' || 'tool' in found
+      typeof found === 'string' || 'documents' in found
         ? [[path, found]]
         : found
             .map((name) => `${path.replace(/\/$/, '')}/${name}`)
@@ -64,22 +67,23 @@ export function readFiles(
     return err(`${at}${(error as Error).message}`);
   }
   const objects: SourceObject[] = [];
+  let hasGaps = false;
   for (const [file, content] of contents) {
-    const isText = typeof content === 'string';
-    const parsed = isText
-      ? parseLocatedManifests(content, shown(file), onDuplicateKey)
-      : renderedObjects(content, shown, onDuplicateKey);
-    const dumped = isText && !parsed.ok ? parseDump(content, shown(file)) : undefined;
-    if (dumped !== undefined) {
-      objects.push(...dumped);
+    if (typeof content === 'string') {
+      const parsed = parseLocatedManifests(content, shown(file), (where) => notices.add(repeatedKey(where)));
+      const found = parsed.ok ? parsed.value : parseDump(content, shown(file));
+      if (!parsed.ok && found === undefined) return err(`${parsed.error}${remedyFor(file, content)}`);
+      objects.push(...found!);
       continue;
     }
-    if (!parsed.ok) return err(`${parsed.error}${isText ? remedyFor(file, content) : ''}`);
-    if (!isText && content.notice !== undefined) notice(`${shown(file)}: ${content.notice}`);
-    objects.push(...parsed.value);
+    for (const text of content.notices) notices.add(shown(text));
+    for (const note of content.notes) notices.addNote({ ...note, location: shown(note.location) });
+    for (const part of content.unsimulated) onUnsimulated({ ...part, location: shown(part.location) });
+    hasGaps = content.unsimulated.length > 0;
+    objects.push(...renderedObjects(content, shown));
   }
-  for (const object of objects) dropUnknownFields(object, notice);
-  if (objects.length > 0) return ok(newestVersions(objects));
+  for (const object of objects) dropUnknownFields(object, (text) => notices.add(text));
+  if (objects.length > 0 || hasGaps) return ok(newestVersions(objects));
   return err(
     `${at}${shown(path)} contains no objects; put one Kubernetes object in each of its YAML documents`,
   );

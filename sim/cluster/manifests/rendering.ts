@@ -1,59 +1,111 @@
-/** Parses the output of Helm or kustomize, and traces each object back to the file that the user wrote. */
+/** The output of Helm and kustomize, in which each object can be traced back to the file that the user wrote. */
 
+import { equalJson, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { parseLocatedManifests, type LocatedObject } from '../../../src/api/manifests/manifest.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
-import { err, ok, type Result } from '../../../src/base/result.ts';
-import { templateLocation } from './template-location.ts';
+import type { Manifest, Unsimulated } from './manifest.ts';
+import type { ObjectNote } from './notices.ts';
+import { templateLocation, type Sources } from './template-location.ts';
 
-/** A rendered chart or kustomization. It is plain data, for worker threads and the viewer. */
-export interface Rendering {
-  readonly tool: 'helm' | 'kustomize';
-  readonly documents: readonly { readonly text: string; readonly file: string }[];
-  /** The text of each `file` that could be read, and of a chart's helpers. Paths are relative to the scenario. */
-  readonly sources: Readonly<Record<string, string>>;
-  readonly notice?: string;
+export type Tool = NonNullable<Manifest['renderedBy']>;
+type Origin = Pick<Manifest, 'object' | 'renderedBy' | 'release' | 'randomKeys'>;
+
+export interface Document extends Origin {
+  readonly file: string;
+  /** The files of the patches that may have changed the object, the last one first. */
+  readonly patches?: readonly string[];
+  /** The file and line of all fields, if the user cannot edit `file`. */
+  readonly location?: string;
 }
 
-export interface SourceObject extends LocatedObject {
-  readonly renderedBy?: Rendering['tool'];
+/** It is plain data, for worker threads and the viewer. Its paths are relative to the scenario. */
+export interface Rendering {
+  readonly documents: readonly Document[];
+  /** The text of each file that could be read, and of a chart's helpers. */
+  readonly sources: Sources;
+  /** Each starts with a path. */
+  readonly notices: readonly string[];
+  readonly notes: readonly ObjectNote[];
+  readonly unsimulated: readonly Unsimulated[];
+  /** Whether objects of Flux or Argo CD were followed. An invalid object then does not reject the others. */
+  readonly isRepository: boolean;
+}
+
+export interface SourceObject extends LocatedObject, Origin {
+  readonly isInRepository?: boolean;
 }
 
 /** `shown` returns the name of a file in messages. */
 export function renderedObjects(
-  { tool, documents, sources }: Rendering,
+  { documents, sources, isRepository }: Rendering,
   shown: (file: string) => string,
-  onDuplicateKey: (location: string) => void,
-): Result<readonly SourceObject[], string> {
-  const resources = new Map<string, readonly LocatedObject[]>();
-  for (const [file, text] of tool === 'kustomize' ? Object.entries(sources) : []) {
-    const parsed = parseLocatedManifests(text, shown(file), () => undefined);
-    if (parsed.ok) resources.set(file, parsed.value);
-  }
-  const objects: SourceObject[] = [];
-  for (const { text, file } of documents) {
-    const parsed = parseLocatedManifests(text, `${shown(file)} (as rendered)`, onDuplicateKey);
-    if (!parsed.ok) return err(parsed.error);
-    for (const { object } of parsed.value) {
-      const locate =
-        findResource(resources.get(file) ?? [], object)?.locate ??
-        ((path: YamlPath) => shown(templateLocation(sources, file, object.kind, path)));
-      objects.push({ object, locate, renderedBy: tool });
-    }
-  }
-  return ok(objects);
+): readonly SourceObject[] {
+  const locator = new Locator(sources);
+  return documents.map((document) => {
+    const { file: _file, patches: _patches, location: _location, ...origin } = document;
+    return {
+      ...origin,
+      isInRepository: isRepository,
+      locate: (path) => shown(locator.locate(document, path)),
+    };
+  });
 }
 
-/** A kustomization can add a prefix and a suffix to a name, so the longest name within it is the best match. */
-function findResource(
-  resources: readonly LocatedObject[],
-  { kind, metadata }: NewObject<ApiObject>,
-): LocatedObject | undefined {
-  return resources
-    .filter((one) => one.object.kind === kind && metadata.name?.includes(nameOf(one)) === true)
-    .toSorted((a, b) => nameOf(b).length - nameOf(a).length)[0];
+/** Adds labels and annotations, and the namespace if the object has none. */
+export function withMetadata(document: Document, added: JsonMap): Document {
+  const metadata = { ...mapOf(document.object.metadata) };
+  if (added['namespace'] !== undefined) metadata['namespace'] ||= added['namespace'];
+  for (const key of ['labels', 'annotations'])
+    if (added[key] !== undefined) metadata[key] = { ...mapOf(metadata[key]), ...mapOf(added[key]) };
+  return { ...document, object: { ...document.object, metadata } as NewObject<ApiObject> };
+}
+
+export class Locator {
+  readonly #sources: Sources;
+  readonly #parsed = new Map<string, readonly LocatedObject[]>();
+
+  constructor(sources: Sources) {
+    this.#sources = sources;
+  }
+
+  /** Returns the file and line of a field: in the patch that sets it, or else in the resource or template. */
+  locate({ object, file, patches = [], location, renderedBy }: Document, path: YamlPath): string {
+    const value = path.length === 0 ? undefined : valueAt(object, path);
+    for (const name of value === undefined ? [] : patches) {
+      const patch = this.#find(name, object);
+      if (patch !== undefined && equalJson(valueAt(patch.object, path), value)) return patch.locate(path);
+    }
+    if (location !== undefined) return location;
+    const resource = renderedBy === 'helm' ? undefined : this.#find(file, object);
+    return resource?.locate(path) ?? templateLocation(this.#sources, file, object.kind, path);
+  }
+
+  /** A kustomization can add a prefix and a suffix to a name, so the longest name within it is the best match. */
+  #find(file: string, { kind, metadata }: NewObject<ApiObject>): LocatedObject | undefined {
+    if (!this.#parsed.has(file)) {
+      const parsed = parseLocatedManifests(this.#sources[file] ?? '', file, () => undefined);
+      this.#parsed.set(file, parsed.ok ? parsed.value : []);
+    }
+    const rankOf = (one: LocatedObject): number =>
+      2 * nameOf(one).length + Number(one.object.metadata.namespace === metadata.namespace);
+    return this.#parsed
+      .get(file)!
+      .filter(
+        (one) =>
+          one.object.kind === kind && String(metadata.name ?? metadata.generateName).includes(nameOf(one)),
+      )
+      .toSorted((a, b) => rankOf(b) - rankOf(a))[0];
+  }
+}
+
+function valueAt(object: unknown, path: YamlPath): unknown {
+  return path.reduce(
+    (value, step) => (typeof step === 'number' ? listOf(value)[step] : mapOf(value)[step]),
+    object,
+  );
 }
 
 function nameOf({ object }: LocatedObject): string {
-  return object.metadata.name ?? '';
+  return object.metadata.name ?? object.metadata.generateName ?? '';
 }

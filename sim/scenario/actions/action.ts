@@ -191,6 +191,7 @@ export const manifestSchema: Schema = either(
       set: { type: 'array', items: { type: 'string' }, description: 'a list such as [replicas=3]' },
       release: { type: 'string', minLength: 1 },
       upgrade: { type: 'boolean' },
+      charts: { type: 'string', minLength: 1, description: 'the directory of the remote charts' },
     },
     ['file'],
   ),

@@ -1,0 +1,179 @@
+/** Replaces the objects of Flux and Argo CD with what they deploy. */
+
+import { join } from 'node:path';
+
+import { equalJson, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
+import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
+import { waveOf } from '../../cluster/manifests/argo-sync.ts';
+import { isExported } from '../../cluster/manifests/cluster-export.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
+import { releaseAnnotation, releaseKeyOf } from '../../cluster/manifests/manifest.ts';
+import { referencesIn } from '../../cluster/manifests/placeholders.ts';
+import { withMetadata, type Document } from '../../cluster/manifests/rendering.ts';
+import { renderApplicationSet } from './argo-application-set.ts';
+import { renderApplication } from './argo-application.ts';
+import type { Deployed, Deployer } from './deployer.ts';
+import { hasInputs, renderHelmRelease, renderKustomization } from './flux.ts';
+import type { Workspace } from './workspace.ts';
+
+const deployersMax = 2000;
+const depthMax = 16;
+const objectsMax = 50_000;
+
+const renderers = new Map<string, (deployer: Deployer) => Deployed>([
+  ['Kustomization.kustomize.toolkit.fluxcd.io', renderKustomization],
+  ['HelmRelease.helm.toolkit.fluxcd.io', renderHelmRelease],
+  ['Application.argoproj.io', renderApplication],
+  ['ApplicationSet.argoproj.io', renderApplicationSet],
+]);
+
+/** The export of a cluster already has what its objects deploy. */
+export function rendererOf({
+  object,
+}: Pick<Document, 'object'>): ((deployer: Deployer) => Deployed) | undefined {
+  return isExported(object)
+    ? undefined
+    : renderers.get(`${object.kind}.${splitGroupVersion(object.apiVersion).group}`);
+}
+
+/** Objects that are applied together: those of a `path` of the input, or those of a `deployer`. */
+interface Unit {
+  readonly documents: readonly Document[];
+  readonly path?: string;
+  readonly deployer?: Deployer;
+  readonly parent?: Unit;
+}
+
+/** Returns all objects in the order of deployment. `input` is the real path that contains the `parts`. */
+export function follow(workspace: Workspace, input: string, parts: readonly Unit[]): readonly Document[] {
+  const units: Unit[] = [];
+  const followed = new Map<string, Deployer>();
+  const pending: { readonly deployer: Deployer; readonly parent: Unit; readonly depth: number }[] = [];
+  const byKind = new Map<string, Document[]>();
+  const objectsOf = (kind: string): Document[] => byKind.get(kind) ?? [];
+  let objectCount = 0;
+  const add = (unit: Unit, depth: number): void => {
+    units.push(unit);
+    objectCount += unit.documents.length;
+    for (const document of unit.documents.toSorted((a, b) => waveOf(a.object) - waveOf(b.object))) {
+      const { object } = document;
+      byKind.set(object.kind, [document, ...objectsOf(object.kind)]);
+      if (rendererOf(document) === undefined) continue;
+      const deployer = {
+        workspace,
+        document,
+        subject: workspace.subjectOf(document),
+        spec: mapOf(fieldAt(object, 'spec')),
+        objectsOf,
+      };
+      pending.push({ deployer, parent: unit, depth });
+    }
+  };
+  // A part that a deployer renders counts only in that form, with its patches and variables.
+  workspace.used.clear();
+  const isReplaced = ({ path }: Unit): boolean => path !== undefined && workspace.used.has(path);
+  for (const part of parts) add(part, 0);
+  while (pending.length > 0) {
+    const next = nextOf(
+      pending.map((one) => one.deployer),
+      input,
+    );
+    const { deployer, parent, depth } = pending.splice(next, 1)[0]!;
+    if (isReplaced(parent)) continue;
+    const { subject, spec } = deployer;
+    const earlier = followed.get(releaseKeyOf(subject));
+    if (earlier !== undefined) {
+      if (earlier !== parent.deployer && !equalJson(earlier.spec, spec))
+        workspace.gap(
+          subject,
+          `${earlier.subject.location} defines it differently; rename one, or name the directory of one cluster`,
+        );
+      continue;
+    }
+    followed.set(releaseKeyOf(subject), deployer);
+    const used = new Set(workspace.used);
+    const documents = workspace.attempt(subject, () => {
+      if (followed.size > deployersMax || depth >= depthMax || objectCount > objectsMax)
+        throw new Error(
+          `the input exceeds ${deployersMax} releases, ${depthMax} levels of them or ${objectsMax} objects; test a part of it`,
+        );
+      return deploy(deployer);
+    });
+    // A deployer that fails replaces nothing.
+    if (documents.length === 0) workspace.used = used;
+    add({ documents, deployer, parent }, depth + 1);
+  }
+  return inOrder(workspace, units)
+    .flatMap((unit) => (isReplaced(unit) ? [] : unit.documents))
+    .filter((document) => rendererOf(document) === undefined);
+}
+
+/** A deployer of the input itself may patch the others. The values of a HelmRelease may come from any of them. */
+function nextOf(pending: readonly Deployer[], input: string): number {
+  const preferences: readonly ((one: Deployer) => boolean)[] = [
+    ({ spec }) => input.endsWith(join('/', textOf(spec['path']), '.')),
+    (one) => one.subject.kind === 'Kustomization' && hasInputs(one),
+    ({ subject, spec }) => subject.kind !== 'HelmRelease' && spec['postBuild'] === undefined,
+    ({ subject, spec }) => subject.kind !== 'HelmRelease' && spec['dependsOn'] === undefined,
+    ({ subject }) => subject.kind !== 'HelmRelease',
+  ];
+  return preferences.map((prefers) => pending.findIndex(prefers)).find((index) => index >= 0) ?? 0;
+}
+
+function deploy(deployer: Deployer): readonly Document[] {
+  const { documents, namespace, location } = rendererOf(deployer.document)!(deployer);
+  const release = { ...deployer.subject, location };
+  const annotations = { [releaseAnnotation]: releaseKeyOf(release) };
+  return documents.map((one) => ({ ...withMetadata(one, { namespace, annotations }), release }));
+}
+
+/**
+ * Sorts each unit after its parent and after all that its `dependsOn` deploys. Flux and Argo CD retry a release until
+ * the others have supplied its hooks, so units with Jobs come as late as they can.
+ */
+function inOrder(workspace: Workspace, units: readonly Unit[]): readonly Unit[] {
+  const byKey = new Map(units.map((unit) => [unit.deployer && releaseKeyOf(unit.deployer.subject), unit]));
+  const dependenciesOf = ({ deployer }: Unit): readonly Unit[] =>
+    listOf(deployer?.spec['dependsOn']).flatMap((reference) => {
+      const key = releaseKeyOf({ ...deployer!.subject, ...mapOf(reference) });
+      if (!byKey.has(key))
+        workspace.note(deployer!.subject, `depends on ${key}, which is assumed to exist elsewhere`);
+      return byKey.get(key) ?? [];
+    });
+  const dependencies = new Map(units.map((unit) => [unit, dependenciesOf(unit)]));
+  const familyOf = (unit: Unit): readonly Unit[] => [
+    unit,
+    ...units.filter(({ parent }) => parent === unit).flatMap(familyOf),
+  ];
+  const jobsOf = ({ documents }: Unit) =>
+    documents.map(({ object }) => object).filter(({ kind }) => kind === 'Job');
+  const suppliers = new Map(
+    units.flatMap((unit) =>
+      unit.documents.map(({ object: { kind, metadata } }) => [
+        `${kind} ${metadata.namespace} ${metadata.name}`,
+        unit,
+      ]),
+    ),
+  );
+  const suppliersOf = (unit: Unit): readonly Unit[] =>
+    jobsOf(unit).flatMap((job) =>
+      referencesIn(job).flatMap(
+        ({ resource, name }) => suppliers.get(`${resource.kind} ${job.metadata.namespace} ${name}`) ?? [],
+      ),
+    );
+  const awaitedBy = (unit: Unit): ReadonlySet<Unit> => {
+    const awaited = new Set(dependencies.get(unit));
+    for (const one of awaited) for (const other of dependencies.get(one)!) awaited.add(other);
+    return awaited;
+  };
+  const visited = new Set<Unit>();
+  const visit = (unit: Unit | undefined): readonly Unit[] => {
+    if (unit === undefined || visited.has(unit)) return [];
+    visited.add(unit);
+    if (awaitedBy(unit).has(unit))
+      workspace.gap(unit.deployer!.subject, 'its dependsOn forms a cycle, so Flux never deploys it', false);
+    const wanted = [...dependencies.get(unit)!.flatMap(familyOf), ...suppliersOf(unit)];
+    return [...[unit.parent, ...wanted.filter((one) => !awaitedBy(one).has(unit))].flatMap(visit), unit];
+  };
+  return [...units.filter((unit) => jobsOf(unit).length === 0), ...units].flatMap(visit);
+}
