@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { workloadsOf } from '../../sim/cluster/manifests/workloads.ts';
 import { substitute } from '../../sim/runner/repository/substitute.ts';
+import { blockedWaves } from '../../sim/search/application/input-checks/sync-waves.ts';
 import { satisfies } from '../../sim/runner/repository/version-range.ts';
 import { application, loadFrom, object, podSpec, repository, repoURL, settings } from './repository-files.ts';
 
@@ -50,6 +51,17 @@ describe('Argo CD', () => {
       'b/all.yaml': [settings('shared'), job('other', hook)],
     });
     expect(loadFrom(root).names).toEqual(['a/other', 'a/shared', 'a/needs']);
+  });
+
+  it.each([
+    [0, []],
+    [1, ['hook-dependency']],
+  ])('reports for a needed ConfigMap in wave %i: %j', (number, reasons) => {
+    const { manifests } = load(
+      job('j', undefined, { envFrom: [{ configMapRef: { name: 'c' } }] }),
+      settings('c', {}, wave(number)),
+    );
+    expect([...blockedWaves(manifests, workloadsOf(manifests))].map(({ reason }) => reason)).toEqual(reasons);
   });
 
   it('generates applications from lists and directories, and reports other generators', () => {

@@ -424,7 +424,7 @@ export class ObjectCatalog {
     const release = origin.release ?? annotatedRelease(given, location);
     const schedule = (object: NewObject<ApiObject>) =>
       scheduleOf(object, release, command, this.#hookTimeoutMillis);
-    const { whySkipped } = schedule(given);
+    const { whySkipped, wave } = schedule(given);
     if (whySkipped !== undefined) {
       notice(`is skipped, because ${whySkipped}`);
       return ok([]);
@@ -437,7 +437,7 @@ export class ObjectCatalog {
     if (!substitute.ok) return reject(substitute.error);
     if (substitute.value === undefined) return ok([]);
     const raw = this.#translates(given) ? withTranslatedTarget(substitute.value) : substitute.value;
-    const { hooks, wave } = schedule(raw);
+    const { hooks } = schedule(raw);
     if (isRequestOnly(raw)) {
       notice('is skipped, because the API server does not store this kind');
       return ok([]);
