@@ -28,8 +28,6 @@ export interface SweepOptions {
   /** No seed is started after the first failure. */
   readonly failFast?: boolean;
   readonly failOn?: FailLevel | undefined;
-  /** No seed is started after this signal aborts. */
-  readonly signal?: AbortSignal;
   /** When this resolves, the sweep returns the seeds that have finished. The caller must then exit. */
   readonly interruption?: Promise<void>;
   /** Called with the report of each run, in order of completion. */
@@ -95,7 +93,6 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const order = orderSeeds(source, options.seeds);
   const isOver = (): boolean =>
     performance.now() - startedAt >= (options.millisMax ?? Infinity) ||
-    options.signal?.aborted === true ||
     (options.failFast === true && totals.failures > 0);
   const work = async (): Promise<void> => {
     const thread = new SimulationThread({ source, twice: options.twice });

@@ -10,11 +10,12 @@ import { isChaosObject } from '../../../cluster/chaos/experiment.ts';
 import { isPodIdentity } from '../../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../../cluster/manifests/adapt.ts';
 import type { Manifest } from '../../../cluster/manifests/manifest.ts';
+import { stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
 import { isLazy } from '../../../cluster/traffic/dependencies.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { omittedPullSecret } from '../guesses/registries.ts';
-import { stringsIn, type Part } from './parts.ts';
+import { stringsAt, type Part } from './parts.ts';
 
 /**
  * - `joins`: the two are never separated.
@@ -85,7 +86,7 @@ class LinkFinder {
         );
     } else if (kind !== 'CustomResourceDefinition') {
       const contents = objects.map(({ metadata, ...rest }) => [metadata.annotations, rest]);
-      for (const name of new Set(stringsIn(contents, nameFields)))
+      for (const name of new Set(stringsAt(contents, nameFields)))
         this.#add(part, 'needs', this.#named(namedKinds, name, namespace));
     }
     for (const backend of objects.flatMap(backendsOf)) {
@@ -117,7 +118,7 @@ class LinkFinder {
         this.#named('CustomResourceDefinition', `${resource.resource}.${resource.group}`),
       );
     for (const webhook of webhooksOf(object)) this.#linkWebhook(part, webhook);
-    if (fields['globalDefault'] === true || stringsIn(object.metadata, /is-default-class$/).includes('true'))
+    if (fields['globalDefault'] === true || stringsAt(object.metadata, /is-default-class$/).includes('true'))
       this.#add(this.#workloads, 'needs', part);
     switch (kind) {
       case 'Service': {
@@ -161,8 +162,8 @@ class LinkFinder {
       case 'ClusterRole':
         // The right to write the status of a custom resource marks a controller.
         for (const rule of listOf(fields['rules']))
-          for (const status of stringsIn(rule, /^resources$/).filter((one) => one.endsWith('/status')))
-            for (const group of stringsIn(rule, /^apiGroups$/))
+          for (const status of stringsAt(rule, /^resources$/).filter((one) => one.endsWith('/status')))
+            for (const group of stringsAt(rule, /^apiGroups$/))
               this.#add(
                 part,
                 'needs',
@@ -190,8 +191,8 @@ class LinkFinder {
     const covers = (group: string, plural: string): boolean =>
       listOf(rules).some(
         (rule) =>
-          stringsIn(rule, /^apiGroups$/).some((one) => one === '*' || one === group) &&
-          stringsIn(rule, /^resources$/).some((one) => ['*', plural].includes(one.split('/')[0]!)),
+          stringsAt(rule, /^apiGroups$/).some((one) => one === '*' || one === group) &&
+          stringsAt(rule, /^resources$/).some((one) => ['*', plural].includes(one.split('/')[0]!)),
       );
     const coversPods = covers('', 'pods') || covers('apps', 'replicasets');
     const callers = this.#parts.filter((one) => {
@@ -218,9 +219,9 @@ class LinkFinder {
       'joins',
       this.#selected(namespace, kind === 'ReplicationController' ? { matchLabels: selector } : selector),
     );
-    for (const name of stringsIn(spec.volumes, /^claimName$/))
+    for (const name of stringsAt(spec.volumes, /^claimName$/))
       this.#add(part, 'joins', this.#named('PersistentVolumeClaim', name, namespace));
-    for (const name of stringsIn(volumeClaimTemplates, /^name$/))
+    for (const name of stringsAt(volumeClaimTemplates, /^name$/))
       this.#add(
         part,
         'joins',

@@ -1,10 +1,11 @@
 /** Places the objects that no workload uses. They may show a mistake, such as a selector that matches nothing. */
 
 import { mapOf } from '../../../../src/api/formats/json.ts';
-import { nearest } from '../../../../src/base/nearest.ts';
+import { stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { isLongRunning } from '../findings/workload-coverage.ts';
+import { intendedWorkload } from '../input-checks/selectors.ts';
 import type { Link } from './links.ts';
-import { stringsIn, type Part } from './parts.ts';
+import type { Part } from './parts.ts';
 
 /** `used` has the parts that the workloads reach through `links`. */
 export function* looseLinks(
@@ -26,10 +27,11 @@ export function* looseLinks(
     return candidates[scores.indexOf(Math.max(...scores))];
   };
   const joined = new Set(links.flatMap(({ type, from }) => (type === 'joins' ? from : [])));
-  const placeholders = links.filter(({ from, to }) => from.deployed !== undefined && isPlaceholder(to));
-  const references = new Map(workloads.map((one) => [one, stringsIn(one.deployed!.spec, /name$/i)]));
+  const all = workloads.map(({ deployed }) => deployed!);
   for (const part of parts) {
-    const { kind, name, namespace, objects, deployed } = part;
+    const { kind, manifests: [manifest], deployed } = part;
+    const selectsNothing = (kind === 'Service' || kind === 'PodDisruptionBudget') && !joined.has(part);
+    const intended = selectsNothing && manifest !== undefined ? intendedWorkload(manifest, all) : undefined;
     if (deployed?.manifest.hook !== undefined) {
       // A hook runs as a step of installing or upgrading other objects.
       const to = closestTo(
@@ -37,22 +39,12 @@ export function* looseLinks(
         servers.filter((one) => originOf(one) === originOf(part)),
       );
       if (to !== undefined) yield { type: 'joins', from: part, to };
-    } else if (kind === 'Service' && !joined.has(part) && 'selector' in mapOf(mapOf(objects[0])['spec'])) {
-      yield { type: 'joins', from: part, to: closestTo(part, workloads)! };
+    } else if (intended !== undefined) {
+      yield { type: 'joins', from: part, to: workloads[all.indexOf(intended)]! };
     } else if (!used.has(part) && kind !== 'CustomResourceDefinition' && kind !== 'Namespace') {
       yield { type: 'needs', from: closestTo(part, workloads)!, to: part };
-      if (!/^(?:Secret|ConfigMap|ServiceAccount|PersistentVolumeClaim|\w+Class)$/.test(kind)) continue;
-      // It may be what a pod means, if that pod refers to an object which the input lacks.
-      for (const { from, to } of placeholders)
-        if (to.kind === kind && to.namespace === namespace) yield { type: 'needs', from, to: part };
-      for (const [from, names] of references)
-        if (nearest(name, names, 2) !== undefined) yield { type: 'needs', from, to: part };
     }
   }
-}
-
-function isPlaceholder({ manifests }: Part): boolean {
-  return manifests.some(({ isStandIn, sources = [] }) => isStandIn === true && sources.length === 0);
 }
 
 /** Returns the release, chart or file that has the object. */

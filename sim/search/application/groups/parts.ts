@@ -71,9 +71,9 @@ export function subsetOf({ manifests, sources, unapplied }: Version, parts: read
 }
 
 /** Returns the strings in a value, at any depth, whose field matches `fields`. */
-export function stringsIn(value: unknown, fields = /^/, field = ''): readonly string[] {
+export function stringsAt(value: unknown, fields: RegExp, field = ''): readonly string[] {
   if (typeof value === 'string') return fields.test(field) ? [value] : [];
   return Object.entries(value ?? {}).flatMap(([key, item]) =>
-    stringsIn(item, fields, Array.isArray(value) ? field : key),
+    stringsAt(item, fields, Array.isArray(value) ? field : key),
   );
 }

@@ -1,3 +1,4 @@
+import { groupedBy } from '../../../../src/base/lists.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
 import { err, ok, type Result } from '../../../../src/base/result.ts';
 import { targetLabel } from '../../../checks/availability/service-workload.ts';
@@ -7,8 +8,10 @@ import { titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import type { RawObject } from '../../../cluster/manifests/object-catalog.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import { containerFactsOf, podOf, type ContainerFacts } from '../container-facts.ts';
+import { isCulprit } from '../findings/finding.ts';
 import { isLongRunning, workloadLabel } from '../findings/workload-coverage.ts';
 import { unusedReferences } from '../guesses/guess-text.ts';
+import { inputCauses } from '../input-checks/input-causes.ts';
 import { planApplication, type PlanOptions, type TestPlan } from '../plan-application.ts';
 import { Draft } from '../remedies/draft.ts';
 import { isNamed } from '../select-services.ts';
@@ -56,12 +59,18 @@ export function planGroups(
   const usesNodes = input?.nodes[0] !== undefined && (cluster.nodes ?? cluster.zones) === undefined;
   const sharesNodes = usesNodes || Object.keys(cluster.capacity).length > 0;
   const groups = sharesNodes ? [whole] : splitParts(parts, linksOf(parts, containers));
+  const { manifests: current } = versions[0]!;
+  const causes = inputCauses(current, { foreign: input?.foreign ?? [], isComplete: options.isComplete });
+  const causesByGroup = groupedBy(causes, ({ culprit }) => {
+    const part = parts.find(({ manifests }) => manifests.some((one) => isCulprit(one, culprit)));
+    return groups.find(({ own }) => part !== undefined && own.includes(part)) ?? groups[0];
+  });
   return groups
     .map((group) => {
       const all = [...group.own, ...group.copies, ...group.unserved];
       const subsets = groups.length === 1 ? versions : versions.map((one) => subsetOf(one, all));
       const narrowed = groups.length === 1 ? options : optionsFor(group, subsets[0]!, options, containers);
-      return planGroup(group, subsets, narrowed, namespace);
+      return planGroup(group, subsets, { ...narrowed, inputCauses: causesByGroup.get(group) ?? [] }, namespace);
     })
     .toSorted((a, b) => compareStrings(a.name, b.name));
 }

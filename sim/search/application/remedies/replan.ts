@@ -21,7 +21,9 @@ export function replan(draft: Draft, original: TestPlan, options: GroupOptions):
     const { location, locate } = sources.get(identityOf(manifest)) ?? manifest;
     return { ...manifest, location, ...(locate && { locate }) };
   });
-  const planned = planServed(manifests, items, options);
+  // A patch can correct a selector, and the runs show whether it has.
+  const inputCauses = (options.inputCauses ?? []).filter(({ reason }) => reason !== 'no-pods');
+  const planned = planServed(manifests, items, { ...options, inputCauses });
   if (!planned.ok) return planned;
   const { application } = planned.value;
   const { nodeGroups, exposure, services } = original.application;
