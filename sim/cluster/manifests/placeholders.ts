@@ -58,7 +58,7 @@ export function placeholdersFor(
   const placeholders = new Map<string, Manifest>();
   for (const manifest of added) {
     const references = hasStandIns
-      ? requirementsOf(manifest)
+      ? requirementsOf(manifest, all)
       : referencesIn(podTemplateOf(manifest)?.['spec']);
     for (const reference of references) {
       const { resource, name, keys } = reference;
@@ -95,8 +95,8 @@ export function placeholdersFor(
 }
 
 /** Returns the objects without which the pods of a workload cannot start, or a claim cannot bind. */
-export function requirementsOf(manifest: Manifest): readonly Reference[] {
-  if (manifest.resource === persistentVolumeClaims) return volumeOf(manifest);
+export function requirementsOf(manifest: Manifest, all: readonly Manifest[] = []): readonly Reference[] {
+  if (manifest.resource === persistentVolumeClaims) return volumeOf(manifest, all);
   const spec = mapOf(podTemplateOf(manifest)?.['spec']);
   // The real claim's access mode is unknown, and with this one no finding depends on it.
   const content = {
@@ -114,11 +114,14 @@ export function requirementsOf(manifest: Manifest): readonly Reference[] {
 }
 
 /** Returns the volume of a claim that no provisioner serves. */
-function volumeOf({ object }: Manifest): readonly Reference[] {
+function volumeOf({ object }: Manifest, all: readonly Manifest[]): readonly Reference[] {
   const { volumeName, selector, storageClassName, accessModes, volumeMode, resources } = mapOf(
     fieldAt(object, 'spec'),
   );
-  if (!volumeName && selector === undefined && storageClassName !== '') return [];
+  const isManual = (one: Manifest): boolean =>
+    one.object.metadata.name === storageClassName &&
+    fieldAt(one.object, 'provisioner') === 'kubernetes.io/no-provisioner';
+  if (!volumeName && selector === undefined && storageClassName !== '' && !all.some(isManual)) return [];
   const { name: claim, namespace = 'default' } = object.metadata;
   const name = textOf(volumeName) || `${namespace}.${claim}`;
   const spec = {

@@ -137,7 +137,9 @@ export class DependencyCalls {
 
   /** Reports whether a container starts without a guessed dependency, because it would wait forever. */
   #abandons(caller: RunningContainer, call: Call, { diagnosis }: RequestFailure): boolean {
-    if (!isGuessed(caller) || isLazy(call) || diagnosis?.reason === 'chaos') return false;
+    // Of the routes that a readiness probe has used, a fault can permanently break only one that is local to its node.
+    const canStall = isLazy(call) ? diagnosis?.reason === 'traffic-policy' : diagnosis?.reason !== 'chaos';
+    if (!isGuessed(caller) || !canStall) return false;
     const { state, world } = this.network;
     const workload = workloadOf(caller.pod, state);
     const service = this.#serviceOf(call, caller.pod);

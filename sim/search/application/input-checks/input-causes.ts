@@ -6,6 +6,7 @@ import type { Cause } from '../../../cluster/service-report.ts';
 import { regeneratedSecrets, repeatedKeys, waitsForDeletedJobs } from './deployments.ts';
 import { missingObjects } from './missing-objects.ts';
 import { emptySelectors } from './selectors.ts';
+import { blockedWaves } from './sync-waves.ts';
 
 interface Surroundings {
   /** The custom resources that are not applied. */
@@ -24,6 +25,7 @@ export function inputCauses(
     ...emptySelectors(manifests, workloads, foreign, isComplete),
     ...waitsForDeletedJobs(workloads),
     ...regeneratedSecrets(manifests, workloads),
+    ...blockedWaves(manifests, workloads),
     ...repeatedKeys(manifests),
   ];
 }

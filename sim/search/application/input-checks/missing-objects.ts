@@ -97,7 +97,7 @@ function referencesOf(from: Manifest, all: readonly Manifest[]): readonly Refere
   const hasVolumes = (name: string): boolean =>
     all.some((one) => one.object.kind === 'PersistentVolume' && storageClassOf(one.object) === name);
   return [
-    ...requirementsOf(from)
+    ...requirementsOf(from, all)
       .filter((one) => !isImplied(one, from, all))
       .map((one) => (one.resource.namespaced ? local : global)(one.resource.kind, one.name)),
     ...listOf(fieldAt(pod, 'imagePullSecrets')).map((one) => local('Secret', fieldAt(one, 'name'))),
