@@ -7,12 +7,12 @@
  */
 
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, utimesSync } from 'node:fs';
+import { accessSync, constants, existsSync, mkdirSync, readdirSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 
 import { usageError } from '../../src/host/options.ts';
-import { packageCommit, packageVersion, scriptPath } from '../../src/host/program.ts';
+import { packageDirectory, packageVersion } from '../../src/host/program.ts';
 import type { RunReport } from '../search/application/test-report.ts';
 import { hashOf, pruneEntries, writeEntry } from './cache-files.ts';
 
@@ -23,14 +23,11 @@ const tagBytes = 16;
 
 export class ReportCache {
   readonly #directory: string;
-  readonly #build: readonly string[];
+  readonly #build = buildHash();
 
   /** @throws UserError (exit code 2) */
   constructor(directory: string) {
     this.#directory = join(directory, 'runs');
-    // The bundle names its chunks by their hashes, so it also identifies a build with uncommitted changes.
-    const script = scriptPath('sim-worker');
-    this.#build = [packageVersion(), packageCommit(), existsSync(script) ? hashOf(readFileSync(script)) : ''];
     try {
       mkdirSync(this.#directory, { recursive: true });
       accessSync(this.#directory, constants.W_OK);
@@ -78,4 +75,14 @@ export class ReportCache {
     const hash = hashOf(JSON.stringify([this.#build, input]));
     return { path: join(this.#directory, hashOf(hash)), key: Buffer.from(hash, 'hex') };
   }
+}
+
+/** Builds from different commits can have the same version, so this also covers their code. */
+function buildHash(): string {
+  const directory = join(packageDirectory, 'dist/program');
+  const names = existsSync(directory) ? readdirSync(directory, { recursive: true, encoding: 'utf8' }) : [];
+  const scripts = names.filter((name) => name.endsWith('.js')).toSorted();
+  return hashOf(
+    [packageVersion(), ...scripts.map((name) => hashOf(readFileSync(join(directory, name))))].join(),
+  );
 }

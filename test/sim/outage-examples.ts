@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { parseAllDocuments } from 'yaml';
 
 import { ApplicationInput } from '../../sim/runner/application-input.ts';
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
@@ -25,6 +26,17 @@ export const rows = [...page.matchAll(/^\| \[(.+?)\].*\| `(--.+)` \| `(.+)` \| (
     };
   },
 );
+
+/** Returns the faulty examples that fit into one namespace, each in its own. */
+export function separableExamples() {
+  return rows.flatMap((row) => {
+    const text = readFileSync(join(root, row.name, 'faulty.yaml'), 'utf8');
+    if (/namespace|\.svc|hostPort|hostNetwork|^kind: (?:\w+Class|PersistentVolume)$/m.test(text)) return [];
+    const objects = parseAllDocuments(text).map((document) => document.toJS());
+    for (const { metadata } of objects) metadata.namespace = row.name;
+    return { ...row, objects };
+  });
+}
 
 /** Writes text, or a list of manifests, to a file that lasts until the test ends. */
 export function fileWith(content: string | readonly object[]): string {

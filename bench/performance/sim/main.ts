@@ -36,7 +36,12 @@ const program = new Command('npm run bench -- sim')
   .description("measure the simulator's speed in simulated seconds per CPU second")
   .argument('[cases...]', `cases to run (default: all): ${names.join(', ')}`, collectCase, [])
   .option('--only <case>', 'same as naming the case, repeatable', collectCase, [])
-  .option('--seeds <n>', `number of seeds of the cluster-seeds case (default: ${seedsDefault})`, parseSeeds)
+  .option(
+    '--seeds <n>',
+    `number of seeds of the cluster-seeds case (default: ${seedsDefault})`,
+    atLeast(seedsMin),
+  )
+  .option('--size <n>', 'number of Deployments of the test-tenfold case (default: 10)', atLeast(10))
   .option('--baseline <file>', 'also run test-* and controller-replay with this dist/program/cli/drydock.js')
   .option('--quick', 'run only part of the workload, as a smoke test')
   .option('--json', 'print JSON instead of the table')
@@ -47,11 +52,13 @@ function collectCase(name: string, before: readonly string[]): string[] {
   return [...before, name];
 }
 
-function parseSeeds(text: string): number {
-  const seeds = Number(text);
-  if (!Number.isSafeInteger(seeds) || seeds < seedsMin)
-    throw new InvalidArgumentError(`expected an integer of at least ${seedsMin}`);
-  return seeds;
+function atLeast(min: number): (text: string) => number {
+  return (text) => {
+    const count = Number(text);
+    if (!Number.isSafeInteger(count) || count < min)
+      throw new InvalidArgumentError(`expected an integer of at least ${min}`);
+    return count;
+  };
 }
 
 function cellsOf(row: MeasuredRow): Record<string, string> {

@@ -1,5 +1,9 @@
 /** Measures `drydock sim test`, also with the build of `--baseline`. Each measurement is a whole process. */
 
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
 import { measureCommand, program, type Usage } from '../command-usage.ts';
 import type { BenchCase, Figures, Row } from './bench-case.ts';
 import { soundApplication } from './sound-application.ts';
@@ -26,22 +30,35 @@ export const testCommands: readonly BenchCase[] = [
     name: 'test-lean',
     rows: rowsOf('sim test without control plane faults'),
     measure: async (quick, { baseline }) =>
-      compare(baseline, (path) => measureTest(path, 1, leanFlags, quick)),
+      compare(baseline, (path) => measureTest(path, soundApplication(1), quick ? [] : leanFlags, quick)),
   },
   {
     name: 'test-default',
     rows: rowsOf('default sim test of a Deployment with three pods'),
-    measure: async (quick, { baseline }) => compare(baseline, (path) => measureTest(path, 1, [], quick)),
+    measure: async (quick, { baseline }) =>
+      compare(baseline, (path) => measureTest(path, soundApplication(1), [], quick)),
   },
   {
     name: 'test-tenfold',
     rows: [
-      ...rowsOf('default sim test of ten such Deployments'),
-      { id: 'growth', title: '… CPU time relative to one Deployment', unit: 'times' },
+      ...rowsOf('default sim test of --size such Deployments'),
+      { id: 'growth', title: '… CPU time relative to a tenth of them', unit: 'times' },
+      { id: 'changed', title: '… with --cache, after a change to one', unit: 'CPU s' },
     ],
-    async measure(quick, { baseline }) {
-      const ten = compare(baseline, (path) => measureTest(path, 10, [], quick));
-      return { ...ten, growth: ten['cpu']! / measureTest(program, 1, [], quick).cpuSeconds };
+    async measure(quick, { baseline, size = 10 }) {
+      const directory = mkdtempSync(join(tmpdir(), 'drydock-bench-'));
+      const cache = [`--cache=${directory}`];
+      const input = soundApplication(size);
+      try {
+        const all = compare(baseline, (path) =>
+          measureTest(path, input, path === program ? cache : [], quick),
+        );
+        const changed = measureTest(program, input.replace('web:1', 'web:2'), cache, quick);
+        const tenth = measureTest(program, soundApplication(Math.round(size / 10)), [], quick);
+        return { ...all, changed: changed.cpuSeconds, growth: all['cpu']! / tenth.cpuSeconds };
+      } finally {
+        rmSync(directory, { recursive: true });
+      }
     },
   },
 ];
@@ -70,9 +87,9 @@ function compare(baseline: string | undefined, measure: (path: string) => Usage,
   };
 }
 
-function measureTest(path: string, workloads: number, flags: readonly string[], quick: boolean): Usage {
-  const selection = quick ? ['--faults=rollout', '--seed=1'] : flags;
-  return measureCommand([path, 'sim', 'test', '-', '--jobs=1', ...selection], soundApplication(workloads));
+function measureTest(path: string, input: string, flags: readonly string[], quick: boolean): Usage {
+  const selection = quick ? ['--faults=rollout', '--seed=1'] : [];
+  return measureCommand([path, 'sim', 'test', '-', '--jobs=1', ...flags, ...selection], input);
 }
 
 function measureReplay(path: string): Usage {

@@ -4,6 +4,7 @@ import { listOf, mapOf, textOf, type JsonMap } from '../../../../src/api/formats
 import { storageClassOf } from '../../../../src/api/kinds/volumes.ts';
 import { matchesLabelSelector } from '../../../../src/api/meta/selector.ts';
 import { hostPortsOf } from '../../../../src/api/pods/host-ports.ts';
+import { allowsManyNodes } from '../../../../src/api/storage/binding.ts';
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { backendsOf } from '../../../checks/availability/ingress-backends.ts';
 import { isChaosObject } from '../../../cluster/chaos/experiment.ts';
@@ -220,7 +221,8 @@ class LinkFinder {
       this.#selected(namespace, kind === 'ReplicationController' ? { matchLabels: selector } : selector),
     );
     for (const name of stringsAt(spec.volumes, /^claimName$/))
-      this.#add(part, 'joins', this.#named('PersistentVolumeClaim', name, namespace));
+      for (const claim of this.#named('PersistentVolumeClaim', name, namespace))
+        this.#add(part, claim.manifests.map(specOf).every(allowsManyNodes) ? 'needs' : 'joins', claim);
     for (const name of stringsAt(volumeClaimTemplates, /^name$/))
       this.#add(
         part,

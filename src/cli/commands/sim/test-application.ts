@@ -176,7 +176,7 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
   const { settings, services } = planOptions;
   const all = planGroups(from === undefined ? [current] : [current, from], planOptions, options.namespace);
   const isSelection = options.group !== undefined || services.length > 0;
-  const unsimulated = isSelection ? [] : current.catalog.unsimulated;
+  const unsimulated = isSelection ? [] : current.unsimulated;
   const planned = all.filter(({ plan }) => plan.ok);
   const isUnknown = (name: string) =>
     !planned.some((group) => group.services.some((one) => isNamed(one, name)));

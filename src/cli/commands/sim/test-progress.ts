@@ -1,6 +1,7 @@
 import { SingleBar } from 'cli-progress';
 
 import type { TestProgress } from '../../../../sim/runner/application-test.ts';
+import { counted } from '../../../../sim/search/application/test-text.ts';
 
 /** A test that ends sooner prints no line of progress. */
 const shortTestMillis = 3000;
@@ -27,7 +28,7 @@ export function groupProgress(total: number): {
   const print = progressPrinter(shortTestMillis);
   let text = '';
   const show = ({ groups, failed, runs }: TestProgress): void => {
-    text = `testing: ${groups} of ${total} groups, ${failed} failed, ${runs} runs`;
+    text = `testing: ${groups} of ${counted(total, 'group')}, ${failed} failed, ${counted(runs, 'run')}`;
     bar?.update(groups, { text });
   };
   show({ groups: 0, failed: 0, runs: 0 });
