@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
 import { applicationScenario } from '../../sim/search/application/application-scenario.ts';
@@ -15,6 +16,7 @@ import {
   type ScenarioFlags,
 } from '../../src/cli/commands/sim/test-options.ts';
 import { service, workload } from './application-manifests.ts';
+import { fileWith, root, run } from './outage-examples.ts';
 import { defaultSeeds } from '../../sim/search/application/trials.ts';
 
 function manifestsOf(objects: readonly RawObject[]) {
@@ -91,7 +93,7 @@ describe('the cluster of an application', () => {
       workload('web', { container }),
       service('web', { ports: [{ port: 80, protocol: '' }] }),
     ]);
-    expect(application.services).toEqual([{ name: 'web', delay: '500ms' }]);
+    expect(application.services).toEqual([{ name: 'web', delay: '900ms' }]);
     expect(application.exposure.livenessSecondsMax).toBe(30);
   });
 
@@ -184,7 +186,7 @@ describe('the scenarios of an application', () => {
       service('off'),
       service('typo'),
     ]);
-    expect(application.services).toEqual([{ name: 'typo', delay: '500ms' }]);
+    expect(application.services).toEqual([{ name: 'typo', delay: '900ms' }]);
     expect(untested).toEqual([{ service: 'default/off', reason: 'its workload has 0 replicas' }]);
   });
 });
@@ -209,6 +211,27 @@ describe('the clients of an application', () => {
     const local = service('web', { type: 'LoadBalancer', externalTrafficPolicy: 'Local' });
     expect(targetOf([workload('web'), local])).toMatchObject({ via: 'load-balancer', delay: '8s' });
     expect(targetOf(web, { loadBalancerDelay: '20s' })).toMatchObject({ via: 'ingress', delay: '20s' });
+  });
+});
+
+// The expectations come from kube-proxy: see "Simulated and real outages" in docs/measurements.md.
+describe('a rollout behind a node’s proxy', { timeout: 120_000 }, () => {
+  const file = `${root}/no-prestop/faulty.yaml`;
+  const flags = { faults: 'rollout', nodes: '3', seed: '1' };
+
+  it('loses requests for about a second without a preStop hook', async () => {
+    const realMillis = 1100;
+    const { report } = await run(file, flags);
+    const [{ reason, startMillis, endMillis }] = report.services[0].outages;
+    expect(reason).toBe('stopped-while-in-endpoints');
+    expect(Math.abs(endMillis - startMillis - realMillis)).toBeLessThan(realMillis / 3);
+  });
+
+  it('loses none with a hook that sleeps for a second', async () => {
+    const hook = 'lifecycle: {preStop: {sleep: {seconds: 1}}}';
+    const manifests = readFileSync(file, 'utf8').replace(/^( +)readinessProbe/m, `$1${hook}\n$&`);
+    const { report } = await run(fileWith(manifests), flags);
+    expect(report).toMatchObject({ outcome: 'passed', services: [{ failures: 0 }] });
   });
 });
 

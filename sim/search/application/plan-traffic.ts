@@ -19,8 +19,11 @@ import { servicesIn, type ContainerFacts } from './container-facts.ts';
 import type { Trait } from './guesses/trait.ts';
 import { isNamed } from './select-services.ts';
 
-/** How long each kind of route keeps a removed endpoint. kube-proxy batches changes for up to a second. */
-export const delays = { proxy: '500ms', ingress: '2s', cloud: '8s' } as const;
+/**
+ * How long each kind of route keeps a removed endpoint. kube-proxy syncs at most once a second. A rollout
+ * removes a pod just after the sync that added its successor, so the removal waits for most of that second.
+ */
+export const delays = { proxy: '900ms', ingress: '2s', cloud: '8s' } as const;
 /** How long an AWS load balancer takes to register a pod and check its health. */
 const awsRegistration = '30s';
 
