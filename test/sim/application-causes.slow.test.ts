@@ -86,7 +86,7 @@ describe('sim test', () => {
         workload('peer', { replicas: 2, container: { lifecycle: { preStop: { sleep: { seconds: 8 } } } } }),
         service('peer', { publishNotReadyAddresses: true }),
       ],
-      { faults: 'drain' },
+      { faults: 'drain', service: ['store', 'peer'] },
     );
     expect(found).toEqual(['peer: not-ready-published warning simulated', 'store: eviction error simulated']);
     expect(fields[1]).toBe('publishNotReadyAddresses');

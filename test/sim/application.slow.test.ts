@@ -184,7 +184,7 @@ describe('the scenarios of an application', () => {
     const { application, untested } = planOf([
       workload('off', { replicas: 0 }),
       service('off'),
-      service('typo'),
+      service('typo', { selector: { app: 'ofg' } }),
     ]);
     expect(application.services).toEqual([{ name: 'typo', delay: '900ms' }]);
     expect(untested).toEqual([{ service: 'default/off', reason: 'its workload has 0 replicas' }]);

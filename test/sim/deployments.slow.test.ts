@@ -26,7 +26,9 @@ describe('a hook', () => {
   });
 
   it('may need a Secret that no manifest defines', async () => {
-    expect(await rolloutFindings([hook(jobWith(secret), 'pre-install,pre-upgrade')])).toEqual([]);
+    expect(await rolloutFindings([hook(jobWith(secret), 'pre-install,pre-upgrade')])).toMatchObject([
+      { cause: 'assumed-object' },
+    ]);
   });
 
   it('that waits for its own release is a warning, and an error once that is stated', async () => {
@@ -35,11 +37,13 @@ describe('a hook', () => {
       { name: 'wait', image: 'busybox', command: ['sh', '-c', 'until nc -z db 80; do sleep 1; done'] },
     ];
     expect(await rolloutFindings([job, ...app('db')], undefined, withoutRuns)).toMatchObject([
+      { cause: 'assumed-object' },
       { cause: 'hook-dependency', severity: 'warning' },
     ]);
     const behaviours = [{ container: 'wait', 'depends-on': [{ service: 'db' }] }];
     expect(await rolloutFindings([job, ...app('db')], undefined, { behaviours })).toMatchObject([
       { cause: 'hook-dependency', severity: 'error', stall: 'start' },
+      { cause: 'assumed-object' },
     ]);
   });
 
@@ -119,7 +123,7 @@ it('checks the backends of Gateway API routes without their definitions', async 
     route('HTTPRoute', 'port', { port: 8080 }),
     route('TCPRoute', 'name', { name: 'wbe' }),
   ]);
-  expect(findings.map(({ id }) => id)).toEqual(
+  expect(findings.map(({ id }) => id).toSorted()).toEqual(
     ['GRPCRoute/edge/denied', 'HTTPRoute/default/port', 'TCPRoute/default/name'].map(
       (id) => `ingress-backend/${id}`,
     ),

@@ -64,8 +64,14 @@ describe('an object that the input lacks', () => {
     ['missing-reference error', [reading('settings'), object('ConfigMap', 'setings')]],
     [
       'missing-reference error',
-      [reading('env'), object('ConfigMap', '', { metadata: { name: 'env', namespace: 'other' } })],
+      [
+        { ...reading('env'), metadata: { name: 'web', namespace: 'shop' } },
+        object('ConfigMap', '', { metadata: { name: 'env', namespace: 'other' } }),
+      ],
     ],
+    ['assumed-object warning', [web({}, { nodeSelector: { 'kubernetes.io/hostname': 'nas' } })]],
+    ['assumed-object warning', [web({}, { schedulerName: 'batch' })]],
+    ['', [web({}, { nodeName: 'nas' }), object('Node', 'nas')]],
     ['mismatched-reference warning', [reading('shard-1'), object('ConfigMap', 'shard-2')]],
     ['ingress-backend error', [web(), service('web'), ingress('web-svc')]],
     ['autoscaler error', [web(), autoscaler('StatefulSet', 'web')]],

@@ -122,7 +122,10 @@ describe('the service workload', () => {
     ['unprobed', /^a new pod of unprobed received traffic before it was ready: no readiness probe/],
     ['switched', /^a new pod of green received traffic before it was ready/],
     ['crashing', /^a container of the only replica of crashing exited/],
-    ['front', /^front depends on db, which was down$/],
+    [
+      'front',
+      /^front depends on db, which was down: the only replica of db was in zone a, which lost power$/,
+    ],
   ])('explains the outage of %s', (name, cause) => {
     expect(outagesOf(name, 'full')).toEqual([expect.stringMatching(cause)]);
   });

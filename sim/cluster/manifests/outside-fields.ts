@@ -1,7 +1,9 @@
-/** Removes the fields that depend on another system: readiness gates, labels set at run time, and addresses. */
+/** Removes the fields that depend on another system: readiness gates, placement, labels set at run time, and addresses. */
 
 import { listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { services } from '../../../src/api/kinds/services.ts';
+import { matchesLabelSelector } from '../../../src/api/meta/selector.ts';
+import type { PodSpec } from '../../../src/api/types/pod.ts';
 import { fieldAt, withoutFields } from './fields.ts';
 import { namespaceOf, type Manifest } from './manifest.ts';
 import type { Notices } from './notices.ts';
@@ -26,7 +28,7 @@ export function withoutOutsideFields(
   const removals =
     manifest.resource === services
       ? [...addressesOf(manifest), ...runTimeLabelsOf(manifest, all)]
-      : readinessGatesOf(manifest);
+      : [...readinessGatesOf(manifest), ...placementOf(manifest, all)];
   if (removals.length === 0) return manifest;
   for (const { notice } of removals) notices.addFor(manifest, notice, 'stand-in');
   const { object, original = object } = manifest;
@@ -50,6 +52,43 @@ function readinessGatesOf(manifest: Manifest): readonly Removal[] {
       notice: `has readiness gates that count as passed, because another system sets them: ${names}`,
     },
   ];
+}
+
+/** Finds the rules that name a scheduler, a node or pods which only the real cluster has. */
+export function placementOf(
+  manifest: Manifest,
+  all: readonly Manifest[],
+): readonly (Removal & { readonly missing: string })[] {
+  const spec = podTemplateOf(manifest)?.['spec'] as PodSpec | undefined;
+  const { schedulerName, nodeName, nodeSelector, affinity } = spec ?? {};
+  const [required, hostname] = [
+    'requiredDuringSchedulingIgnoredDuringExecution',
+    'kubernetes.io/hostname',
+  ] as const;
+  const isUnknown = (node = ''): boolean => node !== '' && !/^agent-\d+$/.test(node);
+  const namesNodes = affinity?.nodeAffinity?.[required]?.nodeSelectorTerms
+    .flatMap(({ matchExpressions = [] }) => matchExpressions)
+    .some(
+      ({ key, operator, values = [] }) => key === hostname && operator === 'In' && values.every(isUnknown),
+    );
+  const lacksPods = affinity?.podAffinity?.[required]?.some(
+    ({ labelSelector = {} }) =>
+      !all.some((one) => matchesLabelSelector(labelSelector, labelsOf(podTemplateOf(one) ?? {}))),
+  );
+  const rules = [
+    [(schedulerName || 'default-scheduler') !== 'default-scheduler', 'scheduler', ['schedulerName']],
+    [isUnknown(nodeName), 'node', ['nodeName']],
+    [isUnknown(nodeSelector?.[hostname]), 'node', ['nodeSelector', hostname]],
+    [namesNodes, 'nodes', ['affinity', 'nodeAffinity', required]],
+    [lacksPods, 'pods', ['affinity', 'podAffinity', required]],
+  ] as const;
+  return rules
+    .filter(([applies]) => applies)
+    .map(([, what, path]) => ({
+      paths: [[...podTemplatePathOf(manifest)!, 'spec', ...path]],
+      missing: `the ${what} in its ${path[0]}`,
+      notice: `is placed regardless of the ${what} in its ${path[0]}, which the simulated cluster does not have`,
+    }));
 }
 
 function addressesOf({ object }: Manifest): readonly Removal[] {

@@ -9,6 +9,7 @@ import type { Manifest } from '../../cluster/manifests/manifest.ts';
 import { podTemplateOf } from '../../cluster/manifests/pod-templates.ts';
 import type { Workload } from '../../cluster/manifests/workloads.ts';
 import type { ObjectNote } from '../../cluster/manifests/notices.ts';
+import { stringsAt } from './groups/parts.ts';
 
 export interface StandIn {
   readonly object: NewObject<ApiObject>;
@@ -19,14 +20,6 @@ const classFields = {
   StorageClass: /storage[_-]?class_?(?:name)?$/i,
   PriorityClass: /priority_?class_?(?:name)?$/i,
 };
-
-/** Returns the strings in the fields whose names match, at any depth. */
-function valuesOf(field: RegExp, value: unknown): readonly string[] {
-  if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([key, item]) =>
-    typeof item === 'string' && field.test(key) ? item : valuesOf(field, item),
-  );
-}
 
 export function standInsFor(
   manifests: readonly Manifest[],
@@ -52,7 +45,7 @@ export function standInsFor(
  */
 export function standInsForController(manifests: readonly Manifest[], changes: unknown): readonly StandIn[] {
   const named = (field: RegExp): readonly string[] =>
-    valuesOf(field, [manifests.map(({ object }) => object), changes]).filter((name) =>
+    stringsAt([manifests.map(({ object }) => object), changes], field).filter((name) =>
       /^[a-z\d]([a-z\d.-]*[a-z\d])?$/.test(name),
     );
   return [
@@ -113,7 +106,7 @@ function standIns(
         type: 'stand-in' as const,
         object: `${kind} ${String(name)}`,
         location:
-          manifests.find(({ object }) => valuesOf(classFields[kind], object).includes(String(name)))
+          manifests.find(({ object }) => stringsAt(object, classFields[kind]).includes(String(name)))
             ?.location ?? '',
         text: `is created ${what}, because no manifest defines it`,
       },

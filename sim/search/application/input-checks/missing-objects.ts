@@ -7,7 +7,8 @@ import { backendsOf } from '../../../checks/availability/ingress-backends.ts';
 import { subjectOf } from '../../../checks/operations/damage.ts';
 import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { isGatewayObject } from '../../../cluster/manifests/gateway-api.ts';
-import { identityOf, namespaceOf, titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
+import { namespaceOf, titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
+import { placementOf } from '../../../cluster/manifests/outside-fields.ts';
 import { isImplied, requirementsOf, roleAllows, stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { podTemplateOf } from '../../../cluster/manifests/pod-templates.ts';
 import type { Cause } from '../../../cluster/service-report.ts';
@@ -34,10 +35,9 @@ export function* missingObjects(
   const given = manifests.filter(
     ({ isStandIn, translatedFrom }) => isStandIn !== true || translatedFrom !== undefined,
   );
-  const references = given.flatMap((one) => referencesOf(one, given));
-  const used = new Set(references.map(keyOf));
+  const references = new Map(given.map((one) => [one, referencesOf(one, given)]));
+  const used = new Set([...references.values()].flat().map(keyOf));
   const defined = new Set(given.map(ownKeyOf));
-  const unused = given.filter((one) => !used.has(ownKeyOf(one)));
   const custom = [
     ...foreign,
     ...given.flatMap(({ resource, object }) => (resource.isCustom === true ? object : [])),
@@ -54,16 +54,21 @@ export function* missingObjects(
   const isMentioned = (name: string, namespace: string | undefined): boolean =>
     namespace !== undefined &&
     mentions.get(name)?.some((one) => (one.namespace ?? namespace) === namespace) === true;
-  const missing = references.filter(
-    (one) => !defined.has(keyOf(one)) && !isMentioned(one.name, one.namespace),
-  );
-  for (const own of groupedBy(missing, ({ from }) => identityOf(from)).values()) {
-    const { from } = own[0]!;
-    const assumed = new Set<string>();
+  for (const from of given) {
+    const own = references.get(from)!;
+    const alsoNamed = new Set(own.map(keyOf));
+    // The name of an exported node is replaced, and not removed.
+    const assumed = new Set(
+      placementOf({ ...from, object: from.original ?? from.object }, given)
+        .filter(({ paths }) => fieldAt(from.object, ...paths[0]!) === undefined)
+        .map(({ missing }) => missing),
+    );
     for (const reference of own) {
-      const candidates = unused.filter(
-        (one) => isAlternative(one, reference) && !isMentioned(nameOf(one), namespaceOf(one)),
-      );
+      if (defined.has(keyOf(reference)) || isMentioned(reference.name, reference.namespace)) continue;
+      const candidates = given
+        .filter((one) => isAlternative(one, reference) && !isMentioned(nameOf(one), namespaceOf(one)))
+        .filter((one) => !alsoNamed.has(ownKeyOf(one)))
+        .filter((one) => !used.has(ownKeyOf(one)) || isMisspelling(nameOf(one), reference.name));
       const mistake = mayCreate(reference, given) ? undefined : mistakeIn(reference, candidates, isComplete);
       if (mistake === undefined) assumed.add(`${reference.kind} ${reference.name}`);
       else yield mistake;
@@ -139,7 +144,11 @@ function mistakeIn(
 ): Cause | undefined {
   // Configuration with a release's prefix is often another object, but a route or an autoscaler has one target.
   const isNear = kind === 'Service' || scalableKinds.has(kind) ? areVariants : isMisspelling;
-  const meant = candidates.find((one) => nameOf(one) === name || isNear(name, nameOf(one)));
+  // An object without a namespace may be applied to any.
+  const isPlaced = (one: Manifest): boolean =>
+    namespaceOf(one) === namespaceOf(from) ||
+    [one, from].every(({ object }) => object.metadata.namespace !== undefined);
+  const meant = candidates.filter(isPlaced).find((one) => nameOf(one) === name || isNear(name, nameOf(one)));
   const other =
     meant ??
     candidates.find(
@@ -149,7 +158,7 @@ function mistakeIn(
   const common = {
     ...subjectOf(from),
     basis: 'static',
-    cause: `${titleOf(from.object)} refers to ${kind} ${name}, which the input does not have${label === undefined ? '' : `, while nothing refers to its ${label}`}`,
+    cause: `${titleOf(from.object)} refers to ${kind} ${name}, which the input does not have${label === undefined ? '' : `; ${label} is similar`}`,
     remedy: `${label === undefined ? 'correct the name' : `use ${label}`}, or add ${kind} ${name} to the input`,
   } as const;
   if (meant === undefined && !isComplete)
