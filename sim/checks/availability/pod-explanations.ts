@@ -189,7 +189,7 @@ function explainEviction({ pods, subject }: Group, evidence: Evidence): Explanat
     );
   const isOne = pods.length === 1;
   const evicted = `${isDrain ? 'a drain' : 'a client of the Eviction API'} evicted ${subject}${isOne ? '' : ' at once'}`;
-  const [unused] = (budget === undefined ? state.list(podDisruptionBudgets) : []).filter(
+  const unused = (budget === undefined ? state.list(podDisruptionBudgets) : []).find(
     (one) => one.metadata.namespace === metadata.namespace && one.status?.expectedPods === 0,
   );
   const allowed =

@@ -53,7 +53,6 @@ export const operationCauses = {
   'hook-dependency': {
     ...staticError,
     field: 'metadata.annotations',
-    details: ['container', 'service'],
     restsOn: 'depends-on',
     text: 'A hook calls a Service that is not available when the hook runs, or a workload needs an object of a later sync wave. Before an installation, no Service of the release exists.',
   },

@@ -210,10 +210,13 @@ export class DependencyCalls {
       return endpoints.published(service, port);
     return members
       .filter((pod) => service.spec.publishNotReadyAddresses === true || isPodReady(pod))
-      .map((pod) => ({
-        ip: pod.status?.podIP as ProxyEndpoint['ip'],
-        port: portsOf(pod).find((one) => one === call.port) ?? portsOf(pod)[0] ?? port.port,
-      }));
+      .map(
+        (pod) =>
+          ({
+            ip: pod.status?.podIP,
+            port: portsOf(pod).find((one) => one === call.port) ?? portsOf(pod)[0] ?? port.port,
+          }) as ProxyEndpoint,
+      );
   }
 
   #findPeers(service: Service, member: Pod, peers: number): RequestFailure | undefined {

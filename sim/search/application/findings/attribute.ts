@@ -37,7 +37,8 @@ export function withInheritedGuess(symptom: Finding, run: readonly Finding[]): F
 function guessesBehind(finding: Finding, plan: TestPlan): readonly Trait[] {
   const { cause, culprit, details } = finding;
   const key = entryOf(cause).restsOn;
-  if (key === undefined) return [];
+  // The wait for a later sync wave involves no call.
+  if (key === undefined || (cause === 'hook-dependency' && details.service === undefined)) return [];
   const subject = details.from ?? details.stray ?? (culprit && culpritLabel(culprit));
   const isSubject = ({ workload }: Pick<Trait, 'workload'>): boolean =>
     labelOf(workload) === subject ||

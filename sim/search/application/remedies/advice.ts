@@ -1,5 +1,5 @@
 import type { CauseName } from '../../../cluster/causes/table.ts';
-import type { Finding } from '../findings/finding.ts';
+import { isCulprit, type Finding } from '../findings/finding.ts';
 import type { TestPlan } from '../plan-application.ts';
 import type { TestReport } from '../test-report.ts';
 import { objectionTo } from './harm.ts';
@@ -26,10 +26,16 @@ export function withSafeAdvice(report: TestReport, plan: TestPlan): TestReport {
       remedy: { ...remedy, ...(text === undefined ? { condition: patch.condition } : { text }) },
     };
   };
+  // Many releases can share the template to which a finding points.
+  const withValues = (finding: Finding): Finding => {
+    const { release, renderedBy } = plan.manifests.find((one) => isCulprit(one, finding.culprit)) ?? {};
+    if (release === undefined || renderedBy !== 'helm') return finding;
+    return { ...finding, message: `${finding.message} (values: ${release.location})` };
+  };
   const { findings, verification } = report;
   return {
     ...report,
-    findings: findings.map(revise),
+    findings: findings.map(revise).map(withValues),
     ...(verification && { verification: { ...verification, followUps: verification.followUps.map(revise) } }),
   };
 }

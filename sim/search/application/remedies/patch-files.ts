@@ -1,9 +1,10 @@
 /** Formats changes for kustomize: strategic merge patches, and new objects, which a patch cannot create. */
 
-import { equalJson, isMap, mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
+import { equalJson, isMap, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { formatYaml } from '../../../../src/api/yaml/format.ts';
+import { releaseAnnotation } from '../../../cluster/manifests/manifest.ts';
 import type { Finding } from '../findings/finding.ts';
-import type { Change } from './draft.ts';
+import { valueAt, type Change } from './draft.ts';
 
 export const patchHeader = '# Written by `drydock sim test --patch`.';
 
@@ -28,18 +29,25 @@ export function patchFiles(
     `${patchHeader} Add both files to a kustomization:`,
     `#   resources: [YOUR_MANIFESTS, ${JSON.stringify(names.resources)}]`,
     `#   patches: [{path: ${JSON.stringify(names.patches)}}]`,
+    ...changes.flatMap(releaseLines),
     ...findings.flatMap(conditionLines),
     '',
   ].join('\n');
-  const textOf = (documents: readonly unknown[]): string =>
+  const fileOf = (documents: readonly unknown[]): string =>
     header + documents.map((one) => formatYaml(one)).join('---\n');
   const patches = changes.flatMap(({ before, after }) =>
     before === undefined ? [] : { ...identityOf(after), ...difference(before, after) },
   );
   return {
-    patches: textOf(patches.length > 0 ? patches : [identityOf(mapOf(anyObject))]),
-    resources: textOf(changes.flatMap(({ before, after }) => (before === undefined ? after : []))),
+    patches: fileOf(patches.length > 0 ? patches : [identityOf(mapOf(anyObject))]),
+    resources: fileOf(changes.flatMap(({ before, after }) => (before === undefined ? after : []))),
   };
+}
+
+function releaseLines({ after }: Change): readonly string[] {
+  const release = textOf(valueAt(after, 'metadata', 'annotations', releaseAnnotation));
+  const line = `# Put the change of ${textOf(after['kind'])} ${textOf(valueAt(after, 'metadata', 'name'))} into the values, patches or postRenderers of ${release} instead.`;
+  return release === '' ? [] : [line.replaceAll(/[\s\u0085]/g, ' ')];
 }
 
 function conditionLines({ id, remedy }: Finding): readonly string[] {
