@@ -128,10 +128,9 @@ function renderParts(
   const store = workspace.charts.directory;
   for (const path of charts)
     if (!workspace.used.has(path) && (store === undefined || !isWithin(store, path)))
-      workspace.note(
+      workspace.gap(
         workspace.subjectAt('Chart', path),
-        'is skipped, because no object that was rendered deploys it',
-        'skipped',
+        'nothing that was rendered deploys it; name it as a path, or name only the directory of the cluster',
       );
   return documents;
 }

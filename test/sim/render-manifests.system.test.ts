@@ -255,7 +255,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
   });
 
   it('uses the network only to pull charts on request', async () => {
-    const served = repository(shop('shop'));
+    const served = repository({ ...shop('shop'), 'patch.yaml': settings('leaked') });
     const requests = new Int32Array(new SharedArrayBuffer(4));
     // Rendering blocks this thread.
     const server = new Worker(
@@ -272,7 +272,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     for (const words of ['package shop', 'repo index .'])
       execFileSync('helm', words.split(' '), { cwd: served });
     const root = repository({
-      'cluster/all.yaml': ['inflated', 'umbrella', 'patched', 'outside'].map((path) =>
+      'cluster/all.yaml': ['inflated', 'umbrella', 'patched', 'outside', 'inline'].map((path) =>
         application(path, { path }),
       ),
       'inflated/kustomization.yaml': {
@@ -294,6 +294,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
       'patched/kustomization.yaml': 'transformers: [patch.yaml]',
       'patched/patch.yaml': object('builtin', 'PatchTransformer', 'p', { path: `${url}/patch.yaml` }),
       'outside/kustomization.yaml': 'configMapGenerator: [{name: c, files: [../../private]}]',
+      'inline/kustomization.yaml': { patchesStrategicMerge: [`{${'/..'.repeat(20)}${served}/patch.yaml`] },
       '../private': 'x',
     });
     expect(loadFrom(root, withCharts).gaps).toEqual({
@@ -302,6 +303,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
       web: expect.stringContaining(`helm pull shop --repo ${url} --version 1.0.0`),
       umbrella: expect.stringContaining('helm pull shop'),
       patched: expect.stringContaining('is remote'),
+      inline: expect.stringContaining('.text-'),
       outside: expect.stringContaining('outside the repository'),
     });
     expect(requests[0]).toBe(0);

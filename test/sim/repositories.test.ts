@@ -102,6 +102,7 @@ describe('Argo CD', () => {
         settings('b'),
         object('apps/v1', 'Deployment', 'invalid', { spec: { ...podSpec(), replicas: 'x' } }),
       ],
+      'cluster/unused/Chart.yaml': 'name: unused',
       'good/broken.yaml': 'kind: [',
       'twice/all.yaml': [settings('a'), settings('b', { differs: 'x' })],
       '../outside/c.yaml': settings('c'),
@@ -111,6 +112,7 @@ describe('Argo CD', () => {
     expect(names).toEqual(['good/a', 'good/b']);
     expect(catalog.sources[0]).toHaveLength(2);
     expect(gaps).toEqual({
+      'cluster/unused': having('nothing that was rendered'),
       other: having('another repository'),
       up: having('has no path'),
       link: having('outside the repository'),

@@ -366,7 +366,8 @@ export class ObjectCatalog {
         addOn === undefined
           ? `no CustomResourceDefinition defines it in ${object.apiVersion}`
           : `the cluster does not run ${addOn}`;
-      return skip(`is skipped, because ${cause}`, 'skipped');
+      const isFluxSource = /^source\.\w+\.fluxcd\.io\//.test(object.apiVersion);
+      return skip(`is skipped, because ${cause}`, isFluxSource ? 'info' : 'skipped');
     }
     if (exported === undefined || isExportedNode(object)) return ok(object);
     const reason = exported.whySkipped(object);
@@ -384,7 +385,13 @@ export class ObjectCatalog {
     )
       return;
     this.unsimulated.push(part);
-    this.#notices.add(`${part.location}: ${part.kind} ${part.name} is not simulated, because ${part.reason}`);
+    const { kind, name, location, reason } = part;
+    this.#notices.addNote({
+      type: 'info',
+      object: `${kind} ${name}`,
+      location,
+      text: `is not simulated, because ${reason}`,
+    });
   }
 
   /** Validates the objects of one release. `namespace` applies to those that have none. */

@@ -163,7 +163,11 @@ export function renderHelmRelease(deployer: Deployer): Deployed {
     const missing = `${textOf(valuesKey)} of ${textOf(kind)} ${textOf(name)}, which is encrypted or not in the input`;
     // Unlike a password, unknown settings may change the workloads.
     if (text === undefined && kind === 'ConfigMap' && optional !== true)
-      workspace.gap(subject, `it is rendered without ${missing}`, false);
+      workspace.gap(
+        { ...subject, kind, name: textOf(name) },
+        `HelmRelease ${subject.name} needs ${missing}`,
+        false,
+      );
     else if (text === undefined) workspace.note(subject, `is rendered without ${missing}`);
     if (targetPath === undefined) values.push(text ?? '');
     else if (text !== undefined || optional !== true) {

@@ -20,6 +20,7 @@ const resourceFields = /^(?:resources|bases|components)$/iu;
 const pluginFields = /^(?:generators|transformers|validators)$/iu;
 const fileFields = /^(?:paths?|files|envs?|crds|configurations|patchesStrategicMerge|targetFilePath)$/iu;
 const parentFields = /^(?:patches|patchesJson6902|replacements|openapi|(?:configMap|secret)Generator)$/iu;
+const inlineText = /\n|^\{/;
 const remoteName = /^(?:[\w:+]+:\/\/|\w+@|github\.com[/:])/;
 
 interface BuildOptions {
@@ -117,11 +118,10 @@ class Build {
       listOf(helmCharts).flatMap((chart) =>
         this.#inflate({ namespace: own['namespace'], ...mapOf(chart) }, file, home),
       );
-    const rendered = documents.map((document, i) => {
-      const path = join(directory, `.rendered-${i}.json`);
-      this.#files.set(path, JSON.stringify(document.object));
-      this.#rendered.set(path, document);
-      return basename(path);
+    const rendered = documents.map((document) => {
+      const name = this.#addText(JSON.stringify(document.object), directory);
+      this.#rendered.set(join(directory, name), document);
+      return name;
     });
     this.#files.set(
       file,
@@ -154,7 +154,9 @@ class Build {
       if (typeof item !== 'string' || item === '') return [item];
       if (pluginFields.test(key)) return this.#builtinPlugins(item, directory);
       if (resourceFields.test(key)) return this.#addResource(item, directory);
-      if (!fileFields.test(key) || /\n|^\{/.test(item)) return [item];
+      if (!fileFields.test(key)) return [item];
+      // kustomize would try an invalid inline patch as a path.
+      if (inlineText.test(item)) return [this.#addText(item, directory)];
       if (!/^files$/iu.test(key)) return [this.#addFile(item, directory, key.startsWith('pat'))];
       const [name = '', dataKey = basename(name)] = item.split('=').toReversed();
       return [`${dataKey}=${this.#addFile(name, directory)}`];
@@ -187,6 +189,12 @@ class Build {
     return [`./${relative(directory, path)}`];
   }
 
+  #addText(text: string, directory: string): string {
+    const name = `.text-${this.#files.size}.yaml`;
+    this.#files.set(join(directory, name), text);
+    return name;
+  }
+
   #addFile(name: string, directory: string, isPatch = false): string {
     const { checkout, sources, shown, follows } = this.#workspace;
     if (remoteName.test(name) && !follows) return name;
@@ -204,7 +212,7 @@ class Build {
   /** `entry` is a file, a kustomization or the text of a configuration. The result has such texts. */
   #builtinPlugins(entry: string, directory: string): readonly string[] {
     const workspace = this.#workspace;
-    const path = /\n|^\{/.test(entry) ? undefined : workspace.checkout.resolve(directory, entry);
+    const path = inlineText.test(entry) ? undefined : workspace.checkout.resolve(directory, entry);
     const plugins =
       path !== undefined && isDirectory(path)
         ? new Build(workspace, path, this.#nesting + 1).run({}).map(({ object }) => mapOf(object))

@@ -112,7 +112,7 @@ export class Workspace {
   sourcePath(subject: Release, url: string | undefined, revision: string, path: string): string {
     if (url !== undefined && !this.isOwn(subject, url, path))
       throw new Error(
-        `its path ${path || '.'} is in another repository, ${withoutUser(url)}; test it there, or add that URL as a Git remote if it is this one`,
+        `its path ${path || '.'} is in another repository or branch, ${withoutUser(url)}; test it there, or add that URL as a Git remote if it is this one`,
       );
     if (!/^(?:refs\/heads\/)?(?:HEAD|main|master|)$/.test(revision)) {
       if (join('/', path) === '/')
