@@ -11,6 +11,7 @@ import { parseBehaviours } from '../search/application/parse-behaviours.ts';
 import type { Behaviour } from '../cluster/containers/behaviour.ts';
 import type { Manifest, Unsimulated } from '../cluster/manifests/manifest.ts';
 import { ObjectCatalog, type FileReference } from '../cluster/manifests/object-catalog.ts';
+import { noticeOf } from '../cluster/manifests/releases.ts';
 import { formatErrors } from '../scenario/parse-scenario.ts';
 import { fileReader } from './manifest-files.ts';
 import type { ObjectNote } from '../cluster/manifests/notices.ts';
@@ -95,10 +96,11 @@ export class ApplicationInput {
     const added = catalog.add(references.map((item) => ({ item, locate: () => '' })));
     const named = (text: string): string => this.#withNames(text);
     if (!added.ok) throw usageError(formatErrors(added.error.map(({ text }) => named(text))));
+    const gaps = new Set(catalog.unsimulated.map(noticeOf));
     return {
       references,
       catalog,
-      notices: catalog.notices.map(named),
+      notices: catalog.notices.filter((notice) => !gaps.has(notice)).map(named),
       unsimulated: catalog.unsimulated.map((part) => ({ ...part, location: named(part.location) })),
       notes: catalog.notes.map((note) => ({ ...note, location: named(note.location) })),
     };

@@ -165,9 +165,10 @@ describe('translations', () => {
     const { gaps } = load(
       object('postgresql.cnpg.io/v1', 'Cluster', 'known'),
       object('example.com/v1', 'Fleet', 'templated', { spec: podSpec() }),
+      object('helm.toolkit.fluxcd.io/v2', 'Helmrelease', 'misspelled'),
       object('example.com/v1', 'Cluster', 'other'),
     );
-    expect(Object.keys(gaps)).toEqual(['known', 'templated']);
+    expect(Object.keys(gaps)).toEqual(['known', 'templated', 'misspelled']);
   });
 });
 

@@ -9,7 +9,7 @@ import { err, ok, type Result } from '../../../src/base/result.ts';
 import { adapt, isRequestOnly, webhooksOf } from './adapt.ts';
 import { addOnOf } from './add-ons.ts';
 import { scheduleOf } from './argo-sync.ts';
-import { isRepetition, releasesIn, unsimulated, withoutUnusedDefinitions } from './releases.ts';
+import { isRepetition, noticeOf, releasesIn, unsimulated, withoutUnusedDefinitions } from './releases.ts';
 import {
   deploysPods,
   takesTemplate,
@@ -385,13 +385,7 @@ export class ObjectCatalog {
     )
       return;
     this.unsimulated.push(part);
-    const { kind, name, location, reason } = part;
-    this.#notices.addNote({
-      type: 'info',
-      object: `${kind} ${name}`,
-      location,
-      text: `is not simulated, because ${reason}`,
-    });
+    this.#notices.add(noticeOf(part));
   }
 
   /** Validates the objects of one release. `namespace` applies to those that have none. */

@@ -61,3 +61,7 @@ export function unsimulated(
     deploysPods: deploysPods(object),
   };
 }
+
+export function noticeOf({ location, kind, name, reason }: Unsimulated): string {
+  return `${location}: ${kind} ${name} is not simulated, because ${reason}`;
+}

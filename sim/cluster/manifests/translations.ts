@@ -18,7 +18,7 @@ interface Translation {
   readonly fields?: Readonly<Record<string, string>>;
 }
 
-/** By kind and API group. A kind with `pods` deploys pods that are not simulated. */
+/** By kind, or `*` for any, and API group. A kind with `pods` deploys pods that are not simulated. */
 const table = new Map<string, Translation | 'pods'>([
   [
     'Rollout.argoproj.io',
@@ -83,7 +83,7 @@ const table = new Map<string, Translation | 'pods'>([
     'grafana.integreatly.org': 'Grafana',
     'helm.cattle.io': 'HelmChart',
     'helm.fluxcd.io': 'HelmRelease',
-    'helm.toolkit.fluxcd.io': 'HelmRelease',
+    'helm.toolkit.fluxcd.io': '*',
     'install.istio.io': 'IstioOperator',
     'k8s.keycloak.org': 'Keycloak',
     'k8s.mariadb.com': 'MariaDB',
@@ -91,7 +91,7 @@ const table = new Map<string, Translation | 'pods'>([
     'keda.sh': 'ScaledJob',
     'kibana.k8s.elastic.co': 'Kibana',
     'kubevirt.io': 'VirtualMachine',
-    'kustomize.toolkit.fluxcd.io': 'Kustomization',
+    'kustomize.toolkit.fluxcd.io': '*',
     'minio.min.io': 'Tenant',
     'mongodbcommunity.mongodb.com': 'MongoDBCommunity',
     'monitoring.coreos.com': 'Alertmanager Prometheus PrometheusAgent ThanosRuler',
@@ -110,7 +110,8 @@ const table = new Map<string, Translation | 'pods'>([
 ]);
 
 function rowOf({ kind, apiVersion }: Given): Translation | 'pods' | undefined {
-  return table.get(`${kind}.${splitGroupVersion(apiVersion).group}`);
+  const { group } = splitGroupVersion(apiVersion);
+  return table.get(`${kind}.${group}`) ?? table.get(`*.${group}`);
 }
 
 /** Reports whether an object is known to deploy pods, by its kind or its pod template. */

@@ -122,6 +122,7 @@ function nextOf(pending: readonly Deployer[], input: string): number {
 
 function deploy(deployer: Deployer): readonly Document[] {
   const { documents, namespace, location } = rendererOf(deployer.document)!(deployer);
+  if (documents.length === 0) deployer.workspace.note(deployer.subject, 'yields no objects', 'skipped');
   const release = { ...deployer.subject, location };
   const annotations = { [releaseAnnotation]: releaseKeyOf(release) };
   return documents.map((one) => ({ ...withMetadata(one, { namespace, annotations }), release }));
