@@ -55,7 +55,7 @@ describe('Argo CD', () => {
 
   it.each([
     [0, []],
-    [1, ['hook-dependency']],
+    [1, ['helm-hook']],
   ])('reports for a needed ConfigMap in wave %i: %j', (number, reasons) => {
     const { manifests } = load(
       job('j', undefined, { envFrom: [{ configMapRef: { name: 'c' } }] }),

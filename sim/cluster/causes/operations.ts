@@ -48,13 +48,13 @@ export const operationCauses = {
     ...simulatedError,
     field: 'metadata.annotations',
     traits: ['symptom'],
-    text: 'A hook failed or did not complete, so Helm or Argo CD would stop. Usually it needs an object that is created later or already deleted.',
+    text: 'A hook failed or did not complete, so Helm or Argo CD would stop. Usually it needs an object that is created later or already deleted. It also covers a workload that needs an object of a later sync wave.',
   },
   'hook-dependency': {
     ...staticError,
     field: 'metadata.annotations',
     restsOn: 'depends-on',
-    text: 'A hook calls a Service that is not available when the hook runs, or a workload needs an object of a later sync wave. Before an installation, no Service of the release exists.',
+    text: 'A hook calls a Service that is not available when the hook runs. Before an installation, no Service of the release exists.',
   },
   'helm-conflict': {
     ...staticError,

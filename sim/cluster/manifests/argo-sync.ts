@@ -64,5 +64,5 @@ export function scheduleOf(
       timeoutMillis,
       isArgo: true,
     }));
-  return { ...schedule(hooks, 'a sync of Argo CD', events), wave };
+  return { ...schedule(hooks, 'a sync of Argo CD', events), ...(hooks.length === 0 && { wave }) };
 }

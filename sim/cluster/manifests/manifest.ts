@@ -28,7 +28,7 @@ export interface Manifest {
   readonly randomKeys?: readonly string[];
   /** Set if the object is a hook of Helm or Argo CD. */
   readonly hook?: Hook;
-  /** Set if Argo CD applies the object, which it does in ascending waves. */
+  /** Set if Argo CD applies the object, which it does in ascending waves. A hook has a weight instead. */
   readonly wave?: number;
   /** The owners that the object names without a UID (owners.ts). */
   readonly owners?: readonly Owner[];

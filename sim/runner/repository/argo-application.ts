@@ -35,7 +35,7 @@ export function renderApplication(deployer: Deployer): Deployed {
   );
   if (parts.length === 0)
     parts.push(renderSource(deployer, mapOf(spec['source']), ['spec', 'source'], namespace));
-  // Of several definitions of an object, Argo CD applies the last.
+  // Argo CD applies the last definition of an object.
   const keyOf = ({ object }: Document): unknown =>
     object.metadata.name === undefined
       ? object

@@ -26,7 +26,8 @@ export function* blockedWaves(
     if (late === undefined) continue;
     const [title, other] = [manifest, late].map((one) => titleOf(one.translatedFrom ?? one.object));
     yield {
-      reason: 'hook-dependency',
+      reason: 'helm-hook',
+      basis: 'static',
       // Without a release, the two may belong to different Applications.
       severity: manifest.release === undefined ? 'warning' : 'error',
       ...subjectOf(manifest),
