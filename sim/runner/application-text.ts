@@ -77,14 +77,20 @@ export function renderTest(report: TestReport, details = false): string {
 
 /** Returns one line for each group that needs attention, the failed ones first. */
 function overviewLines({ groups, findings, coverage }: TestReport): readonly string[] {
+  const owners = new Map(groups.flatMap((group) => group.workloads.map((id) => [id, group])));
   const lines = groups
     .toSorted((a, b) => compareStrings(a.outcome, b.outcome))
     .flatMap((group) => {
-      const open = findings.filter(
+      const found = findings.filter(
         ({ id, isAccepted }) => isAccepted !== true && group.findings.includes(id),
       );
-      if (group.outcome === 'passed' && open.length === 0) return [];
+      // The outage of a shared dependency needs attention only in its own group.
+      const open = found.filter(
+        ({ id, cause }) => (owners.get(id.slice(cause.length + 1)) ?? group) === group,
+      );
       const untested = group.workloads.filter((id) => coverage.untested.includes(id)).length;
+      const isExplained = group.outcome === 'failed' && found.length > 0 && untested === 0;
+      if (open.length === 0 && (group.outcome === 'passed' || isExplained)) return [];
       const parts = [
         open.length > 0 &&
           `${severitiesText(open)} (${[...new Set(open.map(({ cause }) => cause))].join(', ')})`,

@@ -259,10 +259,12 @@ describe('sim test', () => {
     ]);
   });
 
-  it('is incomplete if a step has no effect', async () => {
+  it('is incomplete if no workload has a pod for the fault', async () => {
     const { report } = await run([cronJob('nightly', '0 3 * * *', '5')], { faults: 'drain' });
-    const text = 'drain: upgrade-nodes had no effect, because no node has a pod to evict.';
-    expect(report.untested).toContainEqual({ topic: 'step', text, isGap: true });
+    expect(report.outcome).toBe('incomplete');
+    expect(report.untested).toContainEqual(
+      expect.objectContaining({ id: 'untested/CronJob/default/nightly', isGap: true }),
+    );
   });
 
   it('reports a CronJob that one hung Job blocks', async () => {

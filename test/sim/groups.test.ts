@@ -100,6 +100,22 @@ describe('groups', () => {
     ]);
   });
 
+  it('run no copy for an address that all workloads read, unless a policy may block the call', async () => {
+    const container = { envFrom: [{ configMapRef: { name: 'shared' } }] };
+    const readers = Array.from({ length: 9 }, (_, i) => workload(`web${i}`, { container }));
+    const objects = [
+      workload('db'),
+      service('db'),
+      object('v1', 'ConfigMap', { data: { URL: 'http://db' } }),
+      ...readers,
+    ];
+    const policy = object('networking.k8s.io/v1', 'NetworkPolicy', { spec: { podSelector: {} } });
+    const { workloads, assumptions } = (await split(objects)).groups[1].plan.value;
+    expect(namesIn(workloads)).toBe('web0');
+    expect(assumptions.map(({ text }) => text).join()).toContain('another group tests it');
+    expect(namesIn((await split([...objects, policy])).groups[1].plan.value.workloads)).toBe('db web0');
+  });
+
   it('get only their own behaviours, flags and previous objects', async () => {
     const behaviours = fileWith(
       '[{image: a, start: 5s}, {workload: Deployment/default/b, stop: 1s}, {workload: "Deployment/default/*", stop: 2s}]',

@@ -51,10 +51,12 @@ export function servicesIn(manifests: readonly Manifest[]): readonly Service[] {
   return services;
 }
 
+/** `elsewhere` has the Services whose pods only other groups run, as `namespace/name`. */
 export function containerFactsOf(
   manifests: readonly Manifest[],
   workloads: readonly Workload[],
   behaviours: readonly Behaviour[],
+  elsewhere: readonly string[] = [],
 ): readonly ContainerFacts[] {
   const objects = new Map(
     manifests.map((one) => [
@@ -86,6 +88,8 @@ export function containerFactsOf(
     const pod = podOf(workload);
     const stated = findBehaviour(behaviours, pod, container) ?? {};
     const references = findReferences(pod, container, settings, servicesNamed).map((one, _, others) => {
+      if (elsewhere.includes(`${one.namespace}/${one.service}`))
+        return { ...one, isExternal: false, ignored: one.ignored ?? 'another group tests it' };
       if (one.ignored === undefined && isShared(one))
         return { ...one, ignored: 'its own pods mount the same file' };
       const similar = similarService(one, others, pod, services);

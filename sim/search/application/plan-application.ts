@@ -48,6 +48,8 @@ export interface PlanOptions {
   readonly isComplete?: boolean;
   /** The version that is running before the deployment. */
   readonly from?: { readonly manifests: readonly Manifest[]; readonly objects: readonly RawObject[] };
+  /** The Services whose pods only other groups run, as `namespace/name`. They get no requests. */
+  readonly elsewhere?: readonly string[];
   /** The Services to test, as `name` or `namespace/name`. If empty, all are tested. */
   readonly services: readonly string[];
 }
@@ -98,11 +100,11 @@ export function planApplication(
   const pods = workloads.reduce((sum, { replicas }) => sum + replicas, 0);
   if (pods > podsMax)
     return err(`the manifests create ${pods} pods; reduce their replicas to at most ${podsMax} in all`);
-  const { settings, from } = options;
+  const { settings, from, elsewhere = [] } = options;
   const oldManifests = from?.manifests ?? [];
   const oldWorkloads = workloadsOf(oldManifests);
-  const containers = containerFactsOf(manifests, workloads, settings.behaviours);
-  const oldContainers = containerFactsOf(oldManifests, oldWorkloads, settings.behaviours);
+  const containers = containerFactsOf(manifests, workloads, settings.behaviours, elsewhere);
+  const oldContainers = containerFactsOf(oldManifests, oldWorkloads, settings.behaviours, elsewhere);
   const behaviours = currentBehaviours(settings.behaviours, containers, oldContainers);
   const guessed = guessTraits(manifests, containers, oldContainers, settings.quorums);
   const { tested, untested } = selectServices(manifests, workloads, foreign);
@@ -123,7 +125,8 @@ export function planApplication(
     );
   }
   const isChosen = (label: string): boolean =>
-    options.services.length === 0 || options.services.some((name) => isNamed(label, name));
+    !elsewhere.includes(label) &&
+    (options.services.length === 0 || options.services.some((name) => isNamed(label, name)));
   const standIns = standInsFor(manifests, workloads);
   const planned = planTraffic(
     withRoles(

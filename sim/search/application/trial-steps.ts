@@ -47,10 +47,13 @@ function phasesOf(
 ): readonly (readonly RawStep[])[] {
   const { settings, exposure, restartable, objects, previous } = application;
   const by = isPartition ? 'cut' : 'crash';
+  const mayLoseCapacity = (each: 'node' | 'zone'): boolean =>
+    exposure.mayLoseCapacity[each] ||
+    (exposure.mayLoseCapacity.node && !settings.faults.includes('node-loss'));
   // Once a workload has survived a loss, the rest of it matters only if replacements can preempt pods or be blocked.
   const awaitsReplacements = (each: 'node' | 'zone'): boolean =>
     exposure.hasPriorities ||
-    (kind !== 'placement' && !isPartition && (application.hasFixedNodes || exposure.mayLoseCapacity[each]));
+    (kind !== 'placement' && !isPartition && (application.hasFixedNodes || mayLoseCapacity(each)));
   const lose = (each: 'node' | 'zone'): readonly RawStep[] => [
     {
       'fail-in-turn': {

@@ -10,10 +10,10 @@ import { backendsOf } from '../../../checks/availability/ingress-backends.ts';
 import { isChaosObject } from '../../../cluster/chaos/experiment.ts';
 import { isPodIdentity } from '../../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../../cluster/manifests/adapt.ts';
-import type { Manifest } from '../../../cluster/manifests/manifest.ts';
+import { identityOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import { stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
-import { isLazy } from '../../../cluster/traffic/dependencies.ts';
+import { isLazy, type Call } from '../../../cluster/traffic/dependencies.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { omittedPullSecret } from '../guesses/registries.ts';
 import { stringsAt, type Part } from './parts.ts';
@@ -35,6 +35,8 @@ const ambientKinds = /^(?:LimitRange|ReferenceGrant|CSIDriver|ResourceSlice|\w+A
 /** Kinds that other objects refer to by name. */
 const namedKinds = /^(?:ConfigMap|Secret|ServiceAccount|(?:Cluster)?Role|Gateway|ResourceClaim\w*|\w+Class)$/;
 const nameFields = /name$|^serviceAccount$|storage-class$/i;
+/** A setting of a ConfigMap or Secret that more workloads read is general, and says little about any of them. */
+const readersMax = 8;
 
 /** `containers` has those of all versions. */
 export function linksOf(parts: readonly Part[], containers: readonly ContainerFacts[]): readonly Link[] {
@@ -46,11 +48,15 @@ class LinkFinder {
   readonly #parts: readonly Part[];
   readonly #workloads: readonly Part[];
   readonly #byName: ReadonlyMap<string, readonly Part[]>;
+  /** The texts of the settings whose addresses link nothing. */
+  readonly #general: ReadonlySet<string>;
 
   constructor(parts: readonly Part[], containers: readonly ContainerFacts[]) {
     this.#parts = parts;
     this.#workloads = parts.filter(({ workloads }) => workloads.length > 0);
     this.#byName = groupedBy(parts, ({ name }) => name);
+    // A policy may block a call, which only a group with both sides shows.
+    this.#general = generalSettings(parts.some(({ kind }) => kind === 'NetworkPolicy') ? [] : containers);
     const byWorkload = groupedBy(containers, ({ workload }) => workload);
     const credentials = parts
       .filter(
@@ -254,11 +260,14 @@ class LinkFinder {
       ({ stated, calls }) => stated['depends-on'] === undefined && calls.every(isLazy),
     );
     for (const { container, calls, references } of containers) {
+      const isSpecific = ({ source }: Call): boolean =>
+        !isOptional ||
+        !references.some((one) => one.source === source && this.#general.has(one.setting.text));
       const misspelt = references.flatMap(({ similar, ignored }) =>
         ignored === undefined ? (similar ?? []) : [],
       );
       const callees = [
-        ...calls.map(({ service, namespace = part.namespace }) => [service, namespace]),
+        ...calls.filter(isSpecific).map(({ service, namespace = part.namespace }) => [service, namespace]),
         ...misspelt.map((service) => [service, part.namespace]),
       ];
       for (const [service, namespace] of callees) {
@@ -297,6 +306,24 @@ class LinkFinder {
     for (const from of [sources].flat())
       for (const to of [targets].flat()) this.links.push({ type, from, to });
   }
+}
+
+function generalSettings(containers: readonly ContainerFacts[]): ReadonlySet<string> {
+  const uses = containers.flatMap(({ workload, container, references }) =>
+    references
+      .filter(
+        ({ host }) =>
+          !stringsIn([container.command, container.args, stringsAt(container.env, /^value$/)]).some((own) =>
+            own.includes(host),
+          ),
+      )
+      .map(({ setting }) => ({ text: setting.text, reader: identityOf(workload.manifest) })),
+  );
+  return new Set(
+    [...groupedBy(uses, ({ text }) => text)].flatMap(([text, all]) =>
+      new Set(all.map(({ reader }) => reader)).size > readersMax ? text : [],
+    ),
+  );
 }
 
 function claimsOf({ kind, objects }: Part): readonly JsonMap[] {

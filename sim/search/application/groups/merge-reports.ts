@@ -99,9 +99,7 @@ function resultOf({ group, report, isCached }: GroupReport): GroupResult {
     name: group.name,
     outcome: report.outcome,
     workloads: group.workloads.map(({ manifest }) => workloadId(manifest.object)),
-    findings: report.findings
-      .filter((one) => one.severity === 'error' || !isOfCopy(one, group.copies))
-      .map(({ id }) => id),
+    findings: report.findings.map(({ id }) => id),
     isCached,
   };
 }

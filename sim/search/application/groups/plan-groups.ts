@@ -1,11 +1,9 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { compareStrings } from '../../../../src/base/order.ts';
-import { err, ok, type Result } from '../../../../src/base/result.ts';
-import { targetLabel } from '../../../checks/availability/service-workload.ts';
+import { err, type Result } from '../../../../src/base/result.ts';
 import { appliedEntries, workloadId, type Behaviour } from '../../../cluster/containers/behaviour.ts';
 import { isPodIdentity } from '../../../cluster/containers/pod-ports.ts';
-import { titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
-import type { RawObject } from '../../../cluster/manifests/object-catalog.ts';
+import { titleOf } from '../../../cluster/manifests/manifest.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import { containerFactsOf, podOf, type ContainerFacts } from '../container-facts.ts';
 import { isCulprit } from '../findings/finding.ts';
@@ -19,11 +17,6 @@ import { linksOf } from './links.ts';
 import { partsOf, subsetOf, type Part, type Version } from './parts.ts';
 import { splitParts, type Group } from './split.ts';
 
-export interface GroupOptions extends PlanOptions {
-  /** The Services whose pods are in other groups, as `namespace/name`. */
-  readonly unserved?: readonly string[];
-}
-
 export interface PlannedGroup {
   /** The ID of its first workload. */
   readonly name: string;
@@ -33,7 +26,7 @@ export interface PlannedGroup {
   /** The objects that other groups test, as `Kind namespace/name`. */
   readonly copies: ReadonlySet<string>;
   readonly plan: Result<TestPlan, string>;
-  readonly options: GroupOptions;
+  readonly options: PlanOptions;
   readonly newDraft: () => Draft;
 }
 
@@ -54,7 +47,7 @@ export function planGroups(
       settings.behaviours,
     ),
   );
-  const whole = { own: parts, copies: [], leaves: [], unserved: [] };
+  const whole = { own: parts, copies: [], unserved: [] };
   // Pods compete for room, and preempt each other, only on nodes of a stated size.
   const usesNodes = input?.nodes[0] !== undefined && (cluster.nodes ?? cluster.zones) === undefined;
   const sharesNodes = usesNodes || Object.keys(cluster.capacity).length > 0;
@@ -67,10 +60,17 @@ export function planGroups(
   });
   return groups
     .map((group) => {
-      const all = [...group.own, ...group.copies, ...group.unserved];
+      const served = new Set([...group.own, ...group.copies]);
+      const elsewhere = servicesAmong(parts.filter((part) => !served.has(part)));
+      const all = [...served, ...group.unserved];
       const subsets = groups.length === 1 ? versions : versions.map((one) => subsetOf(one, all));
       const narrowed = groups.length === 1 ? options : optionsFor(group, subsets[0]!, options, containers);
-      return planGroup(group, subsets, { ...narrowed, inputCauses: causesByGroup.get(group) ?? [] }, namespace);
+      return planGroup(
+        group,
+        subsets,
+        { ...narrowed, elsewhere, inputCauses: causesByGroup.get(group) ?? [] },
+        namespace,
+      );
     })
     .toSorted((a, b) => compareStrings(a.name, b.name));
 }
@@ -78,7 +78,7 @@ export function planGroups(
 function planGroup(
   group: Group,
   [current, old]: readonly Version[],
-  given: GroupOptions,
+  given: PlanOptions,
   namespace: string | undefined,
 ): PlannedGroup {
   const newDraft = () => new Draft(current!.sources, namespace);
@@ -97,7 +97,7 @@ function planGroup(
     copies: new Set(
       [...group.copies, ...group.unserved].map((one) => `${one.kind} ${one.namespace}/${one.name}`),
     ),
-    plan: tryPlan(() => planServed(current!.manifests, newDraft().items(), options)),
+    plan: tryPlan(() => planApplication(current!.manifests, newDraft().items(), options)),
     options,
     newDraft,
   };
@@ -130,40 +130,22 @@ export function guessesOf(
   };
 }
 
-/** Plans a test in which only the Services that have their pods get clients. */
-export function planServed(
-  manifests: readonly Manifest[],
-  objects: readonly RawObject[],
-  options: GroupOptions,
-): Result<TestPlan, string> {
-  const planned = planApplication(manifests, objects, options);
-  if (!planned.ok) return planned;
-  const { application } = planned.value;
-  const services = application.services.filter(
-    (one) => options.unserved?.includes(targetLabel(one)) !== true,
-  );
-  return ok({ ...planned.value, application: { ...application, services } });
-}
-
 /** Leaves out what concerns only other groups, because a plan or a scenario rejects what it does not use. */
 function optionsFor(
   group: Group,
   { manifests, unapplied }: Version,
   options: PlanOptions,
   containers: readonly ContainerFacts[],
-): GroupOptions {
+): PlanOptions {
   const { settings, input } = options;
   const parts = [...group.own, ...group.copies];
   const hasService = (name: string): boolean => servicesAmong(parts).some((label) => isNamed(label, name));
   const workloads = new Set(parts.flatMap((part) => part.workloads));
   const titles = new Set([...manifests.map(({ object }) => object), ...unapplied].map(titleOf));
-  const behaviours = [
-    ...behavioursFor(
-      containers.filter(({ workload }) => workloads.has(workload)),
-      settings.behaviours,
-    ),
-    ...group.leaves.map(({ objects }) => ({ workload: workloadId(objects[0]!), 'depends-on': [] })),
-  ];
+  const behaviours = behavioursFor(
+    containers.filter(({ workload }) => workloads.has(workload)),
+    settings.behaviours,
+  );
   return {
     ...options,
     settings: {
@@ -172,7 +154,6 @@ function optionsFor(
       quorums: settings.quorums.filter(({ service }) => hasService(service)),
     },
     services: options.services.filter(hasService),
-    unserved: servicesAmong(group.unserved),
     ...(input && {
       input: {
         ...input,

@@ -18,8 +18,6 @@ export interface Group {
   readonly own: readonly Part[];
   /** The workloads of other groups that it depends on, and what only they use. */
   readonly copies: readonly Part[];
-  /** The copied workloads whose own calls are left out. */
-  readonly leaves: readonly Part[];
   /** The Services that exist without their pods, so that a shared route stays valid. */
   readonly unserved: readonly Part[];
 }
@@ -110,7 +108,6 @@ class Graph {
     return {
       own: [...own],
       copies: [...all].filter((part) => !own.has(part)),
-      leaves: [...new Set(open.flatMap(({ type, from }) => (type === 'calls' ? from : [])))],
       unserved: [...new Set(open.flatMap(({ type, to }) => (type === 'names' ? to : [])))],
     };
   }

@@ -2,13 +2,12 @@ import { err, ok, type Result } from '../../../../src/base/result.ts';
 import { targetLabel } from '../../../checks/availability/service-workload.ts';
 import { identityOf } from '../../../cluster/manifests/manifest.ts';
 import { ObjectCatalog } from '../../../cluster/manifests/object-catalog.ts';
-import { planServed, type GroupOptions } from '../groups/plan-groups.ts';
-import type { TestPlan } from '../plan-application.ts';
+import { planApplication, type PlanOptions, type TestPlan } from '../plan-application.ts';
 import type { Draft } from './draft.ts';
 import { helmTimeoutMillis } from '../../../cluster/manifests/helm.ts';
 
 /** Plans the test of a draft with the nodes, faults and quorums of `original`, so that no patch can evade them. */
-export function replan(draft: Draft, original: TestPlan, options: GroupOptions): Result<TestPlan, string> {
+export function replan(draft: Draft, original: TestPlan, options: PlanOptions): Result<TestPlan, string> {
   const items = draft.items();
   const catalog = new ObjectCatalog(
     { readFile: () => '', directory: '' },
@@ -23,7 +22,7 @@ export function replan(draft: Draft, original: TestPlan, options: GroupOptions):
   });
   // A patch can correct a selector, and the runs show whether it has.
   const inputCauses = (options.inputCauses ?? []).filter(({ reason }) => reason !== 'no-pods');
-  const planned = planServed(manifests, items, { ...options, inputCauses });
+  const planned = planApplication(manifests, items, { ...options, inputCauses });
   if (!planned.ok) return planned;
   const { application } = planned.value;
   const { nodeGroups, exposure, services } = original.application;

@@ -23,7 +23,7 @@ export function groupProgress(total: number): {
   readonly stop: () => void;
 } {
   const bar = process.stderr.isTTY
-    ? new SingleBar({ format: '{bar} {text}', clearOnComplete: true, linewrap: true })
+    ? new SingleBar({ format: '{bar} {text}', clearOnComplete: true, linewrap: true, barsize: 20 })
     : undefined;
   const print = progressPrinter(shortTestMillis);
   let text = '';
