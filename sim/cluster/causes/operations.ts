@@ -53,6 +53,7 @@ export const operationCauses = {
   'hook-dependency': {
     ...staticError,
     field: 'metadata.annotations',
+    details: ['container', 'service'],
     restsOn: 'depends-on',
     text: 'A hook calls a Service that is not available when the hook runs. Before an installation, no Service of the release exists.',
   },
