@@ -28,7 +28,7 @@ button.time { padding: 0 4px; font-variant-numeric: tabular-nums; }
 .track-row { display: grid; grid-template-columns: 20% minmax(0, 1fr) 16%; gap: 8px; align-items: center; font-size: 12px; }
 .track-row > span { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
 .track-row.marked { background: color-mix(in srgb, var(--bad) 14%, transparent); font-weight: 600; }
-.track-row:is(.outage, .chart, .marked) > span { white-space: normal; }
+.track-row:is(.outage, .chart) > span { white-space: normal; }
 .track-row.outage > span:last-child { grid-column: 2 / -1; } .track-row.outage > span:first-child { padding-left: 16px; color: var(--faint); }
 .axis > div { display: flex; justify-content: space-between; }
 .track { position: relative; height: 17px; cursor: pointer; } .chart .track { height: 44px; }

@@ -37,8 +37,7 @@ export function withInheritedGuess(symptom: Finding, run: readonly Finding[]): F
 function guessesBehind(finding: Finding, plan: TestPlan): readonly Trait[] {
   const { cause, culprit, details } = finding;
   const key = entryOf(cause).restsOn;
-  // The wait for a later sync wave involves no call.
-  if (key === undefined || (cause === 'hook-dependency' && details.service === undefined)) return [];
+  if (key === undefined) return [];
   const subject = details.from ?? details.stray ?? (culprit && culpritLabel(culprit));
   const isSubject = ({ workload }: Pick<Trait, 'workload'>): boolean =>
     labelOf(workload) === subject ||
