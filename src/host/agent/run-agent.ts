@@ -21,7 +21,7 @@ import { runContained } from '../../platform/containment.ts';
 import { osNamespaceSockets } from '../../platform/os/net/os-namespace-sockets.ts';
 import { OsDatagrams } from '../../platform/os/net/os-datagrams.ts';
 import type { Address } from '../../platform/network.ts';
-import { tuneForService } from '../../platform/os/engine-limits.ts';
+import { limitYoungGeneration, tuneForService } from '../../platform/os/engine-limits.ts';
 import type { Platform } from '../../platform/platform.ts';
 import { createComponentPlatform } from '../component.ts';
 import { DiskProbe } from '../disk-probe.ts';
@@ -82,6 +82,7 @@ export async function runAgent(
   signal: AbortSignal,
 ): Promise<void> {
   tuneForService();
+  limitYoungGeneration();
   const { nodeName, pkiDirectory } = first;
   const { port } = first.kubeletListen;
   finishRenewals(pkiDirectory);
