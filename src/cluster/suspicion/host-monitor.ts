@@ -17,6 +17,7 @@ import type { Node } from '../../api/types/node.ts';
 import type { Endpoints } from '../../api/types/service.ts';
 import type { ApiServer } from '../../apiserver/api-server.ts';
 import { valueResponse } from '../../apiserver/requests/responses.ts';
+import { defineLimit } from '../../base/limits.ts';
 import { inParallel } from '../../base/parallel.ts';
 import type { ApiClient } from '../../client/api-client.ts';
 import { EventRecorder } from '../../client/event-recorder.ts';
@@ -56,7 +57,7 @@ const reportMillis = 2000;
 const recoveryMillis = 5000;
 /** How long the finding that a server is lost stays valid, because the next pass may hang. */
 const verdictMillis = 2000;
-const concurrentWritesMax = 16;
+const concurrentWritesMax = defineLimit('cluster.concurrent-suspicion-writes', 16, [1, 2]);
 /** How long a stopping server still serves after it has left its Service, and the limit including the writes. */
 const drainMillis = 500;
 const leaveMillisMax = 1000;
@@ -205,7 +206,7 @@ export class HostMonitor {
   }
 
   async #write(nodes: readonly Node[], isSuspect: boolean): Promise<void> {
-    await inParallel(nodes, concurrentWritesMax, (node) =>
+    await inParallel(nodes, concurrentWritesMax.value, (node) =>
       this.#attempt(() => writeSuspicion(this.#platform, this.#writer, node, isSuspect)),
     );
   }
