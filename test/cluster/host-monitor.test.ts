@@ -207,7 +207,7 @@ describe('the host monitor', () => {
     expect(await world.suspectsAfter(2000)).toEqual(['b']);
   });
 
-  it('keeps its tunnels while it is no endpoint, and becomes one again once it has a quorum', async () => {
+  it('keeps its tunnels while it is not an endpoint, and becomes one again once it has a quorum', async () => {
     const world = await start();
     world.raftSilence = { s2: 3000, s3: 3000 };
     world.endpoints.delete('s1');
