@@ -159,6 +159,8 @@ export interface ApplicationReport {
   readonly cronJobs?: readonly CronJobReport[];
   /** The workloads that lost a ready pod, as `Kind namespace/name`. */
   readonly disrupted?: readonly string[];
+  /** The workloads that had a running pod, as `Kind/namespace/name`. A generated name ends in `*`. */
+  readonly ran?: readonly string[];
   /** Set if the scenario has either workload. */
   readonly causes?: readonly Cause[];
 }

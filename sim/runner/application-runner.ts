@@ -18,12 +18,10 @@ export class ApplicationRunner {
   }
 
   /** Rejects if the simulator throws, or its thread exits. Later runs are not affected. */
-  async run(source: ScenarioSource, seed: number): Promise<RunReport> {
-    const report = await this.#slots.run(() =>
+  run(source: ScenarioSource, seed: number): Promise<RunReport> {
+    return this.#slots.run(() =>
       this.#isMainThreadFree ? this.#runHere(source, seed) : this.#runOnWorker(source, seed),
     );
-    // The generated scenario is not a file, so its positions mean nothing to the user.
-    return JSON.parse(JSON.stringify(report).replaceAll(/\bapplication-\d+\.yaml:\d+: /g, '')) as RunReport;
   }
 
   /** All runs must have ended. */

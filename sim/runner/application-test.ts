@@ -3,6 +3,7 @@
 import { Semaphore } from '../../src/base/semaphore.ts';
 import { invocation, quoteArgument } from '../../src/host/command-line.ts';
 import { workloadId } from '../cluster/containers/behaviour.ts';
+import { titleOf } from '../cluster/manifests/manifest.ts';
 import { idleFaults, isOfCopy, workloadGap } from '../search/application/findings/workload-coverage.ts';
 import { mergeFindings } from '../search/application/findings/run-findings.ts';
 import { mergeReports, type GroupReport } from '../search/application/groups/merge-reports.ts';
@@ -26,7 +27,7 @@ import {
 } from '../search/application/test-report.ts';
 import { defaultSeeds } from '../search/application/trials.ts';
 import { ApplicationRunner } from './application-runner.ts';
-import type { ReportCache } from './report-cache.ts';
+import type { TestCache } from './test-cache.ts';
 import { seedCount, seedsIn, type Seeds } from './seeds.ts';
 import { sourceText, type ScenarioSource } from './source.ts';
 
@@ -52,7 +53,7 @@ export interface RunOptions extends Gate {
   readonly jobs: number;
   readonly failFast: boolean;
   readonly verify: 'always' | 'on-failure' | 'never';
-  readonly cache?: ReportCache | undefined;
+  readonly cache?: TestCache<RunReport> | undefined;
   readonly onProgress: (progress: Readonly<TestProgress>) => void;
 }
 
@@ -91,6 +92,20 @@ export async function runApplicationTest(test: ApplicationTest, options: RunOpti
     await runner.close();
     cache?.prune();
   }
+}
+
+/** The generated scenario is not a file, so a position in it becomes that of the object which the message names. */
+function withUserLocations(report: RunReport, { manifests }: TestPlan): RunReport {
+  const position = /\bapplication-\d+\.yaml:\d+: (?=(?:[a-z ]*([A-Z]\w+ [\w.:-]*\w))?)/g;
+  const prefixOf = (_: string, title: string | undefined): string => {
+    const [named, other] = new Set(
+      manifests.flatMap((one) => (titleOf(one.object) === title ? one.location : [])),
+    );
+    return named === undefined || other !== undefined ? '' : `${named}: `;
+  };
+  return JSON.parse(JSON.stringify(report), (_, value: unknown) =>
+    typeof value === 'string' ? value.replaceAll(position, prefixOf) : value,
+  ) as RunReport;
 }
 
 type SharedOptions = RunOptions & { readonly runner: ApplicationRunner; readonly progress: TestProgress };
@@ -136,7 +151,12 @@ class GroupTest {
     const manifests = group.workloads.map(({ manifest }) => manifest);
     const report = {
       ...emptyReport(group.options.settings),
-      coverage: { tested: [], idle: [], untested: manifests.map(({ object }) => workloadId(object)) },
+      coverage: {
+        tested: [],
+        jobs: [],
+        idle: [],
+        untested: manifests.map(({ object }) => workloadId(object)),
+      },
       untested: manifests.map(({ object, location }) => workloadGap(workloadId(object), location, reason)),
     };
     return { group, report: withVerdict(report, this.#options), changes: [], isCached: false };
@@ -175,7 +195,7 @@ class GroupTest {
     const work = async (): Promise<void> => {
       for (const seed of pending) {
         try {
-          summary.add(await this.#simulate(source, seed));
+          summary.add(withUserLocations(await this.#simulate(source, seed), plan));
         } catch (error) {
           // The user's own policy or program would fail in every group.
           if ((source.policy ?? source.replace) !== undefined) throw error;

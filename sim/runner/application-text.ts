@@ -109,12 +109,14 @@ function outcomeText(outcome: TestReport['outcome']): string {
   return verdictText(outcome === 'incomplete' ? { verdict: 'passed', untested: [] } : { verdict: outcome });
 }
 
-function coverageText({ coverage: { tested, untested, idle }, untested: gaps }: TestReport): string {
+function coverageText({ coverage: { tested, untested, jobs, idle }, untested: gaps }: TestReport): string {
   const accepted = gaps.filter(({ topic, isAccepted }) => topic === 'workload' && isAccepted === true).length;
-  const others = [accepted > 0 && `${accepted} accepted`, idle.length > 0 && `${idle.length} idle`].filter(
-    Boolean,
-  );
-  const total = counted(tested.length + untested.length + idle.length, 'workload');
+  const others = [
+    accepted > 0 && `${accepted} accepted`,
+    jobs.length > 0 && `${counted(jobs.length, 'Job')} only ran`,
+    idle.length > 0 && `${idle.length} turned off`,
+  ].filter(Boolean);
+  const total = counted(tested.length + untested.length + jobs.length + idle.length, 'workload');
   return `${tested.length} of ${total} went through faults${others.length > 0 ? ` (${others.join(', ')})` : ''}`;
 }
 

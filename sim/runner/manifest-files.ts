@@ -7,7 +7,7 @@ import { readInput } from '../../src/host/files/input-file.ts';
 import { isDirectory, manifestsBelow } from '../../src/host/files/manifest-directory.ts';
 import { readKeyOf, type ReadFile } from '../cluster/manifests/read-files.ts';
 import type { Rendering } from '../cluster/manifests/rendering.ts';
-import { hasDeployers, render, toolFor } from './render-manifests.ts';
+import { needsRendering, render, toolFor } from './render-manifests.ts';
 import type { HostOptions } from './repository/workspace.ts';
 
 const contentBytesMax = 256 * 2 ** 20;
@@ -31,7 +31,7 @@ export function fileReader(
       throw new Error(
         `${name} is not a chart, because it has no Chart.yaml; remove values, set, release and upgrade`,
       );
-    if (tool !== undefined || (options.follows === true && hasDeployers(path))) {
+    if (tool !== undefined || (options.follows === true && needsRendering(path))) {
       const key = `drydock/rendering ${directory} ${readKeyOf(name, options)}`;
       const shared = sharesRenderings ? undefined : (getEnvironmentData(key) as Rendering | undefined);
       const rendering = renderings.get(key) ?? shared ?? render(name, directory, options, host);

@@ -10,7 +10,8 @@ import type { RenderOptions } from '../cluster/manifests/read-files.ts';
 import { withMetadata, type Document, type Rendering } from '../cluster/manifests/rendering.ts';
 import { UnavailableChart } from './repository/chart-store.ts';
 import { renderChart } from './repository/chart.ts';
-import { entriesBelow, isWithin } from './repository/checkout.ts';
+import { entriesBelow } from './repository/checkout.ts';
+import { renderDirectory } from './repository/directory.ts';
 import { follow, rendererOf } from './repository/follow.ts';
 import { kustomize } from './repository/kustomize.ts';
 import { SetupError } from './repository/tools.ts';
@@ -20,8 +21,13 @@ export { toolFor };
 
 const commands = { helm: 'helm template', kustomize: 'kubectl kustomize' };
 
+/** Reports whether a path that is neither a chart nor a kustomization has something to render. */
+export function needsRendering(path: string): boolean {
+  return (isDirectory(path) && partsBelow(path).some(isDirectory)) || hasDeployers(path);
+}
+
 /** Reports whether a file or directory has an object of Flux or Argo CD that deploys others. */
-export function hasDeployers(path: string): boolean {
+function hasDeployers(path: string): boolean {
   const files = isDirectory(path)
     ? entriesBelow(path, (one) => !basename(one).startsWith('.')).filter((one) =>
         /\.(?:ya?ml|json)$/i.test(one),
@@ -57,7 +63,7 @@ export function render(
   let documents: readonly Document[] = [];
   let isRepository = tool === undefined;
   try {
-    if (tool === undefined) documents = renderParts(workspace, input, namespace);
+    if (tool === undefined) documents = renderDirectory(workspace, input, namespace, hasDeployers(input));
     else {
       documents =
         tool === 'helm' ? renderRelease(workspace, input, values, options) : kustomize(workspace, input);
@@ -106,31 +112,4 @@ function renderRelease(
     );
     return documents;
   }
-}
-
-/** Reads a file, or a directory as Flux does: with the kustomizations below it. */
-function renderParts(
-  workspace: Workspace,
-  input: string,
-  namespace: string | undefined,
-): readonly Document[] {
-  const paths = isDirectory(input) ? partsBelow(input) : [input];
-  const charts = paths.filter((path) => toolFor(path) === 'helm');
-  const parts = paths
-    .filter((path) => !charts.includes(path))
-    .map((path) => {
-      const documents = isDirectory(path)
-        ? workspace.attempt(workspace.subjectAt('Directory', path), () => kustomize(workspace, path))
-        : workspace.readManifests(path);
-      return { path, documents: documents.map((one) => withMetadata(one, { namespace })) };
-    });
-  const documents = follow(workspace, input, parts);
-  const store = workspace.charts.directory;
-  for (const path of charts)
-    if (!workspace.used.has(path) && (store === undefined || !isWithin(store, path)))
-      workspace.gap(
-        workspace.subjectAt('Chart', path),
-        'nothing that was rendered deploys it; name it as a path, or name only the directory of the cluster',
-      );
-  return documents;
 }

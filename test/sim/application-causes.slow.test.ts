@@ -267,6 +267,51 @@ describe('sim test', () => {
     );
   });
 
+  it('counts a workload without lasting pods only if it ran or is turned off', async () => {
+    const nightly = (name) => cronJob(name, '0 3 * * *', '5');
+    const [suspended, gated] = [nightly('suspended'), nightly('gated')];
+    suspended.spec.suspend = true;
+    gated.spec.jobTemplate.spec.template.spec.initContainers = [
+      { name: 'wait', image: 'busybox', command: ['sleep', 'infinity'] },
+    ];
+    const { report } = await run(
+      [
+        nightly('nightly'),
+        suspended,
+        gated,
+        {
+          apiVersion: 'batch/v1',
+          kind: 'Job',
+          metadata: { generateName: 'once-' },
+          ...nightly('once').spec.jobTemplate,
+        },
+        workload('off', { replicas: 0 }),
+        workload('scaled', { replicas: 0 }),
+        {
+          apiVersion: 'keda.sh/v1alpha1',
+          kind: 'ScaledObject',
+          metadata: { name: 'scaled' },
+          spec: { scaleTargetRef: { name: 'scaled' }, triggers: [{ type: 'kafka' }] },
+        },
+      ],
+      { faults: 'drain' },
+    );
+    expect(report.coverage).toEqual({
+      tested: [],
+      untested: ['CronJob/default/gated', 'Deployment/default/scaled'],
+      jobs: ['CronJob/default/nightly', 'Job/default/once-*'],
+      idle: ['CronJob/default/suspended', 'Deployment/default/off'],
+    });
+  });
+
+  it('names the file and line of an object that the API server rejects', async () => {
+    const clashing = ['a', 'b'].map((name) =>
+      service(name, { type: 'NodePort', selector: { app: 'web' }, ports: [{ port: 80, nodePort: 30_080 }] }),
+    );
+    const { report } = await run([workload('web'), ...clashing], { faults: 'drain' });
+    expect(report.problems[0].message).toMatch(/app\.yaml:\d+: .*Service b/);
+  });
+
   it('reports a CronJob that one hung Job blocks', async () => {
     const { found } = await run(
       [

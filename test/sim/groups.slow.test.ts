@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
-import { ReportCache } from '../../sim/runner/report-cache.ts';
+import { TestCache } from '../../sim/runner/test-cache.ts';
 import { loadGroups } from '../../src/cli/commands/sim/test-application.ts';
 import { fileWith, load, separableExamples } from './outage-examples.ts';
 
@@ -26,7 +26,7 @@ it(
     const property = fc.asyncProperty(
       fc.shuffledSubarray(candidates, { minLength: 2, maxLength: 3 }),
       async (examples) => {
-        const cache = new ReportCache(dirname(fileWith('')));
+        const cache = new TestCache(dirname(fileWith('')));
         const alone = [];
         for (const { objects } of examples) alone.push(await reportOf(objects, cache));
         const combined = examples.flatMap(({ objects }) => objects);

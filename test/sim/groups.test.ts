@@ -7,7 +7,7 @@ import { ApplicationRunner } from '../../sim/runner/application-runner.ts';
 import { runApplicationTest } from '../../sim/runner/application-test.ts';
 import { renderTest } from '../../sim/runner/application-text.ts';
 import { hashOf, pruneEntries, writeEntry } from '../../sim/runner/cache-files.ts';
-import { ReportCache } from '../../sim/runner/report-cache.ts';
+import { TestCache } from '../../sim/runner/test-cache.ts';
 import { loadScenario } from '../../sim/runner/source.ts';
 import { baselineText, parseBaseline } from '../../sim/search/application/findings/baseline.ts';
 import { junitText } from '../../sim/search/application/junit.ts';
@@ -231,7 +231,7 @@ describe('the verdict', () => {
 describe('the cache', () => {
   it('repeats only the groups that changed, crashed or are damaged, and has no stale positions', async () => {
     const directory = dirname(fileWith(''));
-    const options = { cache: new ReportCache(directory) };
+    const options = { cache: new TestCache(directory, 'runs') };
     const cached = ({ groups }) => groups.map(({ isCached }) => isCached);
     const [crashes, stuck] = [workload('crashes'), workload('stuck')];
     expect((await gate([stuck, crashes, workload('fine')], options)).findings).toMatchObject([{ line: 1 }]);

@@ -1,5 +1,14 @@
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -316,12 +325,53 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     expect(requests[0]).toBe(2);
   });
 
+  it('without an entry point has its outermost parts tested, and their alternatives as gaps', () => {
+    const { names, gaps } = loadFrom(
+      repository({
+        ...overlay,
+        ...shop('one'),
+        ...shop('two'),
+        'base/nested/kustomization.yaml': 'resources: [map.yaml]',
+        'base/nested/map.yaml': settings('nested'),
+        'prod/kustomization.yaml': 'resources: [../base]',
+        'test/kustomization.yaml': { resources: ['../base'], patches: adding('ConfigMap', '/data/b', 'x') },
+      }),
+      { file: '.' },
+    );
+    expect(names.toSorted()).toEqual(['/nested', '/one', '/two', '/web', '/web-2']);
+    expect(gaps).toEqual({ test: expect.stringMatching(/^prod also .*`drydock sim test test`/) });
+  });
+
+  it('does not confine a kustomization that the user names', () => {
+    const root = repository({
+      'cluster/kustomization.yaml': 'resources: [../../base]',
+      '../base/kustomization.yaml': 'resources: [map.yaml]',
+      '../base/map.yaml': settings('outside'),
+    });
+    expect(loadFrom(root).names).toEqual(['/outside']);
+  });
+
+  it('is rendered by a kubectl that lacks buildMetadata', () => {
+    const root = repository({
+      ...overlay,
+      kubectl: `#!/bin/sh
+read -r text < "$3/kustomization.yaml"
+case $text in *buildMetadata*) echo 'unknown field "buildMetadata"' >&2; exit 1;; esac
+exec '${resolve(findTool('kubectl'))}' "$@"`,
+    });
+    chmodSync(join(root, 'kubectl'), 0o755);
+    vi.stubEnv('PATH', root);
+    expect(loadFrom(root, { file: 'prod' }).manifests.at(-1).location).toBe('prod/kustomization.yaml:1');
+  });
+
   it('keeps a rendering until its input changes', () => {
     const root = repository(shop('cluster', '{{ uuidv4 }}'));
     const render = () => loadFrom(root, undefined, { cache: join(root, 'cache') }).manifests[0];
     const first = render();
     expect(first.randomKeys).toEqual(['a']);
     expect(render().object).toEqual(first.object);
+    const [entry] = readdirSync(join(root, 'cache/renderings'));
+    expect(readFileSync(join(root, 'cache/renderings', entry), 'latin1')).not.toContain(first.object.data.a);
     writeFileSync(
       join(root, 'cluster/templates/map.yaml'),
       configMap('kept', '{{ if .Release.IsInstall }}{{ uuidv4 }}{{ end }}'),

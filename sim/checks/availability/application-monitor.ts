@@ -50,6 +50,7 @@ export class ApplicationMonitor implements Checker {
   readonly #samplers = new Map<number, Sampler[]>();
   readonly #watchers: WorkloadWatcher[] = [];
   readonly #disrupted = new Set<string>();
+  readonly #ran = new Set<string>();
   #clients: readonly ServiceClient[] = [];
   /** Set while the workloads run. */
   #context: Evidence | undefined;
@@ -111,6 +112,13 @@ export class ApplicationMonitor implements Checker {
     this.#health.incidents.observe(observation);
     if (observation.type !== 'object-changed') return;
     const { change, object, previous = object } = observation;
+    if (isKind(object, pods) && ['Running', 'Succeeded'].includes(object.status?.phase ?? '')) {
+      const {
+        kind,
+        metadata: { namespace, name, generateName },
+      } = workloadOf(object, context.state);
+      this.#ran.add(`${kind}/${namespace}/${generateName === undefined ? name : `${generateName}*`}`);
+    }
     if (change === 'ADDED') this.#watch(object, context);
     else if (isReadyPod(previous) && (change === 'DELETED' || !isReadyPod(object)))
       this.#disrupted.add(objectLabel(workloadOf(object, context.state)));
@@ -142,6 +150,7 @@ export class ApplicationMonitor implements Checker {
         workloads: this.#watchers.flatMap((watcher) => watcher.finish() ?? []),
         cronJobs: health.jobs.cronJobs(),
         disrupted: [...this.#disrupted],
+        ran: [...this.#ran],
       }),
       causes: distinctCauses([
         ...errors,

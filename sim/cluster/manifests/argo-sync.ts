@@ -25,7 +25,7 @@ interface Schedule {
   readonly whySkipped?: string;
 }
 
-/** Reads the annotations that the tool of `release` honours. Without a release, those of Helm take precedence. */
+/** Reads the annotations that the tool of `release` honours. Without such a tool, those of Helm take precedence. */
 export function scheduleOf(
   object: NewObject<ApiObject>,
   release: Release | undefined,
@@ -40,7 +40,7 @@ export function scheduleOf(
   if (release?.kind === 'Kustomization') return { hooks: [] };
   const isAnnotated = ownEvents.length + annotationItems(object, 'argocd.argoproj.io/sync-wave').length > 0;
   if (
-    release === undefined
+    release === undefined || release.kind === 'Chart'
       ? helmEvents.length > 0 || !isAnnotated || timeoutMillis === undefined
       : release.kind === 'HelmRelease'
   )

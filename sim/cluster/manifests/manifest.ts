@@ -34,7 +34,7 @@ export interface Manifest {
   readonly owners?: readonly Owner[];
 }
 
-/** A Flux Kustomization, a HelmRelease or an Argo CD Application. */
+/** A Flux Kustomization, a HelmRelease, an Argo CD Application, or one of the charts in a directory. */
 export interface Release {
   readonly kind: string;
   readonly namespace: string;

@@ -36,7 +36,10 @@ export function withoutUnusedDefinitions(
 }
 
 /** Reports whether a second definition of an object adds nothing to test. */
-export function isRepetition({ object, isStandIn }: Manifest, earlier: Manifest): boolean {
+export function isRepetition(
+  { object, isStandIn }: Pick<Manifest, 'object' | 'isStandIn'>,
+  earlier: Pick<Manifest, 'object'>,
+): boolean {
   return (
     isStandIn === true ||
     object.kind === 'Namespace' ||

@@ -44,6 +44,10 @@ export function workloadsOf(manifests: readonly Manifest[]): readonly Workload[]
   });
 }
 
+export function isTurnedOff({ replicas, manifest }: Workload): boolean {
+  return replicas === 0 || specOf(manifest)['suspend'] === true;
+}
+
 /** Returns the spec as the API server stores it. */
 export function specOf(manifest: Manifest): ReturnType<typeof mapOf> {
   return mapOf(mapOf(decode(manifest).object)['spec']);

@@ -1,4 +1,4 @@
-/** Finds the root of the repository that contains an input, and keeps all paths inside it. */
+/** Finds the root of the repository that contains an input, and keeps the paths of Flux and Argo CD inside it. */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
@@ -35,6 +35,8 @@ export function entriesBelow(root: string, enters: (path: string) => boolean): r
 }
 
 export class Checkout {
+  /** Set once deployers are followed. Like its tool, a path that the user names may read other files. */
+  isConfined = false;
   readonly #input: string;
   readonly #gitRoot: string | undefined;
   /** The directories that may be the root, the likeliest first. */
@@ -71,7 +73,8 @@ export class Checkout {
   resolve(directory: string, name: string): string {
     const path = resolve(directory, name);
     const real = existsSync(path) ? realpathSync(path) : undefined;
-    if (!isWithin(this.#boundary ?? '/', real ?? path)) throw new Error(`${name} is outside the repository`);
+    if (this.isConfined && !isWithin(this.#boundary ?? '/', real ?? path))
+      throw new Error(`${name} is outside the repository`);
     if (real === undefined) throw new Error(`${name} does not exist`);
     if (!isDirectory(real) && !statSync(real).isFile()) throw new Error(`${name} is not a regular file`);
     return real;

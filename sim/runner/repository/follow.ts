@@ -7,7 +7,7 @@ import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
 import { waveOf } from '../../cluster/manifests/argo-sync.ts';
 import { isExported } from '../../cluster/manifests/cluster-export.ts';
 import { fieldAt } from '../../cluster/manifests/fields.ts';
-import { releaseAnnotation, releaseKeyOf } from '../../cluster/manifests/manifest.ts';
+import { releaseAnnotation, releaseKeyOf, type Release } from '../../cluster/manifests/manifest.ts';
 import { referencesIn } from '../../cluster/manifests/placeholders.ts';
 import { withMetadata, type Document } from '../../cluster/manifests/rendering.ts';
 import { renderApplicationSet } from './argo-application-set.ts';
@@ -46,6 +46,7 @@ interface Unit {
 
 /** Returns all objects in the order of deployment. `input` is the real path that contains the `parts`. */
 export function follow(workspace: Workspace, input: string, parts: readonly Unit[]): readonly Document[] {
+  workspace.checkout.isConfined = true;
   const units: Unit[] = [];
   const followed = new Map<string, Deployer>();
   const pending: { readonly deployer: Deployer; readonly parent: Unit; readonly depth: number }[] = [];
@@ -123,7 +124,14 @@ function nextOf(pending: readonly Deployer[], input: string): number {
 function deploy(deployer: Deployer): readonly Document[] {
   const { documents, namespace, location } = rendererOf(deployer.document)!(deployer);
   if (documents.length === 0) deployer.workspace.note(deployer.subject, 'yields no objects', 'skipped');
-  const release = { ...deployer.subject, location };
+  return inRelease(documents, { ...deployer.subject, location }, namespace);
+}
+
+export function inRelease(
+  documents: readonly Document[],
+  release: Release,
+  namespace?: string,
+): readonly Document[] {
   const annotations = { [releaseAnnotation]: releaseKeyOf(release) };
   return documents.map((one) => ({ ...withMetadata(one, { namespace, annotations }), release }));
 }

@@ -10,6 +10,7 @@ import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { fieldAt, withoutFields } from '../../cluster/manifests/fields.ts';
 import type { Document } from '../../cluster/manifests/rendering.ts';
 import { remoteChart, renderChart } from './chart.ts';
+import { isWithin } from './checkout.ts';
 import { documentsOf, run, type Files } from './tools.ts';
 import { parseMaps, partsBelow, toolFiles, toolFor, type Workspace } from './workspace.ts';
 
@@ -70,17 +71,9 @@ class Build {
 
   /** `given` replaces the contents of the directory. */
   run({ edits = {}, substitute }: BuildOptions, given?: readonly Document[]): readonly Document[] {
-    const { tools, checkout, shown, sources } = this.#workspace;
-    this.#addDirectory(this.#top, { ...edits, buildMetadata: ['originAnnotations'] }, given);
-    const base = checkout.boundary ?? '/';
-    const files: Files = new Map([...this.#files].map(([path, content]) => [relative(base, path), content]));
-    const top = relative(base, this.#top);
-    // Flux allows any file of the repository.
-    const flags = checkout.boundary === undefined ? [] : ['--load-restrictor=LoadRestrictionsNone'];
-    const output = tools.render('kubectl', files, [top, flags], (copy) =>
-      run('kubectl', ['kustomize', ...flags, join(copy, top)]),
-    );
-    return documentsOf(output).flatMap((text) => {
+    const { shown, sources } = this.#workspace;
+    this.#addDirectory(this.#top, edits, given);
+    return documentsOf(this.#build()).flatMap((text) => {
       const substituted = substitute !== undefined && text.includes('$') ? substitute(text) : text;
       const parsed = parseLocatedManifests(substituted, `${shown(this.#top)} (as rendered)`);
       if (!parsed.ok) throw new Error(parsed.error);
@@ -96,6 +89,32 @@ class Build {
         return { file: shown(path), renderedBy: 'kustomize', ...rendered, object, patches: this.#patches };
       });
     });
+  }
+
+  #build(): string {
+    const {
+      tools,
+      checkout: { boundary = '/' },
+    } = this.#workspace;
+    const base = [...this.#files.keys()].every((path) => isWithin(boundary, path)) ? boundary : '/';
+    const files: Files = new Map([...this.#files].map(([path, content]) => [relative(base, path), content]));
+    const main = relative(base, kustomizationIn(this.#top) ?? join(this.#top, 'kustomization.yaml'));
+    const build = (input: Files, flags: readonly string[]): string =>
+      tools.render('kubectl', input, [main, flags], (copy) =>
+        run('kubectl', ['kustomize', ...flags, join(copy, dirname(main))]),
+      );
+    const own = mapOf(JSON.parse(String(files.get(main))));
+    const buildMetadata = [...listOf(own['buildMetadata']), 'originAnnotations'];
+    // Flux allows any file of the repository.
+    const flags = base === '/' ? [] : ['--load-restrictor=LoadRestrictionsNone'];
+    try {
+      return build(new Map(files).set(main, JSON.stringify({ ...own, buildMetadata })), flags);
+    } catch (error) {
+      // An old kubectl cannot record origins, and an older one also lacks the flag.
+      const { message } = error as Error;
+      if (!/buildMetadata|unknown flag/.test(message)) throw error;
+      return build(files, message.includes('unknown flag') ? [] : flags);
+    }
   }
 
   #addDirectory(directory: string, edits: JsonMap = {}, given?: readonly Document[]): void {

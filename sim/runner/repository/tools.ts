@@ -1,27 +1,15 @@
 /** Runs the user's `helm` and `kubectl` on temporary copies of their input, and caches the results. */
 
 import { spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  statSync,
-  utimesSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
+import { hashOf } from '../cache-files.ts';
+import { TestCache } from '../test-cache.ts';
+
 const outputBytesMax = 64 * 1024 ** 2;
 const toolMillisMax = 120_000;
-const cachedResultsMax = 2000;
-/** Raise it when the same input gives another result. */
-const cacheVersion = 1;
 
 type Program = 'helm' | 'kubectl';
 
@@ -51,11 +39,11 @@ export function documentsOf(output: string): readonly string[] {
 }
 
 export class Tools {
-  readonly #cache: string | undefined;
+  readonly #cache: TestCache<unknown> | undefined;
   readonly #versions = new Map<Program, string>();
 
   constructor(cache: string | undefined) {
-    this.#cache = cache === undefined ? undefined : join(cache, 'renderings');
+    this.#cache = cache === undefined ? undefined : new TestCache(cache, 'renderings');
   }
 
   /** Calls `render` with a directory that has `files`, unless its result for them and `options` is cached. */
@@ -63,38 +51,21 @@ export class Tools {
     if (this.#cache === undefined) return withFiles(files, render);
     if (!this.#versions.has(program))
       this.#versions.set(program, run(program, ['version', program === 'helm' ? '--short' : '--client']));
-    const hash = createHash('sha256').update(
-      JSON.stringify([cacheVersion, this.#versions.get(program), options]),
-    );
-    for (const [name, content] of files) hash.update(`${name}\0${content.length}\0`).update(content);
-    const file = join(this.#cache, `${hash.digest('hex')}.json`);
-    try {
-      utimesSync(file, new Date(), new Date());
-      return JSON.parse(readFileSync(file, 'utf8')) as T;
-    } catch {
-      // A missing or incomplete result is rendered again.
-    }
+    const input = [
+      this.#versions.get(program),
+      options,
+      [...files].map(([name, data]) => [name, hashOf(data)]),
+    ];
+    const stored = this.#cache.get(input);
+    if (stored !== undefined) return stored as T;
     const result = withFiles(files, render);
-    try {
-      mkdirSync(this.#cache, { recursive: true });
-      // Rendered objects may be Secrets.
-      writeFileSync(file, JSON.stringify(result), { mode: 0o600 });
-    } catch (error) {
-      throw new SetupError(`${(error as Error).message}; pass a writable directory to --cache`);
-    }
+    this.#cache.set(input, result);
     return result;
   }
 
   /** Removes the results that have been unused for longest. */
   pruneCache(): void {
-    const cache = this.#cache;
-    if (cache === undefined || !existsSync(cache)) return;
-    const results = readdirSync(cache)
-      .filter((name) => /^[\da-f]{64}\.json$/.test(name))
-      .map((name) => join(cache, name))
-      .map((file) => ({ file, millis: statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0 }));
-    for (const { file } of results.toSorted((a, b) => b.millis - a.millis).slice(cachedResultsMax))
-      rmSync(file, { force: true });
+    this.#cache?.prune();
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * sim/runner/repository renders charts and kustomizations, and follows the objects of Flux and Argo CD that deploy them.
  *
- * 1. The tools get copies of checked files, so they cannot change the repository, leave it or run its plugins.
+ * 1. The tools get copies of checked files, so they cannot change the repository or run its plugins.
  * 2. Only `helm pull` uses the network.
  * 3. A part that cannot be rendered throws an Error, which `attempt` records as a gap.
  */
@@ -38,12 +38,16 @@ export function toolFor(path: string): Tool | undefined {
   );
 }
 
-/** Lists the manifest files, charts and kustomizations below a directory. */
-export function partsBelow(directory: string): readonly string[] {
+/** Lists the manifest files, charts and kustomizations below a directory, and optionally those nested in a kustomization. */
+export function partsBelow(directory: string, withNested = false): readonly string[] {
   const isVisible = (path: string): boolean => !basename(path).startsWith('.');
-  return entriesBelow(directory, (path) => isVisible(path) && toolFor(path) === undefined)
-    .filter(isVisible)
-    .filter((path) => (isDirectory(path) ? toolFor(path) !== undefined : /\.(?:ya?ml|json)$/i.test(path)));
+  const below = (enters: (tool: Tool | undefined) => boolean) =>
+    entriesBelow(directory, (path) => isVisible(path) && enters(toolFor(path))).filter(isVisible);
+  const outer = below((tool) => tool === undefined);
+  const nested = withNested ? below((tool) => tool !== 'helm').filter(isDirectory) : [];
+  return [...new Set([...outer, ...nested])].filter((path) =>
+    isDirectory(path) ? toolFor(path) !== undefined : /\.(?:ya?ml|json)$/i.test(path),
+  );
 }
 
 /** Parses a file of settings. As in the tools, the last value of a repeated key wins. */

@@ -70,6 +70,8 @@ export interface Application {
   readonly restartable: readonly Readonly<Record<string, string>>[];
   /** The Chaos Mesh experiments among the manifests. */
   readonly experiments: readonly RawObject[];
+  /** One Job for each CronJob whose schedule is too rare for a run. */
+  readonly manualJobs: readonly RawObject[];
   readonly exposure: Exposure;
   /** The version from which the `rollout` trial starts, if it is not the same. */
   readonly previous?: PreviousVersion;

@@ -4,11 +4,13 @@ import { mapOf } from '../../../src/api/formats/json.ts';
 import { matchesLabelSelector, type Labels } from '../../../src/api/meta/selector.ts';
 import { allContainers } from '../../../src/api/pods/all-containers.ts';
 import { allowsManyNodes } from '../../../src/api/storage/binding.ts';
+import type { OwnerReference } from '../../../src/api/types/meta.ts';
 import { defaultPullPolicy } from '../../../src/kubelet/container/image-puller.ts';
 import { isService } from '../../checks/availability/service-workload.ts';
 import type { Behaviour } from '../../cluster/containers/behaviour.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
 import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
-import { specOf, type Workload } from '../../cluster/manifests/workloads.ts';
+import { isTurnedOff, specOf, type Workload } from '../../cluster/manifests/workloads.ts';
 import { repeatsReadinessProbe } from '../../cluster/containers/probe-targets.ts';
 import { serviceKey } from '../../cluster/traffic/endpoint-index.ts';
 import { servicesIn, type ContainerFacts } from './container-facts.ts';
@@ -18,6 +20,8 @@ export interface Exposure {
   readonly hasReplicas: boolean;
   /** How long a run must last for CronJobs to start three Jobs, and for heaps, behaviours and autoscalers to act. */
   readonly observationMinutes: number;
+  /** Whether it has Jobs, or similar pods, that the installation does not wait for. */
+  readonly hasJobs: boolean;
   readonly alwaysPulls: boolean;
   /** Whether old and new pods of a rollout use the same disk. */
   readonly sharesDisks: boolean;
@@ -86,6 +90,10 @@ export function exposureOf(
         .map((minutes) => Math.min(minutes, onsetMinutesMax) + reactionMinutes),
       behaviours.some(({ memory }) => memory === 'heap') ? reactionMinutes : 0,
     ),
+    hasJobs: workloads.some(
+      (one) =>
+        one.spec.restartPolicy !== 'Always' && one.manifest.hook === undefined && cronMinutesOf(one) === 0,
+    ),
     alwaysPulls: containers.some(
       ({ image = '', imagePullPolicy }) => (imagePullPolicy ?? defaultPullPolicy(image)) === 'Always',
     ),
@@ -110,11 +118,34 @@ export function exposureOf(
 }
 
 /** Returns the time in which a CronJob starts three Jobs or more, or 0 if it runs less often than every 15 minutes. */
-function cronMinutesOf({ kind, manifest }: Workload): number {
+export function cronMinutesOf({ kind, manifest }: Workload): number {
   const match =
     kind === 'CronJob' ? /^(?:\*|\S+\/(\d+)) \* /.exec(String(specOf(manifest)['schedule'])) : null;
   const period = Number(match?.[1] ?? 1);
   return match === null || period > 15 ? 0 : 3 * period + 2;
+}
+
+/** Returns a Job for each CronJob that no run waits for, like `kubectl create job --from`. */
+export function manualJobsOf(workloads: readonly Workload[]): readonly Manifest['object'][] {
+  return workloads
+    .filter((one) => one.kind === 'CronJob' && cronMinutesOf(one) === 0 && !isTurnedOff(one))
+    .flatMap(({ manifest: { object }, namespace }) => {
+      const {
+        apiVersion,
+        kind,
+        metadata: { name },
+      } = object;
+      const { metadata, spec } = mapOf(fieldAt(object, 'spec', 'jobTemplate'));
+      const ownerReferences = [{ apiVersion, kind, name, controller: true } as OwnerReference];
+      const labels = mapOf(fieldAt(metadata, 'labels')) as Labels;
+      const job = {
+        apiVersion,
+        kind: 'Job',
+        metadata: { name: `${name}-0`, namespace, labels, ownerReferences },
+        spec,
+      };
+      return name === undefined ? [] : job;
+    });
 }
 
 export function hasExclusiveClaim(workload: Workload, manifests: readonly Manifest[]): boolean {

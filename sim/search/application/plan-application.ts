@@ -22,7 +22,7 @@ import {
   type Assumption,
   type SkippedFault,
 } from './assumptions.ts';
-import { exposureOf } from './exposure.ts';
+import { exposureOf, manualJobsOf } from './exposure.ts';
 import type { ObjectNote } from '../../cluster/manifests/notices.ts';
 import { exportedNodeGroups } from './exported-nodes.ts';
 import type { Cause } from '../../cluster/service-report.ts';
@@ -164,6 +164,7 @@ export function planApplication(
     hasFixedNodes: usesNodes || cluster.nodes !== undefined,
     services,
     restartable: workloads.filter(isRestartable).map(({ manifest }) => referenceTo(manifest)),
+    manualJobs: manualJobsOf(workloads),
     exposure: exposureOf(manifests, workloads, behaviours, containers),
     ...(from && {
       previous: {

@@ -1,12 +1,14 @@
 import { neverAnsweredName } from '../../checks/availability/service-bounds.ts';
 import type { ApplicationReport, Cause, DamageReason, Diagnosis } from '../../cluster/service-report.ts';
 import { targetLabel } from '../../checks/availability/service-workload.ts';
+import { workloadId } from '../../cluster/containers/behaviour.ts';
 import { durationMillis } from '../../cluster/input/schema.ts';
 import type { Violation } from '../../cluster/observations.ts';
 import type { PodProblem } from '../../cluster/pod-problems.ts';
 import type { SimulationReport } from '../../scenario/report.ts';
 import { recoveryName, zonesOf } from './application-scenario.ts';
 import type { FaultKind, TestSettings } from './application.ts';
+import { cronMinutesOf } from './exposure.ts';
 import type { TestPlan } from './plan-application.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { downtimes } from './trial-steps.ts';
@@ -168,7 +170,7 @@ export function emptyReport(settings: TestSettings): TestReport {
   const report = {
     findings: [],
     groups: [],
-    coverage: { tested: [], untested: [], idle: [] },
+    coverage: { tested: [], untested: [], jobs: [], idle: [] },
     untested: [],
     seeds: 0,
     faults: Object.fromEntries(faults.map((kind) => [kind, 0])),
@@ -209,6 +211,7 @@ export class TestSummary {
   readonly #scope: Scope;
   /** The objects that a fault reached, as `Kind namespace/name`. */
   readonly #reached = new Set<string>();
+  readonly #ran = new Set<string>();
   readonly #faults: Partial<Record<FaultKind, number>> = {};
   readonly #services: ReadonlyMap<string, ServiceSummary>;
   readonly #problems = new Map<string, Problem>();
@@ -309,16 +312,16 @@ export class TestSummary {
     const common = { ...origin, ...(isAdvisory && { severity: 'warning' as const }) };
     const findings = mergeFindings(withoutConsequences(found.map((one) => ({ ...one, ...common }))));
     this.runs.set(seed, { findings: findings.filter((one) => this.#concerns(one)), outageMillis });
+    for (const id of report.ran ?? []) this.#ran.add(id);
     if (stalled?.stall !== 'start' && whyInapplicable(this.#plan.application, trial.kind) === undefined)
       this.#addReached(report, indirectFaults.has(trial.kind) && omissions.length === 0, findings);
   }
 
   #addReached(
-    { disrupted = [], cronJobs = [], violations }: RunReport,
+    { disrupted = [], ran = [], violations }: RunReport,
     reachesAll: boolean,
     findings: readonly Finding[],
   ): void {
-    const lasting = this.#plan.workloads.filter(isLongRunning).map(workloadLabel);
     // A workload that blocks a drain or a rollout keeps its pods.
     const blocking = [
       ...violations.flatMap(({ diagnosis }) => diagnosis ?? []),
@@ -328,8 +331,13 @@ export class TestSummary {
       ...disrupted,
       ...blocking.flatMap(({ objects, details }) => [...objects, details?.workload]),
     ]);
-    for (const label of lasting) if (reachesAll || affected.has(label)) this.#reached.add(label);
-    for (const { cronJob, started } of cronJobs) if (started > 0) this.#reached.add(cronJob);
+    for (const one of this.#plan.workloads) {
+      const [label, hasRun] = [workloadLabel(one), ran.includes(workloadId(one.manifest.object))];
+      const isReached = isLongRunning(one)
+        ? affected.has(label) || (reachesAll && hasRun)
+        : hasRun && cronMinutesOf(one) > 0;
+      if (isReached) this.#reached.add(label);
+    }
   }
 
   /** The finding of a copy belongs to the group of its original, unless it also harms this one. */
@@ -378,6 +386,7 @@ export class TestSummary {
     const crash = this.#violations.has('crash') ? 'a run of its group crashed' : undefined;
     const { coverage, gaps } = coverageOf(workloads, this.#plan, {
       reached: this.#reached,
+      ran: this.#ran,
       silent: services.flatMap(({ service, requests, verdict, role }) =>
         requests === 0 && verdict !== 'not-tested' && role === undefined ? service : [],
       ),

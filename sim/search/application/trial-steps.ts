@@ -15,18 +15,26 @@ export const downtimes = {
 
 /** Covers the first metrics of the pods, and several decisions of an autoscaler. */
 const autoscalingTime = '90s';
+/** Covers the volumes, images and init containers of a Job. */
+const jobStartTime = '30s';
 const changeObservationTime = '60s';
 /** A dependency stays down for this long after the liveness probes could fail, so that containers can stop. */
 const dependencyMarginSeconds = 45;
 const dependencySecondsMax = 600;
 
 export function stepsOf(trial: Trial, application: Application, random: RandomStream): readonly RawStep[] {
-  const { settings, exposure } = application;
+  const { settings, exposure, manualJobs } = application;
   const settle: RawStep = { when: { settled: true }, within: settings.wait, heal: 'all' };
   const phases =
     whyInapplicable(application, trial.kind) === undefined
       ? phasesOf(trial, application, random).filter((steps) => steps.length > 0)
       : [];
+  // Jobs come last, because a fault would rarely coincide with them. The registry stays down.
+  if (exposure.hasJobs && trial.kind !== 'registry')
+    phases.push([
+      ...manualJobs.map((apply): RawStep => ({ apply, else: 'skip' })),
+      { at: `+${jobStartTime}`, heal: 'all' },
+    ]);
   return [
     settle,
     ...(exposure.scalesWithLoad ? [{ at: `+${autoscalingTime}`, heal: 'all' }, settle] : []),

@@ -2,7 +2,8 @@
 
 import { workloadId } from '../../../cluster/containers/behaviour.ts';
 import { selects } from '../../../cluster/containers/pod-ports.ts';
-import type { Workload } from '../../../cluster/manifests/workloads.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
+import { isTurnedOff, type Workload } from '../../../cluster/manifests/workloads.ts';
 import { serviceKey } from '../../../cluster/traffic/endpoint-index.ts';
 import type { FaultKind } from '../application.ts';
 import { servicesIn } from '../container-facts.ts';
@@ -14,13 +15,17 @@ import { culpritLabel, type Finding } from './finding.ts';
 export interface Coverage {
   readonly tested: readonly string[];
   readonly untested: readonly string[];
-  /** Those that have no lasting pod for a fault to reach, such as Jobs. */
+  /** The Jobs, hooks and rare CronJobs whose pods ran, but do not last for a fault to reach them. */
+  readonly jobs: readonly string[];
+  /** Those that are suspended or have 0 replicas, and so deploy nothing. */
   readonly idle: readonly string[];
 }
 
 interface Evidence {
   /** The objects that a fault reached, as `Kind namespace/name`. */
   readonly reached: ReadonlySet<string>;
+  /** The IDs of the workloads that had a running pod. */
+  readonly ran: ReadonlySet<string>;
   /** The Services that never answered, as `namespace/name`. */
   readonly silent: readonly string[];
   readonly findings: readonly Finding[];
@@ -59,9 +64,9 @@ export function workloadGap(id: string, location: string, reason: string): Untes
 export function coverageOf(
   workloads: readonly Workload[],
   plan: TestPlan,
-  { reached, silent, findings, stop }: Evidence,
+  { reached, ran, silent, findings, stop }: Evidence,
 ): { readonly coverage: Coverage; readonly gaps: readonly Untested[] } {
-  const coverage: Record<keyof Coverage, string[]> = { tested: [], untested: [], idle: [] };
+  const coverage: Record<keyof Coverage, string[]> = { tested: [], untested: [], jobs: [], idle: [] };
   const gaps: Untested[] = [];
   for (const workload of workloads) {
     const { object, location } = workload.manifest;
@@ -71,8 +76,12 @@ export function coverageOf(
       .map(serviceKey);
     const unanswered = services.find((one) => silent.includes(one));
     const obstacle = stop ?? (unanswered && `its Service ${unanswered} never answered`);
+    const scaler = plan.scalers.find(
+      (one) => fieldAt(one, 'spec', 'scaleTargetRef', 'name') === object.metadata.name,
+    );
     if (obstacle === undefined && reached.has(label)) coverage.tested.push(id);
-    else if (stop === undefined && !isLongRunning(workload)) coverage.idle.push(id);
+    else if (isTurnedOff(workload) && scaler === undefined) coverage.idle.push(id);
+    else if (stop === undefined && !isLongRunning(workload) && ran.has(id)) coverage.jobs.push(id);
     else {
       const isAccepted = findings.some((one) => {
         const blamed = new Set([one.culprit && culpritLabel(one.culprit), one.details.workload]);
@@ -83,7 +92,11 @@ export function coverageOf(
       });
       coverage.untested.push(id);
       gaps.push({
-        ...workloadGap(id, location, obstacle ?? 'no fault reached its pods'),
+        ...workloadGap(
+          id,
+          location,
+          obstacle ?? (ran.has(id) ? 'no fault reached its pods' : whyNotRun(workload)),
+        ),
         ...(isAccepted && { isAccepted }),
       });
     }
@@ -91,10 +104,17 @@ export function coverageOf(
   return { coverage, gaps };
 }
 
-/** Idle workloads are gaps only if the input has no others, because nothing has been tested then. */
-export function idleNotes({ tested, untested, idle }: Coverage): readonly Untested[] {
+function whyNotRun({ replicas, manifest }: Workload): string {
+  if (replicas === 0) return 'only its scaler would start its pods; remove `replicas: 0`';
+  return manifest.hook?.phase === 'skipped'
+    ? 'it runs only in an upgrade, which needs the fault rollout'
+    : 'none of its pods started in any run';
+}
+
+/** Jobs and idle workloads are gaps only if the input has no others, because nothing has been tested then. */
+export function idleNotes({ tested, untested, jobs, idle }: Coverage): readonly Untested[] {
   const isGap = tested.length + untested.length === 0;
-  return idle.map((id) => ({
+  return [...jobs, ...idle].map((id) => ({
     topic: 'idle',
     ...(isGap && { id: `untested/${id}` }),
     text: `${id} has no lasting pod that a fault could reach.`,

@@ -29,7 +29,11 @@ export function* looseLinks(
   const joined = new Set(links.flatMap(({ type, from }) => (type === 'joins' ? from : [])));
   const all = workloads.map(({ deployed }) => deployed!);
   for (const part of parts) {
-    const { kind, manifests: [manifest], deployed } = part;
+    const {
+      kind,
+      manifests: [manifest],
+      deployed,
+    } = part;
     const selectsNothing = (kind === 'Service' || kind === 'PodDisruptionBudget') && !joined.has(part);
     const intended = selectsNothing && manifest !== undefined ? intendedWorkload(manifest, all) : undefined;
     if (deployed?.manifest.hook !== undefined) {

@@ -40,6 +40,7 @@ export function mergeReports(groups: readonly GroupReport[], rest: TestReport, g
   const coverage = {
     tested: all((one) => one.coverage.tested),
     untested: all((one) => one.coverage.untested),
+    jobs: all((one) => one.coverage.jobs),
     idle: all((one) => one.coverage.idle),
   };
   const untested = all((one) => one.untested).filter(

@@ -18,7 +18,7 @@ import {
 import { behavioursText } from '../../../../sim/search/application/guesses/guess-text.ts';
 import { workloadId } from '../../../../sim/cluster/containers/behaviour.ts';
 import type { Unsimulated } from '../../../../sim/cluster/manifests/manifest.ts';
-import { ReportCache } from '../../../../sim/runner/report-cache.ts';
+import { TestCache } from '../../../../sim/runner/test-cache.ts';
 import { inputAssumptions, skippedObjects } from '../../../../sim/search/application/findings/coverage.ts';
 import { workloadGap } from '../../../../sim/search/application/findings/workload-coverage.ts';
 import {
@@ -27,7 +27,7 @@ import {
   type PlannedGroup,
 } from '../../../../sim/search/application/groups/plan-groups.ts';
 import { isNamed } from '../../../../sim/search/application/select-services.ts';
-import { emptyReport } from '../../../../sim/search/application/test-report.ts';
+import { emptyReport, type RunReport } from '../../../../sim/search/application/test-report.ts';
 import { suggestion } from '../../../base/nearest.ts';
 import { planApplication, type TestPlan } from '../../../../sim/search/application/plan-application.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
@@ -59,7 +59,7 @@ export async function testApplication(
     return false;
   }
   const baseline = options.baseline === undefined ? [] : loadBaseline('--baseline', options.baseline);
-  const cache = options.cache === undefined ? undefined : new ReportCache(options.cache);
+  const cache = options.cache === undefined ? undefined : new TestCache<RunReport>(options.cache, 'runs');
   const test = loadGroups(input, oldInput, options);
   const { groups, current, behaviours } = test;
   const plans = groups.flatMap(({ plan }) => (plan.ok ? plan.value : []));
@@ -188,7 +188,12 @@ export function loadGroups(input: ApplicationInput, oldInput: ApplicationInput, 
     planWhole(loaded);
   const rest = {
     ...emptyReport(settings),
-    coverage: { tested: [], idle: [], untested: unsimulated.filter((one) => one.deploysPods).map(idOf) },
+    coverage: {
+      tested: [],
+      jobs: [],
+      idle: [],
+      untested: unsimulated.filter((one) => one.deploysPods).map(idOf),
+    },
     untested: [
       ...unsimulated.map((one) =>
         workloadGap(idOf(one), one.location, `it is not simulated, because ${one.reason}`),

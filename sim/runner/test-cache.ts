@@ -1,8 +1,8 @@
 /**
- * The directory of `sim test --cache`. An entry is the report of one finished run of one group. Findings, their
+ * The directory of `sim test --cache`. An entry is a rendering, or the report of one run of one group. Findings, their
  * positions, patches and the verdict are derived again each time, so that they follow the files and the baseline.
  *
- * A report can quote a host name from a Secret, and CI caches are widely readable. An entry is therefore encrypted
+ * Both can contain the values of Secrets, and CI caches are widely readable. An entry is therefore encrypted
  * with the hash of its input, which also detects any damage to it.
  */
 
@@ -13,21 +13,22 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 
 import { usageError } from '../../src/host/options.ts';
 import { packageDirectory, packageVersion } from '../../src/host/program.ts';
-import type { RunReport } from '../search/application/test-report.ts';
 import { hashOf, pruneEntries, writeEntry } from './cache-files.ts';
 
-const entriesMax = 20_000;
+const entriesMax = { runs: 20_000, renderings: 2000 };
 const algorithm = 'aes-256-gcm';
 const nonceBytes = 12;
 const tagBytes = 16;
 
-export class ReportCache {
+export class TestCache<T> {
+  readonly #entriesMax: number;
   readonly #directory: string;
   readonly #build = buildHash();
 
   /** @throws UserError (exit code 2) */
-  constructor(directory: string) {
-    this.#directory = join(directory, 'runs');
+  constructor(directory: string, part: keyof typeof entriesMax) {
+    this.#entriesMax = entriesMax[part];
+    this.#directory = join(directory, part);
     try {
       mkdirSync(this.#directory, { recursive: true });
       accessSync(this.#directory, constants.W_OK);
@@ -38,8 +39,8 @@ export class ReportCache {
     }
   }
 
-  /** `input` is everything that the run depends on. */
-  get(input: unknown): RunReport | undefined {
+  /** `input` is everything that the result depends on. */
+  get(input: unknown): T | undefined {
     const { path, key } = this.#entryOf(input);
     try {
       const bytes = readFileSync(path);
@@ -52,23 +53,23 @@ export class ReportCache {
         decipher.final(),
       ]);
       utimesSync(path, new Date(), new Date());
-      return JSON.parse(gunzipSync(packed).toString()) as RunReport;
+      return JSON.parse(gunzipSync(packed).toString()) as T;
     } catch {
-      // If the entry is missing or damaged, the run is performed again.
+      // If the entry is missing or damaged, the result is computed again.
       return undefined;
     }
   }
 
-  set(input: unknown, report: RunReport): void {
+  set(input: unknown, result: T): void {
     const { path, key } = this.#entryOf(input);
     const nonce = randomBytes(nonceBytes);
     const cipher = createCipheriv(algorithm, key, nonce);
-    const packed = gzipSync(JSON.stringify(report));
+    const packed = gzipSync(JSON.stringify(result));
     writeEntry(path, Buffer.concat([nonce, cipher.update(packed), cipher.final(), cipher.getAuthTag()]));
   }
 
   prune(): void {
-    pruneEntries(this.#directory, entriesMax);
+    pruneEntries(this.#directory, this.#entriesMax);
   }
 
   #entryOf(input: unknown): { readonly path: string; readonly key: Buffer } {
