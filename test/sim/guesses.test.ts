@@ -199,6 +199,8 @@ it.each([
   [['widgets/status', 'leases'], undefined],
   [['secrets'], undefined],
   [['*'], true, 'example.com'],
+  [['gadgets/status'], true, 'elsewhere.io'],
+  [['ingresses/status'], undefined, 'networking.k8s.io'],
 ])(
   'guesses whether a controller that updates %j is a singleton',
   async (resources, singleton, group = '*') => {
@@ -226,6 +228,28 @@ it.each([
     expect(guessOf(plan, 'singleton')).toBe(singleton);
   },
 );
+
+it.each([
+  ['web', true],
+  ['$(POD_IP)', undefined],
+])('guesses whether a pod that advertises %s is a singleton', async (host, singleton) => {
+  expect(guessOf(await planOf([withEnv('REGISTRY_HOST_NAME', host), service('web')]), 'singleton')).toBe(
+    singleton,
+  );
+});
+
+it.each([
+  ['metrics', [80]],
+  ['push', undefined],
+])('guesses whether a port with the URL /%s is only for metrics', async (path, metrics) => {
+  const ports = [{ name: 'http-metrics', port: 80 }];
+  const plan = await planOf([
+    withEnv('URL', `http://stock:80/${path}`),
+    workload('stock'),
+    service('stock', { ports }),
+  ]);
+  expect(guessOf(plan, 'metrics')).toEqual(metrics);
+});
 
 describe('a guessed quorum', () => {
   const planWith = (replicas, limit) =>

@@ -111,6 +111,12 @@ describe('a managed cluster', () => {
     );
   });
 
+  it('keeps the replicas that Argo CD ignores', async () => {
+    const metadata = { name: 'web', annotations: { 'drydock.dev/keeps-replicas': 'true' } };
+    const web = (replicas) => ({ ...workload('web', { spec: { replicas } }), metadata });
+    expect((await run([web(3)], [{ deploy: { objects: [web(undefined)] } }])).violations).toEqual([]);
+  });
+
   it('reports a container that restarts while its dependency is down', async () => {
     const needsDb = { 'depends-on': [{ service: 'db' }] };
     const behaviours = [

@@ -342,6 +342,34 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     expect(gaps).toEqual({ test: expect.stringMatching(/^prod also .*`drydock sim test test`/) });
   });
 
+  it('shows where replicas are patched, and whether Argo CD resets them', () => {
+    const ignoreDifferences = [{ kind: 'Deployment', jsonPointers: ['/spec/replicas'] }];
+    const syncPolicy = { syncOptions: ['RespectIgnoreDifferences=true'] };
+    const { manifests, notices } = loadFrom(
+      repository({
+        'cluster/all.yaml': [
+          application('a', { path: 'web' }, { ignoreDifferences }),
+          application('b', { path: 'web' }, { ignoreDifferences, syncPolicy }),
+        ],
+        'web/web.yaml': object('apps/v1', 'Deployment', 'web', { spec: podSpec() }),
+        'web/kustomization.yaml': `resources: [web.yaml]
+patches:
+- target:
+    name: web
+  patch: |
+    - op: add
+      path: /spec/replicas
+      value: 3`,
+      }),
+    );
+    expect(manifests[0].locate(['spec', 'replicas'])).toBe('web/kustomization.yaml:7');
+    expect(manifests.map((one) => one.object.metadata.annotations['drydock.dev/keeps-replicas'])).toEqual([
+      undefined,
+      'true',
+    ]);
+    expect(notices).toContain('resets replicas');
+  });
+
   it('does not confine a kustomization that the user names', () => {
     const root = repository({
       'cluster/kustomization.yaml': 'resources: [../../base]',

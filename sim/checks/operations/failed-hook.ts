@@ -21,7 +21,12 @@ export function failedHook(
 ): Damage {
   const { phase, command, isArgo = false } = manifest.hook!;
   const [tool, operation, event, order] = isArgo
-    ? ['Argo CD', 'the sync', argoEvents[phase], 'argocd.argoproj.io/sync-wave']
+    ? [
+        'Argo CD',
+        command === 'install' ? 'the first sync' : 'the sync',
+        argoEvents[phase],
+        'argocd.argoproj.io/sync-wave',
+      ]
     : ['Helm', `\`helm ${command}\``, `${phase}-${command}`, 'helm.sh/hook-weight'];
   const stored = (one: Manifest) => state.get(one.resource, namespaceOf(one), one.object.metadata.name ?? '');
   const subject = { reason: 'helm-hook', ...subjectOf(manifest) } as const;

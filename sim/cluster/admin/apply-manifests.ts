@@ -6,8 +6,15 @@ import { generateName } from '../../../src/api/validation/names.ts';
 import { waitUntil } from './retry.ts';
 import { ScenarioError } from '../input/scenario-error.ts';
 import { isDefinition } from '../manifests/kinds.ts';
-import { namespaceOf, titleOf, type Hook, type Manifest } from '../manifests/manifest.ts';
+import {
+  keptReplicasAnnotation,
+  namespaceOf,
+  titleOf,
+  type Hook,
+  type Manifest,
+} from '../manifests/manifest.ts';
 import { withOwnerUids } from '../manifests/owners.ts';
+import { replicasOf } from '../pod-owner.ts';
 import {
   deleteObject,
   find,
@@ -112,9 +119,13 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
     const namespace = resource.namespaced ? (ref.namespace ?? 'default') : undefined;
     uids.push((await get({ resource, name, namespace }, operator)).metadata.uid);
   }
-  const object = withOwnerUids(manifest, uids) as unknown as JsonMap;
+  const given = withOwnerUids(manifest, uids) as unknown as JsonMap;
   await retryConflicts(`applying ${titleOf(manifest.object)}`, operator, async () => {
     const current = isInstall ? undefined : await find(ref, operator);
+    const isKept = current?.metadata.annotations?.[keptReplicasAnnotation] !== undefined;
+    const object = isKept
+      ? { ...given, spec: { ...mapOf(given['spec']), replicas: replicasOf(current) } }
+      : given;
     const options = { ...scopeOf(ref), fieldManager: 'kubectl' };
     try {
       const body = current === undefined ? object : withVersion(object, current);

@@ -46,6 +46,9 @@ export interface Release {
 /** Keeps an object in its release when it is copied into a scenario. The value is that of `releaseKeyOf`. */
 export const releaseAnnotation = 'drydock.dev/release';
 
+/** Marks a workload whose replicas Argo CD sets only when it creates it. */
+export const keptReplicasAnnotation = 'drydock.dev/keeps-replicas';
+
 export function releaseKeyOf({ kind, namespace, name }: Release): string {
   return `${kind} ${namespace}/${name}`;
 }

@@ -75,6 +75,8 @@ export class Locator {
     for (const name of value === undefined ? [] : patches) {
       const patch = this.#find(name, object);
       if (patch !== undefined && equalJson(valueAt(patch.object, path), value)) return patch.locate(path);
+      const line = operationLine(this.#sources[name] ?? '', object, path);
+      if (line > 0) return `${name}:${line}`;
     }
     if (location !== undefined) return location;
     const resource = renderedBy === 'helm' ? undefined : this.#find(file, object);
@@ -97,6 +99,19 @@ export class Locator {
       )
       .toSorted((a, b) => rankOf(b) - rankOf(a))[0];
   }
+}
+
+/** Returns the line of the JSON patch operation that sets a field after a `target` with the object's name, or 0. */
+function operationLine(text: string, object: NewObject<ApiObject>, path: YamlPath): number {
+  const lines = text.split('\n').map((line) => line.replaceAll(/["']|#.*/g, '').trim());
+  return (
+    1 +
+    lines.findLastIndex(
+      (line, i) =>
+        line === `path: /${path.join('/')}` &&
+        lines.slice(0, i).findLast((one) => one.startsWith('name:')) === `name: ${object.metadata.name}`,
+    )
+  );
 }
 
 function valueAt(object: unknown, path: YamlPath): unknown {

@@ -6,8 +6,8 @@ import { basename, dirname, join, relative } from 'node:path';
 import { listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import type { YamlPath } from '../../../src/api/yaml/node.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
-import { titleOf } from '../../cluster/manifests/manifest.ts';
-import type { Document } from '../../cluster/manifests/rendering.ts';
+import { keptReplicasAnnotation, titleOf } from '../../cluster/manifests/manifest.ts';
+import { withMetadata, type Document } from '../../cluster/manifests/rendering.ts';
 import { fileOfChart, remoteChart, renderChart, type Chart } from './chart.ts';
 import { entriesBelow, matchesGlob, urlKey } from './checkout.ts';
 import type { Deployed, Deployer } from './deployer.ts';
@@ -42,7 +42,39 @@ export function renderApplication(deployer: Deployer): Deployed {
       : `${object.apiVersion} ${titleOf(object)} ${object.metadata.namespace ?? namespace}`;
   const documents = new Map(parts.flatMap((part) => part.documents).map((one) => [keyOf(one), one]));
   const { location } = parts.find((part) => part.documents.length > 0) ?? subject;
-  return { documents: [...documents.values()], namespace, location };
+  return {
+    documents: [...documents.values()].map((one) => withKeptReplicas(one, deployer)),
+    namespace,
+    location,
+  };
+}
+
+/** `ignoreDifferences` hides a difference from the status, but a sync still resets the field without the option. */
+function withKeptReplicas(document: Document, { workspace, subject, spec }: Deployer): Document {
+  const { kind, metadata } = document.object;
+  const isIgnored =
+    /^(?:Deployment|StatefulSet|Rollout)$/.test(kind) &&
+    listOf(spec['ignoreDifferences'])
+      .map(mapOf)
+      .some(
+        (rule) =>
+          [kind, '*'].includes(textOf(rule['kind'])) &&
+          (rule['name'] ?? metadata.name) === metadata.name &&
+          Object.values(rule)
+            .flat()
+            .some((one) =>
+              ['/spec/replicas', '.spec.replicas', 'kube-controller-manager'].includes(textOf(one)),
+            ),
+      );
+  if (!isIgnored) return document;
+  const option = 'RespectIgnoreDifferences=true';
+  if (listOf(mapOf(spec['syncPolicy'])['syncOptions']).includes(option))
+    return withMetadata(document, { annotations: { [keptReplicasAnnotation]: 'true' } });
+  workspace.note(
+    subject,
+    `resets replicas in spite of ignoreDifferences, because it lacks the sync option ${option}`,
+  );
+  return document;
 }
 
 function renderSource(deployer: Deployer, source: JsonMap, at: YamlPath, namespace: string): Deployed {
@@ -193,6 +225,14 @@ function readDirectory(
     const name = relative(directory, path);
     if (isDirectory(path) || !matchesGlob(name, textOf(include) || '*') || matchesGlob(name, textOf(exclude)))
       return [];
+    if (toolFor(path) === 'kustomize') {
+      workspace.gap(
+        workspace.subjectAt('File', path),
+        'Argo CD reads it as a plain manifest; exclude it, or remove `directory` from the source',
+        false,
+      );
+      return [];
+    }
     if (name.endsWith('.jsonnet'))
       workspace.gap(workspace.subjectAt('File', path), 'Jsonnet is not evaluated; test its output instead');
     return /\.(?:ya?ml|json)$/.test(name) ? workspace.readManifests(path) : [];

@@ -131,6 +131,7 @@ class Build {
     if (listOf(edits['images']).length > 0)
       own['images'] = [...new Map(listOf(own['images']).map((one) => [fieldAt(one, 'name'), one])).values()];
     const copy = this.#withCopies(own, directory);
+    if (own['patches'] !== undefined) this.#patches.unshift(this.#workspace.shown(file));
     const home = textOf(fieldAt(helmGlobals, 'chartHome') ?? 'charts');
     const documents =
       given ??
@@ -199,6 +200,7 @@ class Build {
       workspace.gap(
         workspace.subjectAt('Resource', directory, name),
         'it is remote; copy it into the repository',
+        !/\bcrds?\b/.test(name),
       );
       return [];
     }

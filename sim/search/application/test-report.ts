@@ -361,14 +361,21 @@ export class TestSummary {
     const { application, notices } = this.#plan;
     const { name, workloads, copies } = this.#scope;
     const empty = emptyReport(application.settings);
-    const services: readonly ServiceResult[] = [
-      ...[...this.#services.values()].map((summary) => summary.result()),
-      ...this.#plan.untested.map(({ service, reason }) => ({
-        ...unmeasured,
-        service,
-        verdict: 'not-tested' as const,
-        reason,
-      })),
+    const skip = (service: string, reason: string): ServiceResult => ({
+      ...unmeasured,
+      service,
+      verdict: 'not-tested',
+      reason,
+    });
+    const services = [
+      ...[...this.#services.values()]
+        .map((summary) => summary.result())
+        .map((one) =>
+          this.hasFailedToStart && one.verdict === 'passed'
+            ? skip(one.service, 'its group did not start')
+            : one,
+        ),
+      ...this.#plan.untested.map(({ service, reason }) => skip(service, reason)),
     ].filter(({ service }) => !copies.has(`Service ${service}`));
     const problems = [...this.#problems.values()].toSorted(bySeed);
     const drydockViolations = [...this.#violations.values()].toSorted(bySeed);

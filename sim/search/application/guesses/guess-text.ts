@@ -5,6 +5,7 @@ import type { Behaviour, Dependency } from '../../../cluster/containers/behaviou
 import { heapFillTime } from '../../../cluster/containers/infer-behaviour.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import { guessesMax } from '../../../cluster/traffic/resolve-calls.ts';
+import { placeholderValue } from '../../../cluster/manifests/placeholders.ts';
 import type { Assumption } from '../assumptions.ts';
 import type { ContainerFacts } from '../container-facts.ts';
 import { selectorOf, subjectOf, type Trait } from './trait.ts';
@@ -79,7 +80,11 @@ export function unusedReferences(facts: ContainerFacts): readonly Assumption[] {
     if (!reasons.has(target)) reasons.set(target, `${target} (${source}), because ${reason}`);
   };
   for (const { service, namespace, source, ignored, isExternal } of references)
-    if (namespace !== undefined && !calls.some((one) => one.service === service))
+    if (
+      namespace !== undefined &&
+      service !== placeholderValue &&
+      !calls.some((one) => one.service === service)
+    )
       add(
         service,
         source,

@@ -21,13 +21,15 @@ const electionOff =
 const statefulImages = [
   'postgres postgresql mysql mariadb mongo mongodb clickhouse clickhouse-server elasticsearch opensearch',
   'redis valkey memcached etcd zookeeper minio rabbitmq nats kafka dex vault',
-  'prometheus alertmanager pushgateway grafana influxdb loki tempo jaegertracing/all-in-one',
+  'prometheus alertmanager pushgateway kube-state-metrics grafana influxdb loki tempo jaegertracing/all-in-one',
 ].flatMap((line) => line.split(' '));
 /** The default ports of MySQL, PostgreSQL, AMQP, Redis, Memcached and MongoDB identify them under any image name. */
 const dataStorePorts = new Set([3306, 5432, 5672, 6379, 11211, 27017]);
 /** Selects an embedded database, or the pod's own disk for uploads. */
 const localState =
   /^\w*(?:(?:DB|DATABASE)\w*=(?:jdbc:)?(?:h2|sqlite3?)\b|SQLITE_\w+=.|STORAGE(?:_SERVICE|_TYPE|_PROVIDER|_DRIVER|_BACKEND)?=(?:local|filesystem)$)/i;
+/** Captures the host under which a member is known to its peers. */
+const advertisedHost = /^\w*(?:_HOST_NAME|ADVERTISE\w*)=(?:\w+:\/\/)?([a-z][\w-]*)/;
 /** Programs of which any one replica can serve. */
 const leaderlessImages = [
   'alertmanager',
@@ -52,7 +54,7 @@ export function workloadTraits(
   const guesses = {
     quorum: guessQuorum(workload, own, manifests),
     singleton: guessSingleton(workload, own, manifests),
-    metrics: guessMetrics(workload, manifests),
+    metrics: guessMetrics(workload, containers, manifests),
   };
   return workloadKeys.flatMap((key): Trait | [] => {
     const guess = guesses[key];
@@ -121,7 +123,8 @@ function guessSingleton(
   const { strategy } = specOf(workload.manifest);
   const { type, rollingUpdate } = mapOf(strategy);
   if (hasExclusiveClaim(workload, manifests)) return because('manifest', 'only one node can use its claim');
-  const election = containers.flatMap(({ settings }) => settings).find(({ text }) => electionOff.test(text));
+  const settings = containers.flatMap((one) => one.settings);
+  const election = settings.find(({ text }) => electionOff.test(text));
   if (election !== undefined) return because('manifest', `${election.source} switches leader election off`);
   if (type === 'Recreate') return because('manifest', 'it has one replica and the strategy Recreate');
   if (Number.parseInt(String(mapOf(rollingUpdate)['maxSurge'])) === 0)
@@ -130,8 +133,14 @@ function guessSingleton(
     return because('inferred', 'it has one replica and a claim whose access mode is unknown');
   if (isUnelectedController(workload, manifests))
     return because('inferred', 'it updates custom resources, but has no right to a Lease for an election');
-  const local = containers.flatMap(({ settings }) => settings).find(({ text }) => localState.test(text));
+  const local = settings.find(({ text }) => localState.test(text));
   if (local !== undefined) return because('inferred', `${local.source} keeps its data in local files`);
+  const services = servicesIn(manifests).filter((one) => selects(one, { metadata: workload }));
+  const advertised = settings.find(({ text }) =>
+    services.some(({ metadata }) => metadata.name === advertisedHost.exec(text)?.[1]),
+  );
+  if (advertised !== undefined)
+    return because('inferred', `${advertised.source} gives all its pods the same address`);
   const state =
     workload.kind === 'StatefulSet' ? 'each pod of a StatefulSet has its own state' : whyDataStore(workload);
   return state === undefined ? undefined : because('inferred', state);
@@ -156,12 +165,26 @@ function isUnelectedController(workload: Workload, manifests: readonly Manifest[
   const roles = manifests.filter(({ object }) => names.includes(object.metadata.name));
   const may = (name: string, group?: string) => roles.some((one) => roleAllows(one, 'update', name, group));
   const defined = manifests.flatMap((one) => textOf(mapOf(specOf(one)['names'])['plural']) || []);
-  return defined.some((plural) => may(`${plural}/status`)) && !may('leases', 'coordination.k8s.io');
+  // The definitions may be outside the input, but no built-in group has a domain other than k8s.io.
+  const named = roles
+    .flatMap(({ object }) => listOf(mapOf(object)['rules']).map(mapOf))
+    .filter(({ apiGroups }) => listOf(apiGroups).some((group) => /\..*(?<!\.k8s\.io)$/.test(textOf(group))))
+    .flatMap(({ resources }) => listOf(resources).map((one) => textOf(one).replace('/status', '')));
+  return (
+    [...defined, ...named].some((plural) => may(`${plural}/status`)) && !may('leases', 'coordination.k8s.io')
+  );
 }
 
-/** A port is for metrics if every Service that sends to it names it so. */
-function guessMetrics(workload: Workload, manifests: readonly Manifest[]): Guess {
+/** A port is for metrics if every Service that sends to it names it so, and no container has another URL on it. */
+function guessMetrics(
+  workload: Workload,
+  containers: readonly ContainerFacts[],
+  manifests: readonly Manifest[],
+): Guess {
   const declared = workload.spec.containers.flatMap(({ ports = [] }) => ports);
+  const urls = containers
+    .flatMap(({ references }) => references)
+    .filter(({ ignored, setting }) => ignored === undefined && /:\/\/(?!.*metrics)/.test(setting.text));
   const uses = servicesIn(manifests)
     .filter((service) => selects(service, { metadata: workload }))
     .flatMap(({ metadata, spec: { ports = [] } }) =>
@@ -173,7 +196,9 @@ function guessMetrics(workload: Workload, manifests: readonly Manifest[]): Guess
         const isScraped = metadata.annotations?.['prometheus.io/scrape'] === 'true';
         // Some servers have their API on a port that they call `metrics`, so the Service has to agree.
         const isDedicated = /-(?:metrics|exporter)$/.test(metadata.name) && (isScraped || isTargetNamed);
-        return { number, isMetrics: isDedicated || (name === '' ? isTargetNamed : metricsName.test(name)) };
+        const isCalled = urls.some((one) => one.service === metadata.name && one.port === port);
+        const isNamed = name === '' ? isTargetNamed : metricsName.test(name);
+        return { number, isMetrics: isDedicated || (isNamed && !isCalled) };
       }),
     );
   const metrics = [...new Set(uses.map(({ number }) => number))].filter((number) =>

@@ -46,7 +46,7 @@ export function patchFiles(
 
 function releaseLines({ after }: Change): readonly string[] {
   const release = textOf(valueAt(after, 'metadata', 'annotations', releaseAnnotation));
-  const line = `# Put the change of ${textOf(after['kind'])} ${textOf(valueAt(after, 'metadata', 'name'))} into the values, patches or postRenderers of ${release} instead.`;
+  const line = `# Put the change of ${textOf(after['kind'])} ${textOf(valueAt(after, 'metadata', 'name'))} into the values or patches of ${release} instead.`;
   return release === '' ? [] : [line.replaceAll(/[\s\u0085]/g, ' ')];
 }
 

@@ -241,7 +241,7 @@ const replaceInTurn = onlyIf(`${survivesLoss}, and ${mixesVersions}`, stopFirst)
 export const replicaPatches: Patches<'replica'> = {
   'single-replica': [
     onlyIf(
-      `two pods may run at once: they share all state, and elect a leader for work that must happen once; ${hasLabel} and room in each zone`,
+      `two pods may run at once: they share all state, need no identity of their own, and elect a leader for work that must happen once; ${hasLabel} and room in each zone`,
       replicate,
       'adds-pod',
     ),
