@@ -304,6 +304,32 @@ describe('sim test', () => {
     });
   });
 
+  it('drains the other workloads after one has blocked the drain', async () => {
+    const objects = ['a', 'b'].flatMap((name) => [
+      workload(name, { container: { ports: [{ containerPort: 80, hostPort: 80 }] } }),
+      {
+        apiVersion: 'policy/v1',
+        kind: 'PodDisruptionBudget',
+        metadata: { name },
+        spec: { minAvailable: 1, selector: { matchLabels: { app: name } } },
+      },
+    ]);
+    const { found } = await run(objects, { faults: 'drain' });
+    expect(found).toEqual(['a: blocked-drain error simulated', 'b: blocked-drain error simulated']);
+  });
+
+  it('shows no availability for a group that did not start', async () => {
+    const stuck = workload('stuck', {
+      pod: { initContainers: [{ name: 'wait', image: 'busybox', command: ['sleep', 'infinity'] }] },
+    });
+    const { report } = await run([workload('web'), service('web'), stuck], {
+      faults: 'drain',
+      wait: '30s',
+      nodeCapacity: 'cpu=2',
+    });
+    expect(report.services).toMatchObject([{ verdict: 'not-tested', requests: 0 }]);
+  });
+
   it('names the file and line of an object that the API server rejects', async () => {
     const clashing = ['a', 'b'].map((name) =>
       service(name, { type: 'NodePort', selector: { app: 'web' }, ports: [{ port: 80, nodePort: 30_080 }] }),

@@ -36,6 +36,7 @@ describe('a guessed dependency', () => {
 
   it.each([
     ['GHOST', 'stock', 'does not look like an address'],
+    ['EVENTS_ADDR', 'http://stock', 'notifications'],
     ['metricsUrl', 'http://stock', 'telemetry'],
     ['AGENT_INJECT_ADDR', 'http://stock', 'pass the address on'],
     ['HOST', 'stock,stock.default.svc', 'certificate'],
@@ -188,6 +189,8 @@ describe('other guesses', () => {
     [{ container: { env: [{ name: 'APP_DB_TYPE', value: 'h2' }] } }, 'inferred'],
     [{ container: { env: [{ name: 'FILE_STORAGE', value: 'local' }] } }, 'inferred'],
     [{ container: { env: [{ name: 'FILE_STORAGE', value: 's3' }] } }, undefined],
+    [{ container: { command: ['./entrypoint-beat.sh'] } }, 'inferred'],
+    [{ container: { command: ['heartbeat'] } }, undefined],
     [{ container: { image: 'redis-exporter' } }, undefined],
   ])('decide whether %j is a singleton', async (options, basis) => {
     expect((await planOf([workload('web', options)])).traits[0]?.basis).toBe(basis);
@@ -442,6 +445,7 @@ describe('a behaviours file', () => {
 
   it('has no quorum for a program without a leader', async () => {
     expect(guessOf(await planOf(voters('prom/alertmanager')), 'quorum')).toBeUndefined();
+    expect(guessOf(await planOf(voters('valkey')), 'quorum')).toBeUndefined();
   });
 
   it('can have CR as its line end', async () => {

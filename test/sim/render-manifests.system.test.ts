@@ -298,7 +298,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
         version: '1.0.0',
         dependencies: [{ name: 'shop', alias: 's', version: '^1', repository: url }],
       },
-      'umbrella/values.yaml': 's: {a: 2}',
+      'umbrella/values.yaml': 'b: 1\ns:\n  a: 2',
       'umbrella/values.schema.json': JSON.stringify({ $ref: `${url}/schema.json` }),
       'patched/kustomization.yaml': 'transformers: [patch.yaml]',
       'patched/patch.yaml': object('builtin', 'PatchTransformer', 'p', { path: `${url}/patch.yaml` }),
@@ -319,7 +319,7 @@ describe('a repository', requires('helm', 'kubectl'), () => {
     const { manifests } = loadFrom(root, withCharts, { pullCharts: true });
     expect(manifests.map((one) => [one.object.data.a.trim(), one.location])).toEqual([
       ['1', 'inflated/kustomization.yaml:1'],
-      ['2', 'umbrella/values.yaml:1'],
+      ['2', 'umbrella/values.yaml:2'],
     ]);
     // One request is for the index, and one for the chart.
     expect(requests[0]).toBe(2);

@@ -34,13 +34,18 @@ export function failedHook(
   if (missing !== undefined) {
     const title = titleOf(missing.object);
     const isLater = missing.hook?.phase !== 'skipped' && (missing.hook?.phase !== 'pre' || phase === 'pre');
+    // Unlike Helm, Argo CD adopts an object that exists.
+    const outside =
+      isArgo && manifest.release !== undefined
+        ? '; if another tool creates it first, name a file with a copy of it as the first path'
+        : '';
     return {
       ...subject,
       cause: `${operation} fails, because the ${event} hook ${titleOf(manifest.object)} needs ${title}, which ${isLater ? `${tool} creates only after that hook` : 'as a hook of another event does not exist then'}`,
       remedy:
         phase === 'sync'
-          ? `give ${title} a lower ${order} than the hook`
-          : `make ${title}, or a copy of it, a ${event} hook with a lower ${order}`,
+          ? `give ${title} a lower ${order} than the hook${outside}`
+          : `make ${title}, or a copy of it, a ${event} hook with a lower ${order}${outside}`,
       objects: [...subject.objects, ...subjectOf(missing).objects],
     };
   }

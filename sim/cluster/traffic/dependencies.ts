@@ -66,7 +66,7 @@ const unneededKeys: readonly (readonly [RegExp, string])[] = [
     'the container seems to pass the address on, or to accept it',
   ],
   [
-    /\b(?:dex|oidc|issuer|sso|smtp|reload|alertmanagers?)\b/,
+    /\b(?:dex|oidc|issuer|sso|smtp|reload|events addr|alertmanagers?)\b/,
     'it seems to be only for logins, notifications or reloads',
   ],
 ];
@@ -175,7 +175,7 @@ function unresolvedCall(
 ): Call | undefined {
   const isQualified = /\.svc\b/.test(host);
   // Files also contain links, and names that they define themselves.
-  if ((isFile === true && !isQualified) || host === 'localhost') return undefined;
+  if ((isFile === true && !isQualified) || ['localhost', 'true', 'false'].includes(host)) return undefined;
   const own = pod.metadata?.namespace ?? 'default';
   const labels = labelsOf(host);
   const isMember = /-\d+$/.test(labels[0]!) && labels.length > 1 && labels[1] !== own;

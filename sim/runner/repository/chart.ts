@@ -62,17 +62,18 @@ export function renderChart(
   for (const at of repeatedKeys)
     workspace.notices.add(repeatedKey(chart.isLocal ? join(root, at) : `${location}: ${at}`));
   return documents.map((one) => {
-    const entry = entryOf(one, options.values.at(-1) ?? String(files.get('chart/values.yaml')), location);
+    const dependency = added.find((name) => one.file.startsWith(`charts/${name}/`));
+    const key = /^Application(?:Set)?$/.test(one.object.kind) ? one.object.metadata.name : dependency;
+    const entry = entryOf(key, options.values.at(-1) ?? String(files.get('chart/values.yaml')), location);
     if (entry !== undefined) return { ...one, location: entry };
-    const isEditable = chart.isLocal && !added.some((name) => one.file.startsWith(`charts/${name}/`));
+    const isEditable = chart.isLocal && dependency === undefined;
     return { ...one, file: join(root, one.file), ...(!isEditable && { location }) };
   });
 }
 
-/** A chart of Applications usually has one template, and an entry for each of them in its values file. */
-function entryOf({ object }: Document, values: string, location: string): string | undefined {
-  if (!['Application', 'ApplicationSet'].includes(object.kind) || !location.endsWith(':1')) return undefined;
-  const { name } = object.metadata;
+/** A values file usually has an entry for each dependency, and for each Application of a chart of them. */
+function entryOf(name: string | undefined, values: string, location: string): string | undefined {
+  if (name === undefined || !location.endsWith(':1')) return undefined;
   const entries = values
     .split('\n')
     .flatMap((line, i) =>

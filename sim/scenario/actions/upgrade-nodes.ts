@@ -7,6 +7,7 @@ import { sampleOf } from '../../cluster/admin/pod-selection.ts';
 import { stepRandom } from '../../cluster/input/ranges.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
+import { workloadOf } from '../../cluster/pod-owner.ts';
 import type { Host } from '../../engine/host.ts';
 import type { Action, SimulationContext } from './action.ts';
 import { cordon, isEvictable, uncordon } from './drain.ts';
@@ -28,8 +29,12 @@ export const upgradeNodes: Action = {
   async perform(value, context) {
     const { within = withinDefault } = value as { readonly within?: string };
     const random = stepRandom('upgrade-nodes', value, context);
+    const blocked = new Set<string>();
+    const ownerOf = (pod: Pod): string => workloadOf(pod, context.state).metadata.uid;
     const podsOn = ({ name }: Host): readonly Pod[] =>
-      placedPods(context.state).filter((pod) => pod.spec.nodeName === name && isEvictable(pod));
+      placedPods(context.state).filter(
+        (pod) => pod.spec.nodeName === name && isEvictable(pod) && !blocked.has(ownerOf(pod)),
+      );
     const original = new Set(placedPods(context.state).map(({ metadata }) => metadata.uid));
     // The worst order takes the original pods first, so that their replacements have the least time.
     const loadOf = (host: Host): number =>
@@ -50,7 +55,11 @@ export const upgradeNodes: Action = {
       if (isDrained) context.cloud.imagesOf(host.name).clear();
       await uncordon.perform(host.name, withNewTask(context));
       context.record('uncordon', [host]);
-      if (!isDrained) return [];
+      if (isDrained) continue;
+      if (whyUnsettled(context.state) !== undefined) return [];
+      // One workload that blocks a drain must not hide what it does to the others.
+      for (const pod of podsOn(host)) blocked.add(ownerOf(pod));
+      for (const other of left) if (podsOn(other).length === 0) left.delete(other);
     }
     if (left.size > 0) context.notice(`stopped after ${targetsMax} nodes, with ${left.size} left`);
     return [];

@@ -28,6 +28,9 @@ const dataStorePorts = new Set([3306, 5432, 5672, 6379, 11211, 27017]);
 /** Selects an embedded database, or the pod's own disk for uploads. */
 const localState =
   /^\w*(?:(?:DB|DATABASE)\w*=(?:jdbc:)?(?:h2|sqlite3?)\b|SQLITE_\w+=.|STORAGE(?:_SERVICE|_TYPE|_PROVIDER|_DRIVER|_BACKEND)?=(?:local|filesystem)$)/i;
+/** The periodic tasks of Celery, Laravel, Clockwork, RQ and cron. */
+const taskScheduler =
+  /\b(?:(?:celery)?beat|schedule:(?:run|work)|clockwork|rqscheduler|crond?|supercronic)\b/;
 /** Captures the host under which a member is known to its peers. */
 const advertisedHost = /^\w*(?:_HOST_NAME|ADVERTISE\w*)=(?:\w+:\/\/)?([a-z][\w-]*)/;
 /** Programs of which any one replica can serve. */
@@ -86,6 +89,11 @@ function guessQuorum(
   const settings = containers.flatMap((one) => one.settings);
   if (runs(workload, 'nats') && !settings.some(({ text }) => /\b(?:jetstream|js)\b/.test(text)))
     return undefined;
+  if (
+    (runs(workload, 'redis') || runs(workload, 'valkey')) &&
+    !settings.some(({ text }) => /sentinel|cluster.enabled/i.test(text))
+  )
+    return undefined;
   const majority = Math.floor(replicas / 2) + 1;
   const count = (value: number | string): number => scaleIntOrPercent(value, replicas, Math.ceil);
   const isProtected = manifests.some((manifest) => {
@@ -135,6 +143,8 @@ function guessSingleton(
     return because('inferred', 'it updates custom resources, but has no right to a Lease for an election');
   const local = settings.find(({ text }) => localState.test(text));
   if (local !== undefined) return because('inferred', `${local.source} keeps its data in local files`);
+  if (settings.some(({ text, source }) => source === 'its command' && taskScheduler.test(text)))
+    return because('inferred', 'its command starts a scheduler, of which a second would repeat each task');
   const services = servicesIn(manifests).filter((one) => selects(one, { metadata: workload }));
   const advertised = settings.find(({ text }) =>
     services.some(({ metadata }) => metadata.name === advertisedHost.exec(text)?.[1]),

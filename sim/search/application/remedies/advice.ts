@@ -32,10 +32,17 @@ export function withSafeAdvice(report: TestReport, plan: TestPlan): TestReport {
     if (release === undefined || renderedBy !== 'helm') return finding;
     return { ...finding, message: `${finding.message} (values: ${release.location})` };
   };
+  const withStorage = (finding: Finding): Finding =>
+    finding.cause === 'volume-attach' && !plan.manifests.some(({ object }) => object.kind === 'StorageClass')
+      ? {
+          ...finding,
+          message: `${finding.message} (assumes network disks, because the input has no StorageClass for the claim)`,
+        }
+      : finding;
   const { findings, verification } = report;
   return {
     ...report,
-    findings: findings.map(revise).map(withValues),
+    findings: findings.map(revise).map(withStorage).map(withValues),
     ...(verification && { verification: { ...verification, followUps: verification.followUps.map(revise) } }),
   };
 }
