@@ -221,7 +221,8 @@ describe('a rollout behind a node’s proxy', { timeout: 120_000 }, () => {
 
   it('loses requests for about a second without a preStop hook', async () => {
     const realMillis = 1100;
-    const { report } = await run(file, flags);
+    // The real figure is also the longest of five runs.
+    const { report } = await run(file, { ...flags, seed: undefined, seeds: [1, 2, 3, 4, 5] });
     const [{ reason, startMillis, endMillis }] = report.services[0].outages;
     expect(reason).toBe('stopped-while-in-endpoints');
     expect(Math.abs(endMillis - startMillis - realMillis)).toBeLessThan(realMillis / 3);

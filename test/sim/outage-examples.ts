@@ -60,7 +60,7 @@ export async function load(file, flags = {}, loader = loadTest) {
 export async function run(file, flags, verify = 'never') {
   const test = await load(file, flags);
   const { report } = await runApplicationTest(await load(file, flags, loadGroups), {
-    seeds: flags.seed && [Number(flags.seed)],
+    seeds: flags.seed ? [Number(flags.seed)] : flags.seeds,
     failOn: flags.failOn ?? 'error',
     baseline: [],
     jobs: 1,
