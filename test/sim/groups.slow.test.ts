@@ -26,7 +26,7 @@ it(
     const property = fc.asyncProperty(
       fc.shuffledSubarray(candidates, { minLength: 2, maxLength: 3 }),
       async (examples) => {
-        const cache = new TestCache(dirname(fileWith('')));
+        const cache = new TestCache(dirname(fileWith('')), 'runs');
         const alone = [];
         for (const { objects } of examples) alone.push(await reportOf(objects, cache));
         const combined = examples.flatMap(({ objects }) => objects);
