@@ -79,6 +79,8 @@ expect:
     expect(violations).toEqual([]);
     expect(steps).toEqual({ cut: 1, heal: 1, scale: 1, drain: 1 });
     expect(notices).toEqual([
+      expect.stringMatching(/^s.yaml:5: DaemonSet daemon is written without server-side apply.*name="A"/),
+      expect.stringMatching(/^s.yaml:6: Deployment web is written without server-side apply.*name="A"/),
       expect.stringMatching(
         /^s.yaml:9: evict was skipped: timed out after 1s: cannot evict web-.*budget web needs 1/,
       ),
