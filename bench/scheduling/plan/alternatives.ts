@@ -11,8 +11,9 @@ import { kubeDefault } from '../../../src/scheduler/policies/kube-default.ts';
 import { arrangeAddition, readAddition } from './addition.ts';
 import { arrange, repack, type Arrangement, type Run } from './arrange.ts';
 import { Inventory } from './inventory.ts';
-import { nameOf, selectNodes, withPrices } from './nodes.ts';
+import { nameOf, selectNodes } from './nodes.ts';
 import type { PlanOptions, PlanRow } from './plan-types.ts';
+import { withPrices } from './prices.ts';
 import { reshape } from './reshape.ts';
 import { isGeneralWorker, parseShape } from './shape-nodes.ts';
 
@@ -92,11 +93,7 @@ function createShapeAlternatives(
       throw usageError(
         '--shape replaces no node, because all are control-plane or tainted nodes: select some with --replace',
       );
-    const shape = parseShape(text, replaced);
-    if (!text.includes(',reserved='))
-      warn(
-        'pods can use all resources of a shape, unless it reserves some for the system, as in 8c32g,reserved=cpu=100m:memory=2Gi',
-      );
+    const shape = parseShape(text, replaced, warn, new Set(nodes.map(nameOf)));
     const samples = Array.from({ length: shape.zones }, (_, zone) => shape.nodeAt(zone).metadata);
     const selective = displaced.find(
       ({ view }) =>

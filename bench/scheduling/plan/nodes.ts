@@ -11,6 +11,11 @@ const zoneLabels = [zoneLabel, 'failure-domain.beta.kubernetes.io/zone'];
 const controlPlaneLabels = ['control-plane', 'controlplane', 'master', 'etcd'].map(
   (role) => `node-role.kubernetes.io/${role}`,
 );
+const virtualLabels = [
+  'type=virtual-kubelet',
+  'eks.amazonaws.com/compute-type=fargate',
+  'liqo.io/type=virtual-node',
+];
 
 export function nameOf({ metadata }: Node): string {
   return metadata.name;
@@ -33,6 +38,12 @@ export function isControlPlane(node: Node): boolean {
   return firstLabel(node, controlPlaneLabels) !== undefined;
 }
 
+/** Reports whether the node stands for a service that runs pods, so that its capacity is not that of a machine. */
+export function isVirtual(node: Node): boolean {
+  const hasTaint = node.spec.taints?.some(({ key }) => key === 'virtual-kubelet.io/provider');
+  return hasTaint || virtualLabels.some((term) => matchesTerm(node, term));
+}
+
 /** A node without a Ready condition, as in a dump that was written by hand, counts as ready. */
 export function isNotReady({ status }: Node): boolean {
   return status?.conditions?.some((each) => each.type === 'Ready' && each.status !== 'True') === true;
@@ -40,27 +51,6 @@ export function isNotReady({ status }: Node): boolean {
 
 export function withTaint(node: Node, taint: Taint): Node {
   return { ...node, spec: { ...node.spec, taints: [...(node.spec.taints ?? []), taint] } };
-}
-
-/** Returns the nodes with their prices as labels, like generated nodes. @throws UserError */
-export function withPrices(
-  nodes: readonly Node[],
-  prices: ReadonlyMap<string, number>,
-  warn: (line: string) => void,
-): readonly Node[] {
-  const known = new Set(['*', ...nodes.map(nameOf), ...nodes.map(instanceTypeOf)]);
-  for (const [key, price] of prices) {
-    if (!Number.isFinite(price) || price < 0)
-      throw usageError(`invalid price for "${key}": expected the price of a node for an hour, such as 0.38`);
-    if (!known.has(key)) warn(`the price for "${key}" is not used: no node has that name or instance type`);
-  }
-  return nodes.map((node) => {
-    const price =
-      prices.get(nameOf(node)) ?? prices.get(instanceTypeOf(node) ?? '') ?? priceOf(node) ?? prices.get('*');
-    if (price === undefined) return node;
-    const labels = { ...node.metadata.labels, [poolLabels.price]: `${price}` };
-    return { ...node, metadata: { ...node.metadata, labels } };
-  });
 }
 
 /** Returns the nodes that match any of the comma-separated terms. @throws UserError if a term matches none */
@@ -75,7 +65,7 @@ export function selectNodes(flag: string, text: string, nodes: readonly Node[]):
   return [...new Set(selected)];
 }
 
-function matchesTerm(node: Node, term: string): boolean {
+export function matchesTerm(node: Node, term: string): boolean {
   const [key = '', value] = term.split('=');
   if (value !== undefined) return firstLabel(node, [key]) === value;
   return term.endsWith('*') ? nameOf(node).startsWith(term.slice(0, -1)) : nameOf(node) === term;

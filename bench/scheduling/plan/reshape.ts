@@ -4,13 +4,13 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { listedAmounts, type CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { arrange, displacedPods, moveToFront, type Arrangement, type Run } from './arrange.ts';
 import type { Inventory, PlanPod } from './inventory.ts';
-import { zoneOf } from './nodes.ts';
+import { nameOf, zoneOf } from './nodes.ts';
 import type { Shape } from './shape-nodes.ts';
 
 /** Kubernetes supports no more. */
 const nodesMax = 5000;
 
-/** Arranges the pods on `kept` and the fewest new nodes beyond which another node would place no further pod. */
+/** Arranges the pods on `kept` and new nodes. A given number is divided evenly among the zones, if the pods then fit. */
 export function reshape(run: Run, kept: readonly Node[], shape: Shape): Arrangement {
   const estimate = createEstimator(run, shape.nodeAt(0));
   // Pods with volumes and large pods have the fewest choices, so they choose first.
@@ -18,17 +18,42 @@ export function reshape(run: Run, kept: readonly Node[], shape: Shape): Arrangem
     displacedPods(run, kept).toSorted((a, b) => estimate([b]) - estimate([a])),
     ({ view }) => view.claims.length > 0,
   );
-  const newNodes = (from: number, length: number): readonly Node[] =>
-    Array.from({ length }, (_, i) => shape.nodeAt(from + i));
-  const arrangeOn = (count: number): Arrangement => arrange(run, [...kept, ...newNodes(0, count)], queue);
-  if (shape.count !== undefined) return arrangeOn(shape.count);
+  if (shape.count === undefined) return arrangeOnFewest(run, kept, shape, queue);
+  const even = arrange(run, [...kept, ...newNodes(shape, 0, shape.count)], queue);
+  if (!wouldUse(run, even, newNodes(shape, shape.count, shape.zones))) return even;
 
+  const fewest = arrangeOnFewest(run, kept, shape, queue);
+  const { placement } = fewest;
+  const spareCount = kept.length + shape.count - placement.nodes.size;
+  if (spareCount < 0) return even;
+  for (let spare = 0; spare < spareCount; spare++) {
+    let index = spare % shape.zones;
+    while (placement.nodes.has(nameOf(shape.nodeAt(index)))) index += shape.zones;
+    placement.addNode(shape.nodeAt(index), runningOn(run.inventory, shape.nodeAt(index)));
+  }
+  // The spare nodes are still empty, which would overstate the harm of losing another one.
+  const spread = arrange(run, [...placement.nodes.values()], queue);
+  return spread.unfit.size <= fewest.unfit.size ? spread : fewest;
+}
+
+function newNodes(shape: Shape, from: number, length: number): readonly Node[] {
+  return Array.from({ length }, (_, i) => shape.nodeAt(from + i));
+}
+
+/** Finds the fewest new nodes beyond which another node would place no further pod. */
+function arrangeOnFewest(
+  run: Run,
+  kept: readonly Node[],
+  shape: Shape,
+  queue: readonly PlanPod[],
+): Arrangement {
+  const estimate = createEstimator(run, shape.nodeAt(0));
   let tooFew = -1;
   let enough: { readonly count: number; readonly arrangement: Arrangement } | undefined;
   let count = Math.min(nodesMax, Math.ceil(estimate(queue.filter((pod) => estimate([pod]) <= 1))));
   for (let step = 1; enough?.count !== tooFew + 1; step *= 2) {
-    const arrangement = arrangeOn(count);
-    if (count < nodesMax && wouldUse(run, arrangement, newNodes(count, shape.zones))) tooFew = count;
+    const arrangement = arrange(run, [...kept, ...newNodes(shape, 0, count)], queue);
+    if (count < nodesMax && wouldUse(run, arrangement, newNodes(shape, count, shape.zones))) tooFew = count;
     else enough = { count, arrangement };
     // Steps grow away from the estimate, and then the interval is halved.
     count =
@@ -36,7 +61,7 @@ export function reshape(run: Run, kept: readonly Node[], shape: Shape): Arrangem
         ? Math.min(nodesMax, count + Math.max(step, Math.ceil(estimate([...arrangement.unfit.keys()]))))
         : Math.max(enough.count - step, Math.ceil((tooFew + enough.count) / 2));
   }
-  return withoutSurplus(run, enough.arrangement, newNodes(0, enough.count));
+  return withoutSurplus(run, enough.arrangement, newNodes(shape, 0, enough.count));
 }
 
 /** The search grows all zones alike, so pods that need one zone leave surplus nodes in the others. */

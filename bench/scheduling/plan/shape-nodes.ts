@@ -7,7 +7,8 @@ import { usageError } from '../../../src/host/options.ts';
 import { poolLabels } from '../replay/node-pools.ts';
 import { parseCluster } from '../traces/cluster.ts';
 import { renamed } from '../traces/node-settings.ts';
-import { instanceTypeLabels, isControlPlane, nameOf, zoneOf } from './nodes.ts';
+import { instanceTypeLabels, isControlPlane, isVirtual, nameOf, zoneOf } from './nodes.ts';
+import { inheritResources } from './shape-resources.ts';
 
 /** The labels of a generated node that are only defaults. */
 const defaultLabel = /kubernetes\.io\/(os|arch|zone)$/;
@@ -18,17 +19,32 @@ export interface Shape {
   /** Undefined if the plan must find the number. */
   readonly count: number | undefined;
   readonly zones: number;
+  /** Each value that the nodes take from the present ones, such as `label pool=web`. */
+  readonly inherited: readonly string[];
   /** Returns the same object for the same index. Consecutive nodes are in different zones. */
   nodeAt(index: number): Node;
 }
 
 /** Reports whether the node is a worker that is not reserved for some pods. */
 export function isGeneralWorker(node: Node): boolean {
-  return !isControlPlane(node) && lastingTaints(node).every(({ effect }) => effect === 'PreferNoSchedule');
+  return (
+    !isControlPlane(node) &&
+    !isVirtual(node) &&
+    lastingTaints(node).every(({ effect }) => effect === 'PreferNoSchedule')
+  );
 }
 
-/** `text` is a node type of `--cluster`, in which the number is optional. @throws UserError (exit code 2) */
-export function parseShape(text: string, replaced: readonly Node[]): Shape {
+/**
+ * `text` is a node type of `--cluster`, in which the number is optional. The new nodes avoid `names`, to which
+ * the shape adds its own prefix.
+ * @throws UserError (exit code 2)
+ */
+export function parseShape(
+  text: string,
+  replaced: readonly Node[],
+  warn: (line: string) => void = () => {},
+  names = new Set<string>(),
+): Shape {
   const [, count, type] = /^(?:([1-9]\d{0,3})x)?([1-9]\d*c[1-9]\d*g(?:\d+gpu)?(?:,[^+]*)?)$/.exec(text) ?? [];
   const invalid = (cause: string): UserError =>
     usageError(`invalid --shape ${JSON.stringify(text)}: ${cause}`);
@@ -44,18 +60,40 @@ export function parseShape(text: string, replaced: readonly Node[]): Shape {
   } catch (error) {
     throw error instanceof UserError ? invalid(error.message.replaceAll('--cluster', 'shape')) : error;
   }
+  const { status, inherited } = inheritResources(generated[0]!, replaced, type, warn);
+  const prefix = reservePrefix(type.split(',')[0]!, names);
   const models = generated.map((node, i) => {
     // `zones=2` means two of the present zones, as far as they exist, because volumes and selectors name those.
     const peers = type.includes(',zone=') ? zones.get(zoneOf(node)) : [...zones.values()][i];
-    return inherit(node, peers, replaced, type);
+    return inherit({ ...node, status }, peers, replaced, type);
   });
   const nodes: Node[] = [];
   return {
     count: count === undefined ? undefined : Number(count),
     zones: models.length,
-    nodeAt: (index) =>
-      (nodes[index] ??= renamed(models[index % models.length]!, `new-${type.split(',')[0]}-${index + 1}`)),
+    inherited: [...inherited, ...describeInherited(models, generated)],
+    nodeAt: (index) => (nodes[index] ??= renamed(models[index % models.length]!, `${prefix}${index + 1}`)),
   };
+}
+
+/** A saved row, or another shape of the same size, may already have nodes with the usual names. */
+function reservePrefix(size: string, names: Set<string>): string {
+  const isUsed = (prefix: string): boolean => [...names].some((name) => name.startsWith(prefix));
+  let prefix = `new-${size}-`;
+  for (let i = 2; isUsed(prefix); i++) prefix = `new${i}-${size}-`;
+  names.add(prefix);
+  return prefix;
+}
+
+function describeInherited(models: readonly Node[], generated: readonly Node[]): readonly string[] {
+  const settingsOf = ({ metadata, spec }: Node): readonly string[] => [
+    ...Object.entries(metadata.labels ?? {}).map(([key, value]) => `label ${key}=${value}`),
+    ...(spec.taints ?? []).map(
+      ({ key, value, effect }) => `taint ${key}${value ? `=${value}` : ''}:${effect}`,
+    ),
+  ];
+  const own = new Set(generated.flatMap(settingsOf));
+  return [...new Set(models.flatMap(settingsOf))].filter((setting) => !own.has(setting)).toSorted();
 }
 
 /** Adds what all replaced nodes have in common, and the labels that those in the node's zone, `peers`, share. */
@@ -78,14 +116,10 @@ function inherit(
   const taints = lastingTaints(first).filter(({ key }) =>
     replaced.every((other) => lastingTaints(other).some((taint) => taint.key === key)),
   );
-  const allocatable = Object.entries(first.status?.allocatable ?? {}).filter(
-    ([name]) => ['ephemeral-storage', 'pods'].includes(name) && !text.includes(`${name}=`),
-  );
   return {
     ...node,
     metadata: { ...node.metadata, labels: { ...node.metadata.labels, ...Object.fromEntries(labels) } },
     spec: { taints: text.includes(',taints=') ? (node.spec.taints ?? []) : taints },
-    status: { allocatable: { ...node.status?.allocatable, ...Object.fromEntries(allocatable) } },
   };
 }
 

@@ -12,6 +12,7 @@ import {
   smallClusterPodsMax,
   type Plan,
 } from '../../../../bench/scheduling/plan/plan.ts';
+import { parsePrices } from '../../../../bench/scheduling/plan/prices.ts';
 import { renderSavedRow } from '../../../../bench/scheduling/plan/saved-row.ts';
 import { writePage } from '../../../../bench/scheduling/report/page.ts';
 import { planPage } from '../../../../bench/scheduling/report/plan/plan-page.ts';
@@ -50,7 +51,7 @@ export function addPlanCommand(bench: Command): void {
     .description('show what a change to your cluster saves, and what it risks when a node or a zone is lost')
     .argument(
       '[dump...]',
-      'files or directories with the output of kubectl get -o json or -o yaml, or a kubeconfig',
+      'files or directories with the output of kubectl get or cluster-info dump, - for standard input, or a kubeconfig',
     )
     .option(
       '--policies <names>',
@@ -74,7 +75,7 @@ export function addPlanCommand(bench: Command): void {
     .option('--add <path>', 'add the manifests of a file or directory (repeatable)', collect)
     .option(
       '--prices <prices>',
-      'comma-separated hourly prices of the present nodes: INSTANCE-TYPE=PRICE, NODE=PRICE, or one PRICE for all others',
+      'comma-separated hourly prices of the present nodes: INSTANCE-TYPE=PRICE, LABEL=VALUE=PRICE, NODE=PRICE, or one PRICE for all others',
       collect,
     )
     .option(
@@ -116,9 +117,6 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   if (flags.row !== undefined && save === undefined) throw usageError('--row requires --save');
   if (save !== undefined && [...dump, ...additions].some((path) => resolve(path) === resolve(save)))
     throw usageError(`--save ${save} is an input, which would be overwritten: choose another file`);
-  const prices = (flags.prices ?? []).flatMap((text) => text.split(',')).map(parsePrice);
-  if (new Map(prices).size < prices.length)
-    throw usageError('--prices has two prices for the same nodes: expected one, with a point as in 0.38');
   const savedRow = integerOption('--row', flags.row ?? `${rowCount}`, 1, rowCount);
   const { seeds, ...others } = flags;
   const { result, sources } = await computePlan({
@@ -128,7 +126,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     shapes,
     drains,
     additions,
-    prices: Object.fromEntries(prices),
+    prices: parsePrices(flags.prices ?? []),
     nodeLosses: integerOption('--node-losses', flags.nodeLosses, 1, Number.MAX_SAFE_INTEGER),
     ...(seeds !== undefined && { seeds: parseSeedList(seeds) }),
   });
@@ -142,14 +140,6 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     process.stderr.write(`The report is ${join(out, 'report.html')}\n`);
   }
   if (save !== undefined) saveRow(save, sources[savedRow - 1]!);
-}
-
-function parsePrice(text: string): readonly [string, number] {
-  const [, key = '*', price] = /^(?:([^=]+)=)?(\d*\.?\d+)$/.exec(text) ?? [];
-  if (price !== undefined) return [key, Number(price)];
-  throw usageError(
-    `invalid --prices ${JSON.stringify(text)}: expected a price such as 0.38 or m6i.2xlarge=0.38`,
-  );
 }
 
 function parseSeedList(text: string): readonly number[] {
