@@ -61,14 +61,14 @@ export function nodesToSuspect(
 
 /** Returns the nodes that are no longer suspect. The evidence of any one server is sufficient. */
 export function nodesToClear(nodes: readonly NodeEvidence[]): readonly string[] {
+  // A node that merely flaps must not keep a lost one from becoming suspect.
+  const levelMax = areMostInDoubt(nodes, []) ? 0 : holdsMillis.length - 1;
   return nodes
     .filter(({ suspectMillis, repeats, contact, steadyMillis, renewedMillis }) => {
       if (suspectMillis === undefined) return false;
       const { ageMillis = Infinity, isExempt = false } = contact ?? {};
       if (isExempt && ageMillis < suspectMillis + nodeSilenceMillis) return true;
-      // A node that merely flaps must not keep a lost one from becoming suspect.
-      const level = areMostInDoubt(nodes, []) ? 0 : Math.min(repeats, holdsMillis.length - 1);
-      const holdMillis = holdsMillis[level]!;
+      const holdMillis = holdsMillis[Math.min(repeats, levelMax)]!;
       if (suspectMillis < holdMillis) return false;
       if (ageMillis < lateMillis) return steadyMillis >= holdMillis;
       return renewedMillis < Math.min(ageMillis, suspectMillis);
