@@ -33,14 +33,16 @@ export interface ApiResponse {
 }
 
 export interface ApiServerOptions {
-  /** The API server implementation. Defaults to drydock. The store is always drydock's. */
+  /** The API server implementation. Defaults to drydock. */
   readonly flavour?: Flavour;
+  /** The store implementation. Defaults to drydock. `replace` keeps the running store. */
+  readonly store?: 'drydock' | 'etcd';
   /** Additional command-line flags. They replace default flags of the same name. */
   readonly flags?: readonly string[];
 }
 
 /**
- * Runs `drydock etcd` and an API server as real processes, with their own CA. `directory` contains `ca.crt`
+ * Runs a store and an API server as real processes, with their own CA. `directory` contains `ca.crt`
  * and the certificates and keys of `admin` (in system:masters) and of every user added with `addUser`.
  */
 export class ApiServerProcess {
@@ -60,7 +62,7 @@ export class ApiServerProcess {
   static async start(options: ApiServerOptions = {}): Promise<ApiServerProcess> {
     const server = new ApiServerProcess();
     try {
-      await server.#prepare();
+      await server.#prepare(options);
       await server.#start(options);
     } catch (error) {
       await server.close();
@@ -177,12 +179,12 @@ export class ApiServerProcess {
     }
   }
 
-  async #prepare(): Promise<void> {
+  async #prepare({ store = 'drydock' }: ApiServerOptions): Promise<void> {
     await this.addUser('admin', ['system:masters']);
     await this.addUser('server', [], ['127.0.0.1', 'localhost']);
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     writeFileSync(this.path('accounts.key'), privateKey.export({ type: 'pkcs8', format: 'pem' }));
-    this.#etcd = await EtcdProcess.start({ flavour: 'drydock', flags: ['--unsafe-no-fsync'] });
+    this.#etcd = await EtcdProcess.start({ flavour: store, flags: ['--unsafe-no-fsync'] });
     this.#port = (await freePorts()).client;
   }
 
