@@ -9,8 +9,8 @@ import type { PersistentVolumeClaim } from '../../../src/api/types/storage.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { readClusterDump } from '../traces/dump.ts';
 import { applicationName, findApplication } from '../../../sim/cluster/dumps/applications.ts';
-import { arrange, displacedPods, moveToFront, type Arrangement, type Run } from './arrange.ts';
-import { groupByApplication, type PlanPod } from './inventory.ts';
+import type { Arrangement } from './arrange.ts';
+import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
 import type { Placement } from './placement.ts';
 import type { AddedApplication } from './plan-types.ts';
 
@@ -90,18 +90,11 @@ function withDefaultClass(claim: PersistentVolumeClaim, found: ApiObject | undef
     : { ...claim, spec: { storageClassName: found.metadata.name, ...claim.spec } };
 }
 
-/** The inventory of `run` must be that of the addition's dump. */
-export function arrangeAddition(run: Run, { applications }: Addition): Arrangement {
-  const { inventory } = run;
-  const { nodes } = inventory;
-  const isAdded = ({ application }: PlanPod): boolean => applications.has(application.name);
-  const arrangement = arrange(
-    run,
-    nodes,
-    moveToFront(displacedPods(run, nodes), (pod) => !isAdded(pod)),
-  );
+export function describeAdded(inventory: Inventory, arrangement: Arrangement): readonly AddedApplication[] {
+  const nodes = [...arrangement.placement.nodes.values()];
+  const isAdded = ({ application }: PlanPod): boolean => inventory.added.has(application.name);
   const pods = [...inventory.pods, ...nodes.flatMap((node) => inventory.podsOfNode(node))].filter(isAdded);
-  const added = Array.from(groupByApplication(pods), ([{ name, kind }, replicas]) => ({
+  return Array.from(groupByApplication(pods), ([{ name, kind }, replicas]) => ({
     application: name,
     replicas: replicas.length,
     fitting: replicas.filter((pod) => !arrangement.unfit.has(pod)).length,
@@ -110,7 +103,6 @@ export function arrangeAddition(run: Run, { applications }: Addition): Arrangeme
         ? null
         : countMoreReplicas(arrangement.placement, nextReplica(replicas.at(-1)!, inventory.dump)),
   }));
-  return { ...arrangement, added };
 }
 
 /** Returns a pod like this one that does not preempt. */

@@ -1,13 +1,12 @@
-/** Places the pods of an inventory on a set of nodes. Every alternative is such an arrangement. */
+/** Places the pods of an inventory on a set of nodes. It finds a final state, without the steps to it. */
 
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
-import { isControlPlane, isNotReady, nameOf } from './nodes.ts';
+import { isControlPlane, nameOf } from './nodes.ts';
 import { Placement, type Scheduled } from './placement.ts';
-import type { AddedApplication } from './plan-types.ts';
 
 /** How often a policy starts over, with the pods first that found their only nodes taken. */
 const restartsMax = 2;
@@ -22,7 +21,6 @@ export interface Run {
 
 export interface Arrangement extends Scheduled {
   readonly placement: Placement;
-  readonly added?: readonly AddedApplication[];
 }
 
 /** Returns the pods in a random order of applications, as if one were deployed after the other. */
@@ -44,16 +42,23 @@ export function displacedPods({ inventory, seed }: Run, nodes: readonly Node[]):
 
 /** Schedules the pods of `queue` on `nodes`. All other pods stay where they are. */
 export function arrange(run: Run, nodes: readonly Node[], queue = displacedPods(run, nodes)): Arrangement {
-  const { inventory, seed } = run;
-  const placement = new Placement(run.createProfile(), seed, inventory.objects);
+  const { inventory } = run;
   const queued = new Set(queue);
   const others = [
     ...nodes.flatMap((node) => inventory.podsOfNode(node)),
     ...inventory.pods.filter((pod) => !queued.has(pod)),
   ];
-  const byNode = groupedBy(others, ({ view }) => view.nodeName);
+  const placement = placeRunning(run, nodes, others);
+  const pending = others.filter(({ view }) => view.nodeName === undefined);
+  return { placement, ...placement.schedule([...pending, ...queue]) };
+}
+
+/** Returns a placement of `nodes`, with those of `pods` that run on them now. */
+export function placeRunning(run: Run, nodes: readonly Node[], pods: readonly PlanPod[]): Placement {
+  const placement = new Placement(run.createProfile(), run.seed, run.inventory.objects);
+  const byNode = groupedBy(pods, ({ view }) => view.nodeName);
   for (const node of nodes) placement.addNode(node, byNode.get(nameOf(node)) ?? []);
-  return { placement, ...placement.schedule([...(byNode.get(undefined) ?? []), ...queue]) };
+  return placement;
 }
 
 /** Schedules all pods again, and removes the workers that are left with only their own pods. */
@@ -83,8 +88,4 @@ export function moveToFront(
   isFirst: (pod: PlanPod) => boolean,
 ): readonly PlanPod[] {
   return [...pods.filter(isFirst), ...pods.filter((pod) => !isFirst(pod))];
-}
-
-export function isHealthyOn(pod: PlanPod, node: Node | undefined): boolean {
-  return node !== undefined && !isNotReady(node) && !pod.isFailing;
 }

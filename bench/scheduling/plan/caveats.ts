@@ -30,15 +30,14 @@ export function nodeWarnings(nodesByRow: readonly (readonly Node[])[]): readonly
 }
 
 export function listUntested(rows: readonly PlanRow[], seeds: readonly number[]): readonly string[] {
-  const has = (kind: PlanRow['kind']): boolean => rows.some((row) => row.kind === kind);
   const sampled = rows.find(({ nodeLoss }) => nodeLoss.rescheduled < nodeLoss.domains)?.nodeLoss;
   return [
     'actual usage (only requests count)',
     'autoscalers, quotas and admission webhooks',
     'the time to recover, quorums and the control plane',
-    has('policy') && 'the order of moves that leads to the placement of a policy, and whether fewer would do',
-    has('shape') && 'the volume limits of new nodes',
-    has('add') && 'LimitRanges, and the zones of the volumes of added pods',
+    rows.some(({ steps }) => steps.length > 0) && 'whether new pods become ready',
+    rows.some(({ addedNodes }) => addedNodes.length > 0) && 'the volume limits of new nodes',
+    rows.some(({ added }) => added.length > 0) && 'LimitRanges, and the zones of the volumes of added pods',
     seeds.length === 1 && 'other orders of the pods (use --seeds 1..5)',
     sampled !== undefined &&
       `room after the loss of other nodes than the ${sampled.rescheduled} most exposed (use --node-losses ${sampled.domains})`,

@@ -10,10 +10,12 @@ import { appended, groupedBy } from '../../../src/base/lists.ts';
 import type { ObjectInput } from '../../../src/scheduler/core.ts';
 import { PodViews, type PodView } from '../../../src/scheduler/state/pod-view.ts';
 import { findApplication, type Application } from '../../../sim/cluster/dumps/applications.ts';
-import { createBudgetFinder } from './budgets.ts';
+import { Disruptions } from '../../../sim/cluster/dumps/disruptions.ts';
 import { isNotReady, nameOf, withTaint } from './nodes.ts';
 
 const schedulerName = 'default-scheduler';
+/** By default, the cluster autoscaler keeps no node for a pod of a lower priority. */
+const expendablePriorityCutoff = -10;
 const notReadyTaint = { key: 'node.kubernetes.io/not-ready', effect: 'NoSchedule' } as const;
 
 export interface PlanPod {
@@ -26,6 +28,10 @@ export interface PlanPod {
   readonly belongsToNode: boolean;
   /** Whether it is unready on a working node, so that it would be on any other. */
   readonly isFailing: boolean;
+  /** Whether it is ready in the dump. */
+  readonly isHealthy: boolean;
+  /** Whether it only uses or reserves spare room, so that it is meant to stay pending if there is none. */
+  readonly isPlaceholder: boolean;
 }
 
 /** The nodes and pods of a dump, prepared once for all seeds. */
@@ -34,23 +40,33 @@ export class Inventory {
   readonly nodes: readonly Node[];
   /** The running and pending pods that do not belong to a node. */
   readonly pods: readonly PlanPod[];
+  readonly replicas: ReadonlyMap<Application, readonly PlanPod[]>;
+  /** The names of the applications that come from `--add`. */
+  readonly added: ReadonlySet<string>;
+  readonly disruptions: Disruptions;
   readonly objects: readonly ObjectInput[];
   readonly #views = new PodViews();
   readonly #applications = new Map<string, Application>();
-  readonly #findBudgets: (pod: Pod) => readonly PodDisruptionBudget[];
   readonly #nodePods: NodePods;
   readonly #podsOfNode = new WeakMap<Node, readonly PlanPod[]>();
   /** The names of the pods to which each remark applies. */
   readonly #remarks = new Map<string, string[]>();
 
   /** `nodes` are those of the dump, with their prices. */
-  constructor(dump: ClusterDump, nodes: readonly Node[], warn: (line: string) => void) {
+  constructor(
+    dump: ClusterDump,
+    nodes: readonly Node[],
+    warn: (line: string) => void,
+    added: ReadonlySet<string> = new Set(),
+  ) {
     this.dump = dump;
     this.nodes = nodes.map((node) => (isNotReady(node) ? withTaint(node, notReadyTaint) : node));
-    this.#findBudgets = createBudgetFinder(dump.list('PodDisruptionBudget'));
+    this.added = added;
+    this.disruptions = new Disruptions(dump);
     this.#nodePods = nodePodsOf(dump, warn);
     const active = dump.pods.filter((pod) => !isPodTerminal(pod));
     this.pods = active.filter((pod) => !isNodePod(pod)).flatMap((pod) => this.#admit(pod) ?? []);
+    this.replicas = groupByApplication(this.pods);
     this.objects = schedulerInputsOf(dump, active, warn);
     for (const [remark, [first, ...others]] of this.#remarks)
       warn(`pod ${first}${others.length > 0 ? ` (and ${others.length} more)` : ''}: ${remark}`);
@@ -112,15 +128,25 @@ export class Inventory {
     const fixedNode = application.spec?.template?.spec.nodeName;
     const spec = fixedNode === undefined ? object.spec : pinnedTo(fixedNode, object.spec);
     const node = this.dump.find<Node>('Node', spec.nodeName);
+    const isOnWorkingNode = node !== undefined && !isNotReady(node);
+    const isUnready =
+      (readyCondition(object)?.status ?? 'True') !== 'True' || object.status?.phase === 'Pending';
     return {
       object,
       view: { ...this.#views.of({ ...object, spec: { ...spec, schedulerName } }), terminating: false },
       application,
-      budgets: this.#findBudgets(object),
+      budgets: this.disruptions.budgetsOf(object),
       belongsToNode: isNodePod(object),
-      isFailing: node !== undefined && !isNotReady(node) && readyCondition(object)?.status === 'False',
+      isFailing: isOnWorkingNode && isUnready,
+      isHealthy: isOnWorkingNode && !isUnready,
+      isPlaceholder: isPlaceholder(spec),
     };
   }
+}
+
+function isPlaceholder({ priority = 0, containers }: PodSpec): boolean {
+  if (priority < expendablePriorityCutoff) return true;
+  return priority < 0 && containers.every(({ image = '' }) => /(^|\/)pause\b/.test(image));
 }
 
 function pinnedTo(nodeName: string, spec: PodSpec): PodSpec {

@@ -15,6 +15,7 @@ const cyclesPerPodMax = 100;
 /** Bounds the retries of rejected pods, and so the length of a chain of affinities or preemptions. */
 const roundsMax = 20;
 
+const cordonTaint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' } as const;
 const lostTaint = { key: 'node.kubernetes.io/unreachable', value: 'lost', effect: 'NoSchedule' } as const;
 const lost = unresolvable('node(s) were lost');
 
@@ -83,6 +84,24 @@ export class Placement {
     this.#core.step({ type: 'node-gone', name: nameOf(node), atMillis: this.#nowMillis });
   }
 
+  /** The node still counts as a topology domain. */
+  cordon(node: Node): void {
+    this.#setNode(withTaint({ ...node, spec: { ...node.spec, unschedulable: true } }, cordonTaint));
+  }
+
+  evict(pod: PlanPod): void {
+    this.#unbind(pod);
+  }
+
+  /** Moves a pod if the scheduler accepts it on that node without preemption, and reports whether it did. */
+  move(pod: PlanPod, nodeName: string): boolean {
+    const attempt = (): boolean => {
+      this.#unbind(pod);
+      return isHarmless(this.schedule([pod], new Map([[pod, nodeName]]))) && this.nodeOf(pod) === nodeName;
+    };
+    return this.trial(attempt, (hasMoved) => hasMoved);
+  }
+
   /** Removes a node if its pods fit the others without preemption, and reports whether it did. */
   removeIfSurplus(node: Node): boolean {
     const pods = this.podsOn(node).filter((pod) => !pod.belongsToNode);
@@ -91,15 +110,18 @@ export class Placement {
     return isSurplus;
   }
 
-  /** Schedules pods that have no node, and the pods that they preempt. Among equal priorities, the order is kept. */
-  schedule(pods: readonly PlanPod[]): Scheduled {
+  /**
+   * Schedules pods that have no node, and the pods that they preempt. Among equal priorities, the order is kept.
+   * The scheduler tries a pod's target before all other nodes.
+   */
+  schedule(pods: readonly PlanPod[], targets?: ReadonlyMap<PlanPod, string>): Scheduled {
     const preempted = new Set<PlanPod>();
-    let unfit = this.#runQueue(pods, preempted);
+    let unfit = this.#runQueue(pods, preempted, targets);
     let tried = pods;
     // A pod that was rejected may fit beside one that was placed after it.
     for (let round = 1; round < roundsMax && tried.some((pod) => !unfit.has(pod)); round++) {
       tried = [...unfit.keys()];
-      unfit = this.#runQueue(tried, preempted);
+      unfit = this.#runQueue(tried, preempted, targets);
     }
     return { unfit, preempted };
   }
@@ -107,9 +129,11 @@ export class Placement {
   /** Runs `attempt`, and then returns every pod to where it was, unless `isKept` accepts the result. */
   trial<T>(attempt: () => T, isKept?: (result: T) => boolean): T {
     const undo = new Map<PlanPod, PodView | undefined>();
+    const outer = this.#undo;
     this.#undo = undo;
     const result = attempt();
-    this.#undo = undefined;
+    this.#undo = outer;
+    for (const [pod, view] of undo) if (outer?.has(pod) === false) outer.set(pod, view);
     if (isKept?.(result)) return result;
     for (const [pod, view] of undo) {
       this.#unbind(pod);
@@ -139,13 +163,17 @@ export class Placement {
   }
 
   /** Passes the pods through the scheduler's queue once, and returns the rejected and the preempted ones. */
-  #runQueue(pods: readonly PlanPod[], preempted: Set<PlanPod>): Map<PlanPod, string> {
+  #runQueue(
+    pods: readonly PlanPod[],
+    preempted: Set<PlanPod>,
+    targets?: ReadonlyMap<PlanPod, string>,
+  ): Map<PlanPod, string> {
     const unfit = new Map<PlanPod, string>();
     for (const pod of pods) {
       // Only a gated pod keeps this reason, because the scheduler never decides on it.
       unfit.set(pod, 'it waits for a scheduling gate');
       this.#byUid.set(pod.view.uid, pod);
-      this.#enqueue(pod, undefined);
+      this.#enqueue(pod, targets?.get(pod));
     }
     const nominated = new Set<PlanPod>();
     const twins = groupedBy(pods, identityOf);

@@ -19,6 +19,14 @@ export interface PlanOptions {
   readonly drains?: readonly string[];
   /** One row for each file or directory of manifests. */
   readonly additions?: readonly string[];
+  /** One row for each shape whose nodes join the present ones. Without a number, as few as the pods need. */
+  readonly addedNodes?: readonly string[];
+  /** The nodes from which `addedNodes` inherit, in the form and with the default of `replace`. */
+  readonly like?: string;
+  /** Puts all of `shapes`, `drains`, `additions` and `addedNodes` into one row. */
+  readonly combine?: boolean;
+  /** Labels whose nodes fail together if they have the same value. `LABEL=VALUE` tries only that value. */
+  readonly failureDomains?: readonly string[];
   /** The hourly prices of the present nodes, by node name or instance type. `*` is the price of all others. */
   readonly prices?: Readonly<Record<string, number>>;
   /** Each seed determines an order of the pods and the random tie-breaks. */
@@ -29,7 +37,7 @@ export interface PlanOptions {
 
 export interface PlanResult {
   readonly seeds: readonly number[];
-  /** The present placement, followed by the policies, shapes, drains and additions. */
+  /** The present placement, followed by the policies, shapes, drains, additions and added nodes. */
   readonly rows: readonly PlanRow[];
   readonly warnings: readonly string[];
   /** What the result does not cover. */
@@ -39,26 +47,79 @@ export interface PlanResult {
 /** One alternative. Apart from `metrics`, it describes the outcome of its worst seed. */
 export interface PlanRow {
   readonly name: string;
-  readonly kind: 'present' | 'policy' | 'shape' | 'drain' | 'add';
+  readonly kind: 'present' | 'policy' | 'shape' | 'drain' | 'add' | 'add-nodes' | 'combined';
   /** The range of each figure over all seeds. A figure that is unknown, such as a cost without prices, is absent. */
   readonly metrics: { readonly [M in PlanMetric]?: { readonly min: number; readonly max: number } };
   readonly seed: number;
   readonly nodes: readonly PlanNode[];
   /** The present nodes that this alternative does without. */
   readonly removedNodes: readonly string[];
+  readonly addedNodes: readonly string[];
+  /** The values that the added nodes take from present ones. */
+  readonly inherited: readonly string[];
+  /** The steps of the change. If a pod is blocked, they end where that happens. */
+  readonly steps: readonly PlanStep[];
+  readonly interruptions: readonly Interruption[];
   /** The pods that fit no node, with the scheduler's reason. */
   readonly unfit: readonly PodProblem[];
   /** The pods that must move, but that `kubectl drain` could not evict. */
   readonly blocked: readonly PodProblem[];
   /** The pods that lose their node to a pod of higher priority. */
   readonly preempted: readonly string[];
-  /** The pods that move away from the data in an emptyDir or hostPath volume. */
+  /** The pods that move away from the data in an emptyDir, hostPath or ephemeral volume. */
   readonly leavingData: readonly string[];
   /** For each added application, how many replicas fit. */
   readonly added: readonly AddedApplication[];
   readonly nodeLoss: LossRisk;
   /** Null if no node has a zone. */
   readonly zoneLoss: LossRisk | null;
+  /** The losses for each of `failureDomains`. */
+  readonly labelLosses: Readonly<Record<string, LossRisk>>;
+  readonly newRisks: readonly NewRisk[];
+}
+
+export interface PlanStep {
+  /**
+   * `schedule` places pending pods. `move` evicts one pod after the other, each with all nodes cordoned but its
+   * target. `swap` evicts pods together, because they need each other's room. The others apply to `nodes`.
+   */
+  readonly action: 'add' | 'cordon' | 'schedule' | 'move' | 'swap' | 'drain' | 'delete';
+  readonly nodes: readonly string[];
+  /** The nodes of each affected pod before and after the step. Null means pending. A replacement keeps the name. */
+  readonly pods: readonly {
+    readonly pod: string;
+    readonly from: string | null;
+    readonly to: string | null;
+  }[];
+}
+
+/** What a change stops or interrupts, although Kubernetes allows it. */
+export interface Interruption {
+  readonly kind:
+    | 'daemon'
+    | 'static'
+    | 'job'
+    | 'no-retry'
+    | 'no-owner'
+    | 'local-data'
+    | 'protected'
+    | 'finalizer'
+    | 'delayed'
+    | 'placeholder';
+  readonly names: readonly string[];
+}
+
+/** Harm to an application or a budget that exceeds what any loss of the same level does to it now. */
+export interface NewRisk {
+  /** `node`, `zone`, or one of `failureDomains`. */
+  readonly level: string;
+  readonly harm: 'down' | 'budgets' | 'unfit';
+  readonly name: string;
+  /** The domain whose loss is the worst for it. */
+  readonly domain: string;
+  /** The pods that have no room or that the budget lacks, or 1 for `down`. */
+  readonly count: number;
+  readonly before: number;
 }
 
 /** `cpu`, `memory` and `gpu` are percentages, and `cost` is per hour. Each risk is the maximum over all losses. */
@@ -72,7 +133,7 @@ export type PlanMetric =
   | 'unfit'
   | 'blocked'
   | 'moreReplicas'
-  | `${'node' | 'zone'}Loss${'Down' | 'Budgets' | 'Unfit'}`;
+  | `${'node' | 'zone'}Loss${'Down' | 'Replicated' | 'Single' | 'Budgets' | 'Unfit'}`;
 
 export interface PlanNode {
   readonly name: string;
@@ -113,8 +174,12 @@ export interface LossRisk {
 export interface Loss {
   /** The name of the node or zone. */
   readonly domain: string;
-  /** The applications that lose all of their healthy replicas. */
-  readonly down: readonly { readonly application: string; readonly replicas: number }[];
+  /** The applications that lose all of their healthy replicas. `isSingle` marks those that have only one. */
+  readonly down: readonly {
+    readonly application: string;
+    readonly replicas: number;
+    readonly isSingle: boolean;
+  }[];
   /** The PodDisruptionBudgets that are left with fewer healthy pods than they require. */
   readonly budgets: readonly {
     readonly budget: string;
@@ -122,5 +187,5 @@ export interface Loss {
     readonly required: number;
   }[];
   /** The pods that then fit no node. */
-  readonly unfit: readonly PodProblem[];
+  readonly unfit: readonly (PodProblem & { readonly application: string })[];
 }

@@ -36,7 +36,7 @@ export function reshape(run: Run, kept: readonly Node[], shape: Shape): Arrangem
   return spread.unfit.size <= fewest.unfit.size ? spread : fewest;
 }
 
-function newNodes(shape: Shape, from: number, length: number): readonly Node[] {
+export function newNodes(shape: Shape, from: number, length: number): readonly Node[] {
   return Array.from({ length }, (_, i) => shape.nodeAt(from + i));
 }
 

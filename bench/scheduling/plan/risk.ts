@@ -1,13 +1,15 @@
-/** Finds what the loss of each node, and of each zone, does to an arrangement. */
+/** Finds what the loss of a failure domain, such as a node or a zone, does to an arrangement. */
 
+import { mapOf } from '../../../src/api/formats/json.ts';
+import { matchesLabelSelector, type Labels } from '../../../src/api/meta/selector.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { keyOf } from '../../../src/client/informer.ts';
-import { isHealthyOn, shuffle, type Arrangement } from './arrange.ts';
-import { countBudgets, groupByBudget } from './budgets.ts';
-import { groupByApplication, type PlanPod } from './inventory.ts';
+import { shuffle, type Arrangement, type Run } from './arrange.ts';
+import { createStatusReader, groupByBudget, isHealthyIn } from './health.ts';
+import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
 import { nameOf, zoneOf } from './nodes.ts';
-import type { Loss, LossRisk, PlanRow } from './plan-types.ts';
+import type { Loss, LossRisk } from './plan-types.ts';
 
 /** A loss whose pods have not been scheduled again yet. */
 interface Candidate extends Omit<Loss, 'unfit'> {
@@ -26,70 +28,138 @@ const suspicions: readonly ((candidate: Candidate) => number)[] = [
   ({ pods }) => pods.reduce((sum, { view }) => sum + view.shape.requests.memoryBytes ** 2, 0),
 ];
 
-export function assessRisk(
+/** Groups the nodes that fail together. `level` is `node`, `zone`, a label, or `LABEL=VALUE` for one domain. */
+export function domainsOf(nodes: Iterable<Node>, level: string): ReadonlyMap<string, readonly Node[]> {
+  const [key = '', only] = level.split('=');
+  const domainOf = (node: Node): string | undefined => {
+    if (level === 'node') return nameOf(node);
+    return level === 'zone' ? zoneOf(node) : node.metadata.labels?.[key];
+  };
+  const members = [...nodes].filter(
+    (node) => typeof domainOf(node) === 'string' && (only === undefined || domainOf(node) === only),
+  );
+  return groupedBy(members, (node) => domainOf(node)!);
+}
+
+/** Returns a function that tries the loss of some nodes, and then undoes it. */
+export function createLossCheck(
+  run: Run,
   arrangement: Arrangement,
-  seed: number,
-  nodeLossesMax: number,
-): Pick<PlanRow, 'nodeLoss' | 'zoneLoss'> {
-  const { placement } = arrangement;
-  const countLoss = createLossCounter(arrangement);
-  const reschedule = ({ nodes, pods }: Candidate): Loss['unfit'] =>
-    Array.from(placement.tryWithout(nodes, shuffle(pods, seed)).unfit, ([pod, reason]) => ({
+): (domain: string, nodes: readonly Node[]) => Loss {
+  const countLoss = createLossCounter(run, arrangement);
+  return (domain, nodes) => reschedule(run, arrangement, countLoss(domain, nodes));
+}
+
+export function assessLosses(
+  run: Run,
+  arrangement: Arrangement,
+  level: string,
+  rescheduledMax = Infinity,
+): LossRisk {
+  const countLoss = createLossCounter(run, arrangement);
+  const candidates = Array.from(domainsOf(arrangement.placement.nodes.values(), level), ([domain, nodes]) =>
+    countLoss(domain, nodes),
+  );
+  const selected = selectSuspects(candidates, rescheduledMax);
+  const losses = candidates
+    .map((candidate): Loss => {
+      const { domain, down, budgets } = candidate;
+      return selected.has(candidate)
+        ? reschedule(run, arrangement, candidate)
+        : { domain, down, budgets, unfit: [] };
+    })
+    .filter(({ down, budgets, unfit }) => down.length + budgets.length + unfit.length > 0)
+    .toSorted(
+      (a, b) =>
+        harmCounts.Replicated(b) - harmCounts.Replicated(a) ||
+        b.budgets.length - a.budgets.length ||
+        b.unfit.length - a.unfit.length ||
+        b.down.length - a.down.length,
+    );
+  return { domains: candidates.length, rescheduled: selected.size, losses };
+}
+
+/** The figures of a loss, by the last word of their metrics. */
+export const harmCounts = {
+  Down: ({ down }: Loss) => down.length,
+  Replicated: ({ down }: Loss) => down.filter(({ isSingle }) => !isSingle).length,
+  Single: ({ down }: Loss) => down.filter(({ isSingle }) => isSingle).length,
+  Budgets: ({ budgets }: Loss) => budgets.length,
+  Unfit: ({ unfit }: Loss) => unfit.length,
+};
+
+export function highestCount(risk: LossRisk | null, harm: keyof typeof harmCounts): number | undefined {
+  return risk?.losses.reduce((most, loss) => Math.max(most, harmCounts[harm](loss)), 0);
+}
+
+function reschedule({ seed }: Run, { placement }: Arrangement, { nodes, pods, ...loss }: Candidate): Loss {
+  const unfit = [...placement.tryWithout(nodes, shuffle(pods, seed)).unfit]
+    .filter(([pod]) => !pod.isPlaceholder)
+    .map(([pod, reason]) => ({
       pod: pod.view.key,
+      application: pod.application.name,
       node: placement.nodeOf(pod) ?? null,
       reason,
     }));
-  const assess = (domainOf: (node: Node) => string | undefined, rescheduledMax: number): LossRisk => {
-    const candidates = [...groupedBy(placement.nodes.values(), domainOf)].flatMap(([domain, nodes]) =>
-      domain === undefined ? [] : countLoss(domain, nodes),
-    );
-    const selected = selectSuspects(candidates, rescheduledMax);
-    const losses = candidates
-      .map((candidate) => {
-        const { domain, down, budgets } = candidate;
-        return { domain, down, budgets, unfit: selected.has(candidate) ? reschedule(candidate) : [] };
-      })
-      .filter(({ down, budgets, unfit }) => down.length + budgets.length + unfit.length > 0)
-      .toSorted(
-        (a, b) =>
-          b.down.length - a.down.length ||
-          b.budgets.length - a.budgets.length ||
-          b.unfit.length - a.unfit.length,
-      );
-    return { domains: candidates.length, rescheduled: selected.size, losses };
-  };
-  const nodeLoss = assess(nameOf, nodeLossesMax);
-  const zoneLoss = assess(zoneOf, Infinity);
-  return { nodeLoss, zoneLoss: zoneLoss.domains === 0 ? null : zoneLoss };
+  return { ...loss, unfit };
 }
 
 /** Returns a function that counts the replicas and budgets at the instant of a loss, before any pod is replaced. */
-function createLossCounter({
-  placement,
-  unfit,
-}: Arrangement): (domain: string, nodes: readonly Node[]) => Candidate {
+function createLossCounter(
+  { inventory }: Run,
+  { placement, unfit }: Arrangement,
+): (domain: string, nodes: readonly Node[]) => Candidate {
   const podsOn = (nodes: readonly Node[]): readonly PlanPod[] =>
     nodes.flatMap((node) => placement.podsOn(node));
-  const isHealthy = (pod: PlanPod): boolean =>
-    isHealthyOn(pod, placement.nodes.get(placement.nodeOf(pod) ?? ''));
-  const placed = podsOn([...placement.nodes.values()]);
-  const replicas = groupByApplication(placed.filter(isHealthy));
-  const counts = countBudgets([...placed, ...unfit.keys()], isHealthy);
+  const isHealthy = (pod: PlanPod): boolean => isHealthyIn(placement, pod);
+  const all = [...podsOn([...placement.nodes.values()]), ...unfit.keys()];
+  const replicas = groupByApplication(all.filter(isHealthy));
+  const daemons = groupByApplication(inventory.nodes.flatMap((node) => inventory.podsOfNode(node)));
+  const readStatus = createStatusReader(inventory, all);
+  const statuses = new Map(
+    Array.from(groupByBudget(all).keys(), (budget) => [budget, readStatus(budget, isHealthy)]),
+  );
   return (domain, nodes) => {
     const pods = podsOn(nodes);
     const lost = pods.filter(isHealthy);
-    const down = [
-      ...groupByApplication(lost.filter((pod) => !pod.belongsToNode && pod.application.kind !== 'Job')),
-    ]
-      .filter(([application, { length }]) => length === replicas.get(application)!.length)
-      .map(([{ name }, { length }]) => ({ application: name, replicas: length }))
+    const down = [...groupByApplication(lost)]
+      .filter(
+        ([application, group]) =>
+          group.length === replicas.get(application)!.length && canBeDown(inventory, group[0]!),
+      )
+      .map(([application, group]) => ({
+        application: application.name,
+        replicas: group.length,
+        isSingle:
+          (application.spec?.replicas ??
+            (inventory.replicas.get(application) ?? daemons.get(application) ?? group).length) <= 1,
+      }))
       .toSorted((a, b) => b.replicas - a.replicas);
     const budgets = Array.from(groupByBudget(lost), ([budget, { length }]) => {
-      const { healthy, required } = counts.get(budget)!;
-      return { budget: keyOf(budget), healthy: healthy - length, required };
+      const { currentHealthy = 0, desiredHealthy = 0 } = statuses.get(budget)!;
+      return {
+        budget: keyOf(budget),
+        healthy: Math.max(0, currentHealthy - length),
+        required: desiredHealthy,
+      };
     }).filter(({ healthy, required }) => healthy < required);
     return { domain, nodes, down, budgets, pods: pods.filter((pod) => !pod.belongsToNode) };
   };
+}
+
+/** A DaemonSet serves only its own nodes, unless a Service selects it. Headless ones mostly exist for metrics. */
+function canBeDown(
+  { dump }: Inventory,
+  { application, belongsToNode, isPlaceholder, object }: PlanPod,
+): boolean {
+  if (application.kind !== 'DaemonSet') return !belongsToNode && !isPlaceholder && application.kind !== 'Job';
+  const { namespace, labels } = object.metadata;
+  return dump.list('Service').some((service) => {
+    const { selector, clusterIP } = mapOf(mapOf(service)['spec']);
+    if (service.metadata.namespace !== namespace || selector === undefined || clusterIP === 'None')
+      return false;
+    return matchesLabelSelector({ matchLabels: selector as Labels }, labels);
+  });
 }
 
 function selectSuspects(candidates: readonly Candidate[], countMax: number): ReadonlySet<Candidate> {

@@ -1,54 +1,70 @@
 /** Turns arrangements into the rows of a plan. A row holds only names, numbers and the scheduler's messages. */
 
 import type { Node } from '../../../src/api/types/node.ts';
-import { groupedBy, sum } from '../../../src/base/lists.ts';
+import { sum } from '../../../src/base/lists.ts';
 import { wholeGpuMilli } from '../../../src/scheduler/state/gpus.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
-import { isHealthyOn, type Arrangement, type Run } from './arrange.ts';
-import { countBudgets, whyNotEvictable } from './budgets.ts';
-import { identityOf, type Inventory, type PlanPod } from './inventory.ts';
-import { nameOf, priceOf, zoneOf } from './nodes.ts';
+import { describeAdded } from './addition.ts';
+import type { Run } from './arrange.ts';
+import type { Execution } from './carry-out.ts';
+import { findInterruptions } from './interruptions.ts';
+import type { PlanPod } from './inventory.ts';
+import { isVirtual, nameOf, priceOf, zoneOf } from './nodes.ts';
 import type { Placement } from './placement.ts';
-import type { LossRisk, PlanMetric, PlanNode, PlanRow, PodProblem } from './plan-types.ts';
-import { assessRisk } from './risk.ts';
+import type { PlanMetric, PlanNode, PlanOptions, PlanRow, PodProblem } from './plan-types.ts';
+import { assessLosses, highestCount } from './risk.ts';
 
 /** The result of one alternative for one seed. */
 export interface Outcome {
   readonly values: Readonly<Record<PlanMetric, number | undefined>>;
-  readonly details: Omit<PlanRow, 'name' | 'kind' | 'metrics'>;
+  readonly details: Omit<PlanRow, 'name' | 'kind' | 'metrics' | 'inherited' | 'newRisks'>;
   readonly nodes: readonly Node[];
+  /** The final node of each pod that is not where the dump has it. */
+  readonly moves: ReadonlyMap<PlanPod, string | undefined>;
 }
+
+export type RiskOptions = Required<Pick<PlanOptions, 'nodeLosses' | 'failureDomains'>>;
 
 /** The metrics that decide which seed is the worst, in the order of their weight. */
 const severity: readonly PlanMetric[] = [
   'unfit',
   'blocked',
-  'nodeLossDown',
+  'nodeLossReplicated',
   'nodeLossBudgets',
   'nodeLossUnfit',
-  'zoneLossDown',
+  'zoneLossReplicated',
   'zoneLossBudgets',
   'zoneLossUnfit',
   'nodes',
 ];
 
-export function measure({ inventory, seed }: Run, arrangement: Arrangement, nodeLossesMax: number): Outcome {
-  const { placement, unfit, preempted, added = [] } = arrangement;
+export function measure(
+  run: Run,
+  execution: Execution,
+  { nodeLosses, failureDomains }: RiskOptions,
+): Outcome {
+  const { inventory, seed } = run;
+  const { placement, unfit, preempted, blocked, stopped, steps } = execution;
   const nodes = [...placement.nodes.values()];
-  const leaving = findLeavingPods(inventory, placement);
+  const added = describeAdded(inventory, execution);
+  const interruptions = findInterruptions(inventory, execution);
   const details = {
     seed,
     nodes: nodes.map((node) => describeNode(node, placement)),
+    addedNodes: steps.find(({ action }) => action === 'add')?.nodes ?? [],
     removedNodes: inventory.nodes.map(nameOf).filter((name) => !placement.nodes.has(name)),
-    unfit: Array.from(unfit, ([pod, reason]) => problemOf(pod, reason)),
-    blocked: findBlocked(
-      inventory,
-      leaving.filter((pod) => !preempted.has(pod)),
-    ),
+    steps,
+    unfit: [...unfit].filter(([pod]) => !pod.isPlaceholder).map(problemOf),
+    blocked: Array.from(blocked, problemOf),
     preempted: Array.from(preempted, ({ view }) => view.key),
-    leavingData: leaving.filter(hasNodeData).map(({ view }) => view.key),
+    leavingData: interruptions.find(({ kind }) => kind === 'local-data')?.names ?? [],
+    interruptions,
     added,
-    ...assessRisk(arrangement, seed, nodeLossesMax),
+    nodeLoss: assessLosses(run, execution, 'node', nodeLosses),
+    zoneLoss: nodes.some((node) => zoneOf(node) !== undefined) ? assessLosses(run, execution, 'zone') : null,
+    labelLosses: Object.fromEntries(
+      failureDomains.map((label) => [label, assessLosses(run, execution, label)]),
+    ),
   };
   const { nodeLoss, zoneLoss } = details;
   const cost = sum(nodes.map((node) => priceOf(node) ?? Number.NaN));
@@ -56,20 +72,25 @@ export function measure({ inventory, seed }: Run, arrangement: Arrangement, node
   const knowsBudgets = inventory.dump.kinds.has('PodDisruptionBudget');
   const values = {
     nodes: nodes.length,
-    ...allocationOf(nodes.map((node) => placement.viewOf(node))),
+    ...allocationOf(nodes.filter((node) => !isVirtual(node)).map((node) => placement.viewOf(node))),
     cost: Number.isNaN(cost) ? undefined : Number(cost.toPrecision(12)),
-    moved: leaving.filter((pod) => !unfit.has(pod)).length,
-    unfit: unfit.size,
+    moved: [...stopped].filter((pod) => !unfit.has(pod)).length,
+    unfit: details.unfit.length,
     blocked: details.blocked.length,
     moreReplicas: more.length === 0 ? undefined : Math.min(...more),
-    nodeLossDown: highestCount(nodeLoss, 'down'),
-    nodeLossBudgets: knowsBudgets ? highestCount(nodeLoss, 'budgets') : undefined,
-    nodeLossUnfit: highestCount(nodeLoss, 'unfit'),
-    zoneLossDown: highestCount(zoneLoss, 'down'),
-    zoneLossBudgets: knowsBudgets ? highestCount(zoneLoss, 'budgets') : undefined,
-    zoneLossUnfit: highestCount(zoneLoss, 'unfit'),
+    nodeLossDown: highestCount(nodeLoss, 'Down'),
+    nodeLossReplicated: highestCount(nodeLoss, 'Replicated'),
+    nodeLossSingle: highestCount(nodeLoss, 'Single'),
+    nodeLossBudgets: knowsBudgets ? highestCount(nodeLoss, 'Budgets') : undefined,
+    nodeLossUnfit: highestCount(nodeLoss, 'Unfit'),
+    zoneLossDown: highestCount(zoneLoss, 'Down'),
+    zoneLossReplicated: highestCount(zoneLoss, 'Replicated'),
+    zoneLossSingle: highestCount(zoneLoss, 'Single'),
+    zoneLossBudgets: knowsBudgets ? highestCount(zoneLoss, 'Budgets') : undefined,
+    zoneLossUnfit: highestCount(zoneLoss, 'Unfit'),
   };
-  return { values, details, nodes };
+  const moved = inventory.pods.filter((pod) => placement.nodeOf(pod) !== pod.view.nodeName);
+  return { values, details, nodes, moves: new Map(moved.map((pod) => [pod, placement.nodeOf(pod)])) };
 }
 
 export function worstOutcome(outcomes: readonly Outcome[]): Outcome {
@@ -89,35 +110,7 @@ export function rangesOf(outcomes: readonly Outcome[]): PlanRow['metrics'] {
   return Object.fromEntries(ranges);
 }
 
-/** Returns the pods that must leave their node. Replicas that merely trade places do not. */
-function findLeavingPods({ pods }: Inventory, placement: Placement): readonly PlanPod[] {
-  const changed = pods.filter(
-    (pod) => pod.view.nodeName !== undefined && pod.view.nodeName !== placement.nodeOf(pod),
-  );
-  return [...groupedBy(changed, identityOf).values()].flatMap((replicas) => {
-    const arrivals = groupedBy(replicas, (pod) => placement.nodeOf(pod));
-    return replicas.filter(({ view }) => arrivals.get(view.nodeName)?.pop() === undefined);
-  });
-}
-
-/** Checks the evictions against the present state of the budgets. */
-function findBlocked(inventory: Inventory, evicted: readonly PlanPod[]): readonly PodProblem[] {
-  const { dump, nodes, pods } = inventory;
-  const isHealthy = (pod: PlanPod): boolean => isHealthyOn(pod, dump.find('Node', pod.view.nodeName));
-  const counts = countBudgets([...pods, ...nodes.flatMap((node) => inventory.podsOfNode(node))], isHealthy);
-  return evicted.flatMap((pod) => {
-    // The API server checks no budget for a pod that has not started.
-    const budgets = pod.object.status?.phase === 'Pending' ? [] : pod.budgets;
-    const reason = whyNotEvictable({ ...pod, budgets }, isHealthy(pod), counts);
-    return reason === undefined ? [] : problemOf(pod, reason);
-  });
-}
-
-function hasNodeData({ object }: PlanPod): boolean {
-  return object.spec.volumes?.some((volume) => 'emptyDir' in volume || 'hostPath' in volume) === true;
-}
-
-function problemOf({ view }: PlanPod, reason: string): PodProblem {
+function problemOf([{ view }, reason]: readonly [PlanPod, string]): PodProblem {
   return { pod: view.key, node: view.nodeName ?? null, reason };
 }
 
@@ -140,10 +133,6 @@ function allocationOf(nodes: readonly NodeView[]): Record<'cpu' | 'memory' | 'gp
     memory: allocated('memoryBytes'),
     gpu: percent(sum(devices), devices.length),
   };
-}
-
-function highestCount(risk: LossRisk | null, harm: 'down' | 'budgets' | 'unfit'): number | undefined {
-  return risk?.losses.reduce((most, loss) => Math.max(most, loss[harm].length), 0);
 }
 
 function percent(part: number, whole: number): number | undefined {

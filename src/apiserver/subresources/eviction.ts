@@ -5,9 +5,11 @@ import type { JsonMap } from '../../api/formats/json.ts';
 import { selects } from '../../api/meta/label-selector.ts';
 import { ApiError, isApiError } from '../../api/meta/status.ts';
 import { formatTime } from '../../api/formats/time.ts';
+import { isPodTerminal, isPodTerminating } from '../../api/pods/state.ts';
 import type { ApiObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import { defineLimit } from '../../base/limits.ts';
+import { err, ok, type Result } from '../../base/result.ts';
 import type { HttpResponse } from '../../platform/http.ts';
 import { checkPreconditions } from '../registry/deletion.ts';
 import { deleteOptionsOf } from '../requests/delete-options.ts';
@@ -63,10 +65,7 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
     await registry.delete(info.namespace, name, { ...deletion, resourceVersion }, options);
     return undefined;
   };
-  const { phase } = pod.status ?? {};
-  const isFinished =
-    phase === 'Succeeded' || phase === 'Failed' || pod.metadata.deletionTimestamp !== undefined;
-  if (isFinished || phase === 'Pending') return remove(!isFinished);
+  if (ignoresBudgets(pod)) return remove(!isFinished(pod));
   const budgets = parts.registries.find('policy', 'v1', 'poddisruptionbudgets');
   const registryOfBudgets = budgets && parts.registries.of(budgets);
   const matching = registryOfBudgets === undefined ? [] : await budgetsOf(registryOfBudgets, pod);
@@ -82,6 +81,34 @@ async function evict(call: ResourceCall, deletion: DeleteOptions): Promise<HttpR
     { ...options, fieldManager: ownWrites.fieldManager, scope: 'status', subresource: 'status' },
   );
   return remove(false);
+}
+
+/**
+ * Applies the rules of `evict` to objects that are not stored. Returns the budget if the eviction changes it, or
+ * the cause of the rejection.
+ */
+export function decideEviction(
+  pod: Pod,
+  [budget, second]: readonly ApiObject[],
+  nowMillis: number,
+): Result<ApiObject | undefined, string> {
+  if (ignoresBudgets(pod) || budget === undefined) return ok(undefined);
+  if (second !== undefined) return err(tooManyBudgets.message);
+  if (isEvictableWhileUnready(pod, budget)) return ok(undefined);
+  try {
+    return ok(withDisruption(budget, pod.metadata.name, nowMillis));
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    return err(error.status.details?.causes?.[0]?.message ?? error.message);
+  }
+}
+
+function isFinished(pod: Pod): boolean {
+  return isPodTerminal(pod) || isPodTerminating(pod);
+}
+
+function ignoresBudgets(pod: Pod): boolean {
+  return isFinished(pod) || pod.status?.phase === 'Pending';
 }
 
 const disruptionTarget = {

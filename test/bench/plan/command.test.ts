@@ -10,9 +10,11 @@ const cluster = [nodes('a1', 'b1'), pods('web', 1, ['a1', 'b1'])];
 describe('drydock bench plan', () => {
   it('prints a row and a verdict for each alternative', async () => {
     const text = await bench('plan', fileOf(...cluster), '--prices=1.5', '--drain=a1', '--drain=*');
-    expect(text.replaceAll(/ +/g, ' ')).toContain('2. drain a1 1 1.50 | 50.0 0.0 | 1 0 0 | 1 ? 2 | 1 ? 2\n');
+    expect(text.replaceAll(/ +/g, ' ')).toContain(
+      '2. drain a1 1 1.50 | 50.0 0.0 | 1 0 0 | 1 0 ? 2 | 1 0 ? 2\n',
+    );
     expect(text).toContain(
-      'The node can go, which saves 1.50 an hour (50%). Losing a node or a zone does more harm',
+      'The node can go, which saves 1.50 an hour (50%). It adds risk for ReplicaSet default/web.',
     );
     expect(text).toContain('The 2 nodes cannot go, because 2 running pods would have no room.');
   });

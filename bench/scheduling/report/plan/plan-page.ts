@@ -6,7 +6,9 @@ import { renderLineChart } from '../svg/line-chart.ts';
 import { warningNotes } from '../trace-notes.ts';
 import { nodesFigure } from './nodes-figure.ts';
 import { planColumns, planLegend, rowTitle } from './plan-table.ts';
-import { detailsOf, verdictOf } from './row-details.ts';
+import { renderDetail } from './plan-text.ts';
+import { detailsOf } from './row-details.ts';
+import { verdictOf } from './verdict.ts';
 
 const risks = [
   ['nodeLossDown', 'Applications down', 'node'],
@@ -31,7 +33,7 @@ export function planPage(result: PlanResult, command: string): Page {
       { title: 'Limits', notes: [`Not tested: ${notTested.join('; ')}.`, ...warningNotes(warnings)] },
       { title: 'Cost against risk', figures: risks.flatMap((risk) => riskFigure(rows, risk) ?? []) },
       { title: 'Nodes', figures: rows.map(nodesFigure) },
-      ...rows.map((row, i) => ({ title: rowTitle(row, i), notes: detailsOf(row) })),
+      ...rows.map((row, i) => ({ title: rowTitle(row, i), notes: detailsOf(row).flatMap(renderDetail) })),
     ],
     command,
   };

@@ -1,6 +1,7 @@
 /** The table of a plan, which the terminal and the HTML report share. */
 
 import type { PlanMetric, PlanResult, PlanRow } from '../../plan/plan-types.ts';
+import { highestCount } from '../../plan/risk.ts';
 
 interface Column {
   /** The heading that neighbouring columns share. */
@@ -21,21 +22,34 @@ const metricColumns: readonly (readonly [PlanMetric, group: string, title: strin
   ['moved', 'Pods', 'Moved'],
   ['blocked', 'Pods', 'Blocked'],
   ['unfit', 'Pods', 'No room'],
-  ['nodeLossDown', 'Worst node loss', 'Down'],
-  ['nodeLossBudgets', 'Worst node loss', 'PDBs'],
-  ['nodeLossUnfit', 'Worst node loss', 'No room'],
-  ['zoneLossDown', 'Worst zone loss', 'Down'],
-  ['zoneLossBudgets', 'Worst zone loss', 'PDBs'],
-  ['zoneLossUnfit', 'Worst zone loss', 'No room'],
 ];
 
+const harmColumns = [
+  ['Replicated', 'Down'],
+  ['Single', 'Single'],
+  ['Budgets', 'PDBs'],
+  ['Unfit', 'No room'],
+] as const;
+
 export function planColumns({ rows }: PlanResult): readonly Column[] {
-  return metricColumns
+  const figures = metricColumns
     .filter(([metric]) => metric !== 'gpu' || rows.some(({ metrics }) => metrics.gpu !== undefined))
     .map(([metric, group, title]) => ({ group, title, cells: rows.map((row) => formatMetric(row, metric)) }));
+  const risks = ['node', 'zone', ...Object.keys(rows[0]!.labelLosses)].flatMap((level) =>
+    harmColumns.map(([harm, title]) => ({
+      group: `Worst ${level} loss`,
+      title,
+      cells: rows.map((row) => {
+        if (level === 'node' || level === 'zone') return formatMetric(row, `${level}Loss${harm}`);
+        return row.metrics[`nodeLoss${harm}`] ? `${highestCount(row.labelLosses[level]!, harm)}` : '?';
+      }),
+    })),
+  );
+  return [...figures, ...risks];
 }
 
 export function rowTitle({ name, kind }: PlanRow, index: number): string {
+  if (kind === 'combined' && name.length > wholeNameLengthMax) return `${index + 1}. combined`;
   const hasLongPath = (kind === 'policy' || kind === 'add') && name.length > wholeNameLengthMax;
   return `${index + 1}. ${hasLongPath ? name.replace(/ [^(+]*\/(?=.)/, ' ') : name}`;
 }
@@ -52,7 +66,8 @@ export function formatMetric({ metrics }: PlanRow, metric: PlanMetric): string {
 export function planLegend({ seeds }: PlanResult): readonly string[] {
   return [
     'Blocked: pods that must move, but cannot be evicted. No room: pods that fit no node. ?: unknown, see the warnings.',
-    'Down: applications that lose all replicas. PDBs: PodDisruptionBudgets left with too few healthy pods.',
+    'Down: replicated applications that lose all replicas. Single: lost applications with one replica.',
+    'PDBs: PodDisruptionBudgets left with too few healthy pods.',
     ...(seeds.length > 1
       ? [`A range covers ${seeds.length} orders of the pods (seeds). The details describe the worst of them.`]
       : []),

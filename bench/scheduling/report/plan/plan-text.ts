@@ -1,7 +1,11 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
+import { listOf } from '../../../../src/base/text.ts';
 import type { PlanResult } from '../../plan/plan-types.ts';
 import { planColumns, planLegend, rowTitle } from './plan-table.ts';
-import { detailsOf, verdictOf } from './row-details.ts';
+import { detailsOf, type Detail } from './row-details.ts';
+import { verdictOf } from './verdict.ts';
+
+const childrenMax = 12;
 
 /** Renders a plan for the terminal, without its warnings. */
 export function renderPlanText(result: PlanResult): string {
@@ -11,11 +15,23 @@ export function renderPlanText(result: PlanResult): string {
     planLegend(result),
     ...rows.map((row, i) => [
       `${rowTitle(row, i)}: ${verdictOf(row, rows[0]!)}`,
-      ...detailsOf(row).map((line) => `   ${line}`),
+      ...detailsOf(row)
+        .flatMap(renderDetail)
+        .map((line) => `   ${line}`),
     ]),
     ['Not tested:', ...notTested.map((line) => `   ${line}`)],
   ];
   return `${paragraphs.map((lines) => lines.join('\n')).join('\n\n')}\n`;
+}
+
+export function renderDetail({ text, items, reason, children = [] }: Detail): readonly string[] {
+  const omitted = children.length - childrenMax;
+  const nested = [
+    ...children.slice(0, childrenMax).flatMap(renderDetail),
+    ...(omitted > 0 ? [`And ${omitted} more, which --json and --out list.`] : []),
+  ];
+  const sentence = items === undefined ? text : `${text} ${listOf(items)}${reason ? `: ${reason}` : ''}.`;
+  return [sentence, ...nested.map((line) => `  ${line}`)];
 }
 
 /** Renders each group of columns as a block below its heading. */

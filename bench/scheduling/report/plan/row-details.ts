@@ -1,82 +1,70 @@
 /** Explains one row of a plan in sentences. */
 
 import { groupedBy } from '../../../../src/base/lists.ts';
-import { listOf } from '../../../../src/base/text.ts';
-import type { AddedApplication, Loss, LossRisk, PlanRow, PodProblem } from '../../plan/plan-types.ts';
+import { risksByLevel } from '../../plan/new-risks.ts';
+import type {
+  AddedApplication,
+  Interruption,
+  Loss,
+  LossRisk,
+  NewRisk,
+  PlanRow,
+  PlanStep,
+  PodProblem,
+} from '../../plan/plan-types.ts';
+import { harmCounts } from '../../plan/risk.ts';
 import { counted } from '../tables.ts';
-import { formatMetric } from './plan-table.ts';
+
+/** It reads as `text items: reason`. Its lists are complete, and the terminal shortens them. */
+export interface Detail {
+  readonly text: string;
+  readonly items?: readonly string[];
+  readonly reason?: string;
+  readonly children?: readonly Detail[];
+}
 
 const reasonsMax = 3;
 
-/** Answers the row's question, and compares its risk with the present one. */
-export function verdictOf(row: PlanRow, present: PlanRow): string {
-  const worse = (['node', 'zone'] as const).filter((domain) =>
-    (['Down', 'Budgets', 'Unfit'] as const).some((harm) => {
-      const metric = `${domain}Loss${harm}` as const;
-      return (row.metrics[metric]?.max ?? 0) > (present.metrics[metric]?.max ?? Infinity);
-    }),
-  );
-  const risk = worse.length === 0 ? '' : ` Losing a ${worse.join(' or a ')} does more harm than now.`;
-  const order = row.metrics.unfit!.min < row.unfit.length ? ' More pods fit in another order.' : '';
-  return answerOf(row, present) + order + risk;
-}
+const interruptionLabels: Readonly<Record<Interruption['kind'], string>> = {
+  daemon: 'Left with no pod, or with fewer than its budget requires',
+  static: 'Static pods that no other node runs',
+  job: 'Running jobs that lose their progress',
+  'no-retry': 'Pods whose Job then fails, because it has backoffLimit 0',
+  'no-owner': 'Pods that no controller creates again',
+  'local-data': 'Leaving emptyDir, hostPath or ephemeral data behind',
+  protected: 'Annotated so that autoscalers leave them alone',
+  finalizer: 'Pods for whose finalizers the drain waits',
+  delayed: 'Without a lasting replacement until the nodes are deleted',
+  placeholder: 'Placeholders and other expendable pods that stay pending',
+};
 
-function answerOf(row: PlanRow, present: PlanRow): string {
-  const { kind, nodes, removedNodes, blocked, added } = row;
-  if (kind === 'present') {
-    const pods = nodes.reduce((sum, node) => sum + node.pods, 0);
-    const used = nodes.filter((node) => node.pods > 0).length;
-    return `${counted(pods, 'pod')} on ${used} of ${counted(nodes.length, 'node')}, not counting DaemonSet and static pods.`;
-  }
-  const stranded = row.unfit.filter(({ node }) => node !== null).length;
-  const obstacles = [
-    ...(stranded > 0 ? [`${counted(stranded, 'running pod')} would have no room`] : []),
-    ...(blocked.length > 0 ? [`${counted(blocked.length, 'pod')} cannot be evicted`] : []),
-  ].join(' and ');
-  const reservation = obstacles && `, but ${obstacles}`;
-  if (kind === 'add' && added.length === 0) return 'It adds no pods.';
-  if (kind === 'add')
-    return added.every(({ fitting, replicas }) => fitting === replicas)
-      ? `It fits${reservation}.`
-      : 'It does not fit.';
-  if (kind === 'drain') {
-    const subject = removedNodes.length === 1 ? 'The node' : `The ${removedNodes.length} nodes`;
-    return obstacles
-      ? `${subject} cannot go, because ${obstacles}.`
-      : `${subject} can go${costChange(row, present)}.`;
-  }
-  if (stranded > 0) return `It does not fit, because ${obstacles}.`;
-  const pending = new Set(present.unfit.map(({ pod }) => pod));
-  const left = kind === 'shape' ? row.unfit.filter(({ pod }) => !pending.has(pod)).length : 0;
-  if (left > 0) return `It does not fit, because ${counted(left, 'pod')} would stay pending.`;
-  const newNodes = nodes.length + removedNodes.length - present.nodes.length;
-  const change =
-    kind === 'shape'
-      ? `It replaces ${counted(removedNodes.length, 'node')} with ${newNodes}`
-      : `It uses ${formatMetric(row, 'nodes')} of the ${counted(present.nodes.length, 'node')}`;
-  return `${change}${costChange(row, present)}${reservation}.`;
-}
+const stepLabels: Readonly<Record<PlanStep['action'], string>> = {
+  add: 'Add',
+  cordon: 'Cordon',
+  schedule: 'Let the scheduler place',
+  move: 'Move, one at a time,',
+  swap: 'Evict together, and then place',
+  drain: 'Drain',
+  delete: 'Delete',
+};
 
-function costChange({ metrics: { cost } }: PlanRow, { metrics: { cost: before } }: PlanRow): string {
-  if (cost === undefined || !before?.max || cost.max === before.max) return '';
-  const difference = Math.abs(cost.max - before.max);
-  const [verb, bound] = cost.max < before.max ? ['saves', 'at least '] : ['adds', 'up to '];
-  const percent = Math.round((100 * difference) / before.max);
-  return `, which ${verb} ${cost.min < cost.max ? bound : ''}${difference.toFixed(2)} an hour (${percent}%)`;
-}
+const harmLabels = { down: 'Down', budgets: 'Budget broken', unfit: 'No room' };
 
-/** Returns lines of text. One that starts with spaces belongs to the last one that does not. */
-export function detailsOf(row: PlanRow): readonly string[] {
+export function detailsOf(row: PlanRow): readonly Detail[] {
   const exposed = row.nodeLoss.losses.flatMap(({ down }) => down);
   const concentrated = exposed.filter(({ replicas }) => replicas > 1);
   const single = row.kind === 'present' ? exposed.filter(({ replicas }) => replicas === 1) : [];
   return [
-    ...row.added.map(describeAdded),
-    ...listed(`Nodes to remove (seed ${row.seed})`, row.kind === 'policy' ? row.removedNodes : []),
-    ...describeProblems('No room for', row.unfit),
+    ...row.added.map((each) => ({ text: describeAdded(each) })),
+    ...(row.inherited.length > 0 ? [{ text: `New nodes inherit: ${row.inherited.join('; ')}.` }] : []),
+    ...nested(
+      row.blocked.length > 0 ? 'Steps, until an eviction fails' : 'Steps',
+      row.kind === 'present' ? [] : row.steps.map(describeStep),
+    ),
     ...describeProblems('Cannot evict', row.blocked),
+    ...describeProblems('No room for', row.unfit),
     ...listed('Preempted', row.preempted),
-    ...listed('Leaving emptyDir or hostPath data behind', row.leavingData),
+    ...row.interruptions.flatMap(({ kind, names }) => listed(interruptionLabels[kind], names)),
     ...listed(
       'Several replicas, all on one node',
       concentrated.map(({ application }) => application),
@@ -85,9 +73,36 @@ export function detailsOf(row: PlanRow): readonly string[] {
       'Only one healthy replica',
       single.map(({ application }) => application),
     ),
-    ...describeRisk('node', row.nodeLoss),
-    ...(row.zoneLoss === null ? [] : describeRisk('zone', row.zoneLoss)),
+    ...risksByLevel(row).flatMap(([level, risk]) => [
+      ...nested(
+        `New risks in a ${level} loss`,
+        describeNewRisks(row.newRisks.filter((each) => each.level === level)),
+      ),
+      ...describeRisk(level.split('=')[0]!, risk),
+    ]),
   ];
+}
+
+function describeStep({ action, nodes, pods }: PlanStep, index: number): Detail {
+  const text = `${index + 1}) ${stepLabels[action]}`;
+  const moves = pods.map(({ pod, to }) => `${pod} (${to === null ? 'pending' : `to ${to}`})`);
+  if (action === 'drain' && pods.length > 0) return { text: `${text} ${nodes[0]}:`, items: moves };
+  return { text, items: nodes.length > 0 ? nodes : moves };
+}
+
+function describeNewRisks(risks: readonly NewRisk[]): readonly Detail[] {
+  return [...groupedBy(risks, ({ harm }) => harm)].flatMap(([harm, group]) =>
+    listed(
+      harmLabels[harm],
+      group.map(({ name, domain, count, before }) => {
+        const extent =
+          harm === 'down'
+            ? ''
+            : `${counted(count, 'pod')}${before > 0 ? ` instead of ${before}` : ''} short `;
+        return `${name} (${extent}without ${domain})`;
+      }),
+    ),
+  );
 }
 
 function describeAdded({ application, replicas, fitting, more }: AddedApplication): string {
@@ -97,23 +112,32 @@ function describeAdded({ application, replicas, fitting, more }: AddedApplicatio
     : `${count}, and for ${more.replicas} more. Then ${more.reason}`;
 }
 
-/** Describes the worst loss for each of the table's three columns. Often they are the same. */
-function describeRisk(noun: string, { losses, domains }: LossRisk): readonly string[] {
-  if (losses.length === 0) return domains === 0 ? [] : [`No harm found in the loss of one ${noun}.`];
-  const worst = (['down', 'budgets', 'unfit'] as const).map((harm) =>
-    losses.reduce((a, b) => (b[harm].length > a[harm].length ? b : a)),
+/** Describes the worst loss for each kind of harm that a placement can prevent. Often they are the same. */
+function describeRisk(noun: string, { losses, domains }: LossRisk): readonly Detail[] {
+  if (losses.length === 0)
+    return domains === 0 ? [] : [{ text: `No harm found in the loss of one ${noun}.` }];
+  const worst = [harmCounts.Replicated, harmCounts.Budgets, harmCounts.Unfit].map((count) =>
+    losses.reduce((a, b) => (count(b) > count(a) ? b : a)),
   );
-  return [...new Set(worst)].flatMap((loss) => [
-    `If ${noun} ${loss.domain}${domains === 1 ? ', the only one,' : ''} is lost:`,
-    ...describeLoss(loss).map((line) => `  ${line}`),
-  ]);
+  return [...new Set(worst)].flatMap((loss) =>
+    nested(
+      `If ${noun} ${loss.domain}${domains === 1 && ['node', 'zone'].includes(noun) ? ', the only one,' : ''} is lost`,
+      describeLoss(loss),
+    ),
+  );
 }
 
-function describeLoss({ down, budgets, unfit }: Loss): readonly string[] {
+function describeLoss({ down, budgets, unfit }: Loss): readonly Detail[] {
   return [
     ...listed(
       'Down',
-      down.map(({ application, replicas }) => `${application} (${counted(replicas, 'replica')})`),
+      down
+        .filter(({ isSingle }) => !isSingle)
+        .map(({ application, replicas }) => `${application} (${counted(replicas, 'replica')})`),
+    ),
+    ...listed(
+      'Single replicas',
+      down.filter(({ isSingle }) => isSingle).map(({ application }) => application),
     ),
     ...listed(
       'Budget broken',
@@ -123,19 +147,25 @@ function describeLoss({ down, budgets, unfit }: Loss): readonly string[] {
   ];
 }
 
-function describeProblems(label: string, problems: readonly PodProblem[]): readonly string[] {
+function describeProblems(label: string, problems: readonly PodProblem[]): readonly Detail[] {
   // Reasons that differ only in their numbers of nodes are shown once.
   const groups = [...groupedBy(problems, ({ reason }) => reason.replaceAll(/(?<=[:,]) \d+ /g, ' ')).values()];
-  const others = groups.slice(reasonsMax).flat().length;
+  const others = groups.slice(reasonsMax).flat();
+  const describe = (group: readonly PodProblem[], reason: string): Detail => ({
+    text: label,
+    items: group.map(({ pod, node }) => (node === null ? `${pod} (pending)` : pod)),
+    reason: reason.replace(/\.$/, ''),
+  });
   return [
-    ...groups.slice(0, reasonsMax).map((group) => {
-      const pods = group.map(({ pod, node }) => (node === null ? `${pod} (pending)` : pod));
-      return `${label} ${listOf(pods)}: ${group[0]!.reason.replace(/\.$/, '')}.`;
-    }),
-    ...(others > 0 ? [`${label} ${counted(others, 'other pod')}, which the JSON output lists.`] : []),
+    ...groups.slice(0, reasonsMax).map((group) => describe(group, group[0]!.reason)),
+    ...(others.length > 0 ? [describe(others, 'the JSON output has the reasons')] : []),
   ];
 }
 
-function listed(label: string, names: readonly string[]): readonly string[] {
-  return names.length === 0 ? [] : [`${label}: ${listOf(names)}.`];
+function listed(label: string, items: readonly string[]): readonly Detail[] {
+  return items.length === 0 ? [] : [{ text: `${label}:`, items }];
+}
+
+function nested(label: string, children: readonly Detail[]): readonly Detail[] {
+  return children.length === 0 ? [] : [{ text: `${label}:`, children }];
 }

@@ -28,11 +28,13 @@ import { withOutDirectory } from './run-options.ts';
 
 interface PlanFlags extends Pick<
   PlanOptions,
-  'kubeconfig' | 'context' | 'scheduler' | 'replace' | 'policies'
+  'kubeconfig' | 'context' | 'scheduler' | 'replace' | 'policies' | 'like' | 'combine'
 > {
   readonly shape?: readonly string[];
   readonly drain?: readonly string[];
   readonly add?: readonly string[];
+  readonly addNodes?: readonly string[];
+  readonly failureDomain?: readonly string[];
   readonly prices?: readonly string[];
   readonly seeds?: string;
   readonly nodeLosses: string;
@@ -74,6 +76,21 @@ export function addPlanCommand(bench: Command): void {
     )
     .option('--add <path>', 'add the manifests of a file or directory (repeatable)', collect)
     .option(
+      '--add-nodes <shape>',
+      'add nodes such as 3x8c32g, or without a number as few as the pods need (repeatable)',
+      collect,
+    )
+    .option(
+      '--like <nodes>',
+      'nodes from which --add-nodes inherits zones, labels and taints (default: as for --replace)',
+    )
+    .option('--combine', 'make one row of all --shape, --drain, --add and --add-nodes')
+    .option(
+      '--failure-domain <label>',
+      'also test the loss of all nodes with the same value of LABEL, or with LABEL=VALUE (repeatable)',
+      collect,
+    )
+    .option(
       '--prices <prices>',
       'comma-separated hourly prices of the present nodes: INSTANCE-TYPE=PRICE, LABEL=VALUE=PRICE, NODE=PRICE, or one PRICE for all others',
       collect,
@@ -99,21 +116,30 @@ export function addPlanCommand(bench: Command): void {
     .addHelpText(
       'after',
       `
-The first row is the present placement. Each policy, shape, drain and addition is one more row.
+The first row is the present placement. Each policy, shape, drain and addition is one more row, unless you use --combine.
 The exit code is 0 whatever the rows show, and 2 if an input is invalid or unreadable.
 
 Examples:
   ${dumpCommand()} > cluster.json
   drydock bench plan cluster.json --prices 0.38 --policies most-allocated --shape 16c64g,price=0.77
-  drydock bench plan --kubeconfig ~/.kube/config --drain node-3,node-4 --add manifests/`,
+  drydock bench plan --kubeconfig ~/.kube/config --drain node-3,node-4 --add manifests/
+  drydock bench plan cluster.json --combine --add manifests/ --add-nodes 8c32g`,
     )
     .action(runPlanCommand);
 }
 
 async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promise<void> {
-  const { shape: shapes = [], drain: drains = [], add: additions = [], save, out } = flags;
+  const {
+    shape: shapes = [],
+    drain: drains = [],
+    add: additions = [],
+    addNodes: addedNodes = [],
+    save,
+    out,
+  } = flags;
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
-  const rowCount = 1 + [policies, shapes, drains, additions].flat().length;
+  const rowCount =
+    1 + policies.length + (flags.combine ? 1 : [shapes, drains, additions, addedNodes].flat().length);
   if (flags.row !== undefined && save === undefined) throw usageError('--row requires --save');
   if (save !== undefined && [...dump, ...additions].some((path) => resolve(path) === resolve(save)))
     throw usageError(`--save ${save} is an input, which would be overwritten: choose another file`);
@@ -126,6 +152,8 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
     shapes,
     drains,
     additions,
+    addedNodes,
+    failureDomains: flags.failureDomain ?? [],
     prices: parsePrices(flags.prices ?? []),
     nodeLosses: integerOption('--node-losses', flags.nodeLosses, 1, Number.MAX_SAFE_INTEGER),
     ...(seeds !== undefined && { seeds: parseSeedList(seeds) }),

@@ -1,0 +1,136 @@
+/** Creates the rows that replace, drain or add nodes, or add applications. One row can do all of these. */
+
+import type { Node } from '../../../src/api/types/node.ts';
+import { usageError } from '../../../src/host/options.ts';
+import { matchesNodeAffinity } from '../../../src/scheduler/plugins/node-affinity.ts';
+import { readAddition } from './addition.ts';
+import type { Alternative } from './alternatives.ts';
+import { carryOut, reach } from './carry-out.ts';
+import { Inventory } from './inventory.ts';
+import { nameOf, selectNodes } from './nodes.ts';
+import type { PlanOptions } from './plan-types.ts';
+import { newNodes, reshape } from './reshape.ts';
+import { isGeneralWorker, parseShape, type Shape } from './shape-nodes.ts';
+
+type Warn = (line: string) => void;
+
+/** One use of a flag. */
+interface Part {
+  readonly kind: 'shape' | 'drain' | 'add' | 'add-nodes';
+  readonly text: string;
+  readonly name: string;
+}
+
+/** @throws UserError (exit code 2) */
+export function createChanges(
+  present: Alternative,
+  options: PlanOptions,
+  warn: Warn,
+): readonly Alternative[] {
+  const { shapes = [], drains = [], additions = [], addedNodes = [], replace, like, combine } = options;
+  if (replace !== undefined && shapes.length === 0) throw usageError('--replace requires --shape');
+  if (like !== undefined && addedNodes.length === 0) throw usageError('--like requires --add-nodes');
+  const parts = [
+    ...partsOf('shape', shapes),
+    ...partsOf('drain', drains),
+    ...partsOf('add', additions),
+    ...partsOf('add-nodes', addedNodes),
+  ];
+  if (combine && parts.length === 0)
+    throw usageError('--combine requires --shape, --drain, --add or --add-nodes');
+  const rows = combine ? [parts] : parts.map((part) => [part]);
+  return rows.map((row) => createChange(present, row, options, warn));
+}
+
+function partsOf(kind: Part['kind'], texts: readonly string[]): readonly Part[] {
+  const sizes = texts.map((text) => text.split(',')[0]);
+  return texts.map((text, i) => {
+    const isSizeEnough =
+      ['shape', 'add-nodes'].includes(kind) && sizes.indexOf(sizes[i]) === sizes.lastIndexOf(sizes[i]);
+    return { kind, text, name: `${kind} ${isSizeEnough ? sizes[i] : text}` };
+  });
+}
+
+function createChange(
+  present: Alternative,
+  parts: readonly Part[],
+  options: PlanOptions,
+  warn: Warn,
+): Alternative {
+  const textsOf = (kind: Part['kind']): readonly string[] =>
+    parts.filter((part) => part.kind === kind).map(({ text }) => text);
+  const inventory = withAdditions(present.inventory, textsOf('add'), warn);
+  const { nodes } = inventory;
+  const replaced = textsOf('shape').length === 0 ? [] : selectWorkers('--replace', options.replace, nodes);
+  const removed = new Set([
+    ...textsOf('drain').flatMap((text) => selectNodes('--drain', text, nodes)),
+    ...replaced,
+  ]);
+  const names = new Set(nodes.map(nameOf));
+  const shapes = [
+    ...textsOf('shape').map((text) => parseShape(text, replaced, warn, names)),
+    ...textsOf('add-nodes').map((text) =>
+      parseShape(text, selectWorkers('--like', options.like, nodes), warn, names),
+    ),
+  ];
+  warnOfSelectivePods(inventory, replaced, shapes, warn);
+  const [searched = shapes[0], second] = shapes.filter(({ count }) => count === undefined);
+  if (second !== undefined)
+    throw usageError(
+      '--combine finds the number of nodes for only one shape: give the others a number, as in 3x8c32g',
+    );
+  const fixed = [
+    ...nodes.filter((node) => !removed.has(node)),
+    ...shapes.filter((shape) => shape !== searched).flatMap((shape) => newNodes(shape, 0, shape.count!)),
+  ];
+  return {
+    name: parts.map(({ name }) => name).join(' + '),
+    kind: parts.every(({ kind }) => kind === parts[0]!.kind) ? parts[0]!.kind : 'combined',
+    inventory,
+    policy: present.policy,
+    inherited: [...new Set(shapes.flatMap(({ inherited }) => inherited))],
+    arrange: (run) =>
+      searched === undefined
+        ? carryOut(run, { nodes: fixed, removed: [...removed] })
+        : reach(run, reshape(run, fixed, searched)),
+  };
+}
+
+function withAdditions(present: Inventory, paths: readonly string[], warn: Warn): Inventory {
+  if (paths.length === 0) return present;
+  let { dump } = present;
+  const applications: string[] = [];
+  for (const path of paths) {
+    const addition = readAddition(path, dump, warn);
+    dump = addition.dump;
+    applications.push(...addition.applications);
+  }
+  return new Inventory(dump, present.nodes, warn, new Set(applications));
+}
+
+function selectWorkers(flag: string, text: string | undefined, nodes: readonly Node[]): readonly Node[] {
+  const selected = text === undefined ? nodes.filter(isGeneralWorker) : selectNodes(flag, text, nodes);
+  if (selected.length > 0) return selected;
+  throw usageError(
+    `a shape has no nodes to inherit from, because all are control-plane or tainted nodes: select some with ${flag}`,
+  );
+}
+
+function warnOfSelectivePods(
+  { pods }: Inventory,
+  replaced: readonly Node[],
+  shapes: readonly Shape[],
+  warn: Warn,
+): void {
+  const names = new Set<string | undefined>(replaced.map(nameOf));
+  const samples = shapes.flatMap((shape) => newNodes(shape, 0, shape.zones)).map(({ metadata }) => metadata);
+  const selective = pods.find(
+    ({ view }) =>
+      names.has(view.nodeName) &&
+      !samples.some(({ name, labels = {} }) => matchesNodeAffinity(view.shape, { name, labels })),
+  );
+  if (selective !== undefined)
+    warn(
+      `new nodes have only the labels that all replaced nodes share, but pod ${selective.view.key} selects others: replace one node pool, with --replace LABEL=VALUE`,
+    );
+}
