@@ -157,7 +157,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     );
     const listed = (await drydock('sim', 'list')).trim().split('\n').slice(1);
     expect(listed.map((line) => line.split(' ')[0])).toEqual(names.toSorted());
-    expect(await drydock('sim', 'leader-crash')).toMatch(/^✔ passed {2}leader-crash, seed 1\n/);
+    expect(await drydock('sim', 'deaf-follower')).toMatch(/^✔ passed {2}deaf-follower, seed 1\n/);
   });
 
   it('compares policies, including a TypeScript file, and writes a report with charts', async () => {
@@ -176,17 +176,19 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     expect(output).toMatch(/ pass 2\n. fail 0\n/);
   });
 
+  // Outside the release check, the test of the controller guide runs this example with the same program.
   // It runs as the current user, whose Go build cache is warm.
-  it('runs the Go operator example', { ...requires('go'), timeout: 900_000 }, () => {
-    const flags = '--faults random --seeds 1..1 --settle 2s --jobs 1'.split(' ');
-    const output = execFileSync('npm', ['start', '--', ...flags], {
-      cwd: join(checkout, 'examples/go-operator'),
-      env: { ...process.env, PATH: `${join(home, 'prefix/bin')}:${process.env['PATH']}` },
-      encoding: 'utf8',
-      stdio: 'pipe',
+  if (isThorough)
+    it('runs the Go operator example', { ...requires('go'), timeout: 900_000 }, () => {
+      const flags = '--faults random --seeds 1..1 --settle 2s --jobs 1'.split(' ');
+      const output = execFileSync('npm', ['start', '--', ...flags], {
+        cwd: join(checkout, 'examples/go-operator'),
+        env: { ...process.env, PATH: `${join(home, 'prefix/bin')}:${process.env['PATH']}` },
+        encoding: 'utf8',
+        stdio: 'pipe',
+      });
+      expect(output).toContain('0 findings in 5 runs (4 fault-free, 1 random) with 1 fault on 1 node');
     });
-    expect(output).toContain('0 findings in 5 runs (4 fault-free, 1 random) with 1 fault on 1 node');
-  });
 
   it('runs the tests of the TypeScript operator', { timeout: 300_000 }, async () => {
     const project = copyProject('examples/typescript-operator');
