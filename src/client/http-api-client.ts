@@ -319,8 +319,15 @@ class HttpResourceClient<T extends ApiObject> implements ResourceClient<T> {
   }
 }
 
-function decodeResponse({ status, body }: BufferedResponse): unknown {
-  if (status < 200 || status > 299) throw apiErrorOf(status, decodeUtf8(body));
+function decodeResponse({ status, body, retryAfter = '' }: BufferedResponse): unknown {
+  if (status < 200 || status > 299) {
+    const error = apiErrorOf(status, decodeUtf8(body));
+    if (!/^\d+$/.test(retryAfter)) throw error;
+    throw new ApiError({
+      ...error.status,
+      details: { ...error.status.details, retryAfterSeconds: Number(retryAfter) },
+    });
+  }
   if (body instanceof JsonValues) return body.parsed[0];
   return body.length === 0 ? undefined : parseJson(decodeUtf8(body));
 }

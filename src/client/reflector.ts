@@ -164,7 +164,7 @@ export class Reflector<T extends ApiObject> {
  * lists again without pages, as client-go's pager does. The result is incomplete if `signal` aborted.
  */
 export async function listAllPages<T extends ApiObject>(
-  client: ResourceClient<T>,
+  client: Pick<ResourceClient<T>, 'list'>,
   selection: Selection = {},
   signal?: AbortSignal,
 ): Promise<ApiList<T>> {

@@ -22,6 +22,8 @@ export interface ServerPoolOptions {
 export interface BufferedResponse {
   readonly status: number;
   readonly body: Uint8Array;
+  /** The Retry-After header. */
+  readonly retryAfter: string | undefined;
 }
 
 export interface StreamResponse {
@@ -171,7 +173,7 @@ export class ServerPool {
       const body = await readAll(isWhole ? response : { body: this.#chunksOf(server, guard, response) });
       guard.complete();
       ({ status } = response);
-      return { status, body };
+      return { status, body, retryAfter: response.headers['retry-after'] };
     } catch (error) {
       guard.close();
       throw error instanceof NetworkError ? failureOf(guard, error) : error;

@@ -10,6 +10,7 @@ import type { Logger } from '../platform/logger.ts';
 import type { Address } from '../platform/network.ts';
 import { ConsoleLogger } from '../platform/os/console-logger.ts';
 import { loadReloadable } from '../platform/os/disk/reloaded-files.ts';
+import { acceptingGzip } from '../platform/os/http/gzip.ts';
 import { createOsPlatform } from '../platform/os/os-platform.ts';
 import type { Platform } from '../platform/platform.ts';
 import { readTextIfExists } from './files/config-file.ts';
@@ -65,7 +66,11 @@ export function connectCommand(
   const http = new ServerChoice(transport, servers, selection?.prefersThisHost);
   return {
     platform,
-    client: createApiClient(withHttp(platform, http), { servers: [http.current], tls: 'mutual', userAgent }),
+    client: createApiClient(withHttp(platform, acceptingGzip(http)), {
+      servers: [http.current],
+      tls: 'mutual',
+      userAgent,
+    }),
     ca: context.ca,
     serverPlatform: withHttp(platform, transport),
     http,

@@ -1,7 +1,9 @@
+import { pipeline, Readable } from 'node:stream';
 import { promisify } from 'node:util';
-import { constants, crc32, deflateRaw } from 'node:zlib';
+import { constants, crc32, createGunzip, deflateRaw } from 'node:zlib';
 
-import type { HttpRequest, HttpResponse } from '../../http.ts';
+import type { Http, HttpRequest, HttpResponse } from '../../http.ts';
+import { bodyOf } from './outgoing-request.ts';
 
 /** kube-apiserver's threshold. Smaller responses are faster to send than to compress. */
 const plainBytesMax = 128 * 1024;
@@ -26,6 +28,22 @@ export function gzipIfLarge(request: HttpRequest, response: HttpResponse): HttpR
       vary: vary === undefined ? 'Accept-Encoding' : `${vary}, Accept-Encoding`,
     },
     body: gzipped(body),
+  };
+}
+
+/** Returns an Http that asks for gzip and decompresses the responses, as kubectl does. */
+export function acceptingGzip(http: Http): Http {
+  return {
+    serve: (...parameters) => http.serve(...parameters),
+    async request(address, request, options, accept) {
+      const headers = { ...request.headers, 'accept-encoding': 'gzip' };
+      const response = await http.request(address, { ...request, headers }, options, accept);
+      if (response.headers['content-encoding'] !== 'gzip') return response;
+      const chunks = Readable.from(response.body instanceof Uint8Array ? [response.body] : response.body);
+      // An error destroys the last stream too, and so reaches its reader.
+      const plain = pipeline(chunks, createGunzip(), () => {});
+      return { ...response, body: bodyOf(plain, address, options.signal) };
+    },
   };
 }
 
