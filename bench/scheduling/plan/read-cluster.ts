@@ -1,14 +1,19 @@
 /** Reads the objects that a plan starts from, out of files or from an API server. */
 
+import { applicationName, findApplication } from '../../../sim/cluster/dumps/applications.ts';
 import { ClusterDump, dumpedKinds, type DumpItem } from '../../../sim/cluster/dumps/cluster-dump.ts';
+import { podsOfWorkload, type Workload } from '../../../sim/cluster/dumps/pods.ts';
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import { isApiError } from '../../../src/api/meta/status.ts';
 import { must } from '../../../src/base/assert.ts';
+import { listOf } from '../../../src/base/text.ts';
+import { createListRetrier } from '../../../src/client/list-retries.ts';
 import { listAllPages } from '../../../src/client/reflector.ts';
 import { selectKubeconfig } from '../../../src/host/kubeconfig/selection.ts';
 import { usageError } from '../../../src/host/options.ts';
 import { readClusterDump } from '../traces/dump.ts';
+import { isPipe } from '../traces/input/pipes.ts';
 import { dumpCommand } from './missing-kinds.ts';
 import type { PlanOptions } from './plan-types.ts';
 
@@ -20,16 +25,41 @@ export async function readCluster({ dump = [], kubeconfig, context }: PlanOption
       `no cluster specified: pass --kubeconfig, or a file with the output of ${dumpCommand()}`,
     );
   const files = paths.length === 0 ? undefined : readClusterDump(...paths);
-  const isKubeconfig = paths.length === 1 && [...files!.kinds].join() === 'Config';
+  const isKubeconfig = paths.length === 1 && !isPipe(paths[0]!) && [...files!.kinds].join() === 'Config';
   if (files !== undefined && (kubeconfig !== undefined || (context !== undefined && !isKubeconfig)))
     throw usageError('--kubeconfig and --context cannot be combined with a dump: specify only one cluster');
   const cluster = files && !isKubeconfig ? files : await listCluster(paths[0] ?? kubeconfig, context);
-  if (cluster.nodes.length > 0) return cluster;
+  if (cluster.nodes.length > 0) return withMissingPods(cluster);
   throw usageError(
     cluster === files
       ? `${paths.join(', ')} has no nodes: expected the output of ${dumpCommand()}`
       : 'the cluster has no nodes: check the kubeconfig and its context',
   );
+}
+
+/** Without this, the nodes of a dump that has workloads but not their pods would all seem unused. */
+function withMissingPods(dump: ClusterDump): ClusterDump {
+  const present = new Set(dump.pods.map((pod) => findApplication(pod, dump).name));
+  const workloads = ['Deployment', 'StatefulSet'].flatMap((kind) => dump.list<Workload>(kind));
+  const missing = workloads.filter((one) => one.spec.replicas !== 0 && !present.has(applicationName(one)));
+  if (missing.length === 0) return dump;
+  const lack = `the dump has no pods of ${listOf(missing.map(applicationName))}`;
+  // If other workloads have pods, the cluster itself lacks these, for example because of a quota.
+  if ([...present].some((name) => /^(Deployment|ReplicaSet|StatefulSet) /.test(name))) {
+    dump.notices.push(`${lack}, so no room is kept for them`);
+    return dump;
+  }
+  const objects = [
+    ...Object.keys(dumpedKinds).flatMap((kind) => dump.list(kind)),
+    ...missing.flatMap(podsOfWorkload),
+  ];
+  const completed = new ClusterDump(objects.map((value) => ({ value, origin: 'the dump' })));
+  for (const kind of dump.kinds) completed.kinds.add(kind);
+  completed.notices.push(
+    ...dump.notices,
+    `${lack}, so they are created as pending pods: add the output of ${dumpCommand(['pods'])}`,
+  );
+  return completed;
 }
 
 /** Sends only list requests, and none for Secrets or ConfigMaps. */
@@ -41,12 +71,18 @@ async function listCluster(
   const items: DumpItem[] = [];
   const notices: string[] = [];
   try {
-    const { client } = connectCommand(selectKubeconfig({ kubeconfig, context }), 'drydock-bench-plan');
+    const { client, platform } = connectCommand(
+      selectKubeconfig({ kubeconfig, context }),
+      'drydock-bench-plan',
+    );
+    const retry = createListRetrier(platform);
     for (const kind of Object.keys(dumpedKinds)) {
       const resource = must(builtinResources.find((each) => each.kind === kind));
       const [origin, apiVersion] = [resource.resource, apiVersionOf(resource)];
       try {
-        const list = await listAllPages(client.resource(resource));
+        const list = await listAllPages({
+          list: (page) => retry(() => client.resource(resource).list(page)),
+        });
         items.push({ value: { kind: `${kind}List` }, origin });
         for (const item of list.items) items.push({ value: { ...item, apiVersion, kind }, origin });
       } catch (error) {

@@ -5,17 +5,19 @@ import { withKinds } from '../../../sim/cluster/dumps/items.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
 import { isDirectory, manifestsBelow } from '../../../src/host/files/manifest-directory.ts';
 import { UserError } from '../../../src/base/user-error.ts';
+import { readPipedBytes } from './input/bytes.ts';
 import { readObjects } from './input/documents.ts';
+import { isPipe } from './input/pipes.ts';
 import { sampleLines } from './input/text.ts';
 import { nodesMax } from './objects.ts';
 
 /**
- * Reads the output of `kubectl get -o json` or `-o yaml` from files, which may be compressed, and directories.
+ * Reads the output of `kubectl get -o json` or `-o yaml` from files and pipes, which may be compressed, and directories.
  * @throws UserError with exit code 2 if a file or an object is invalid
  */
 export function readClusterDump(...paths: readonly string[]): ClusterDump {
   try {
-    return read(paths, () => true);
+    return read(paths, () => true, paths.filter(isPipe));
   } catch (error) {
     if (!(error instanceof UserError)) throw error;
     throw new UserError(error.message.replace('the trace', 'the dump'), { exitCode: 2, cause: error });
@@ -31,13 +33,18 @@ export function dumpFiles(path: string): readonly string[] {
   return isDirectory(path) ? manifestsBelow(path).map((name) => join(path, name)) : [path];
 }
 
-function read(paths: readonly string[], mustBeValid: (kind: string) => boolean): ClusterDump {
+function read(
+  paths: readonly string[],
+  mustBeValid: (kind: string) => boolean,
+  pipes: readonly string[] = [],
+): ClusterDump {
   const unrelated = new Set<string>();
   function* items(): Generator<DumpItem> {
     for (const file of paths.flatMap(dumpFiles)) {
       const prefix = paths.join() === file ? 'line ' : `${file}:`;
       try {
-        for (const { value, line } of withKinds(readObjects(file))) {
+        const bytes = pipes.includes(file) ? readPipedBytes(file) : undefined;
+        for (const { value, line } of withKinds(readObjects(file, bytes))) {
           const { kind, object } = mapOf(value);
           if (kind || object || paths.includes(file)) yield { value, origin: `${prefix}${line}` };
           else unrelated.add(file);
@@ -53,6 +60,10 @@ function read(paths: readonly string[], mustBeValid: (kind: string) => boolean):
     dump.notices.push(
       `ignored malformed custom resources or values without a kind in ${unrelated.size} of the files, such as ${[...unrelated][0]}`,
     );
+  if (isDefaultClusterInfo(dump))
+    dump.notices.push(
+      'the dump may lack most pods, because kubectl cluster-info dump covers only kube-system and the current namespace: run it with --all-namespaces',
+    );
   const invalid = dump.invalid.find(({ kind }) => mustBeValid(kind));
   if (invalid !== undefined)
     throw new UserError(
@@ -61,6 +72,16 @@ function read(paths: readonly string[], mustBeValid: (kind: string) => boolean):
   if (dump.nodes.length > nodesMax)
     throw new UserError(`${paths.join(', ')} has more than ${nodesMax} nodes`);
   return dump;
+}
+
+function isDefaultClusterInfo({ kinds, pods }: ClusterDump): boolean {
+  const namespaces = new Set(['kube-system', ...pods.map(({ metadata }) => metadata.namespace)]);
+  return (
+    kinds.has('Event') &&
+    kinds.has('ReplicationController') &&
+    !kinds.has('Namespace') &&
+    namespaces.size <= 2
+  );
 }
 
 /** Support bundles redact text in a way that can break the YAML of objects that scheduling does not need. */

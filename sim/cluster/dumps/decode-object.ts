@@ -41,6 +41,13 @@ export function decodeObject(
     apiVersion: apiVersionOf(resource),
     metadata: { ...metadata, ...(namespaced && { namespace: namespace || 'default' }) },
   };
+  for (const field of kind === 'PodDisruptionBudget' ? ['minAvailable', 'maxUnavailable'] : []) {
+    // The schema allows any string here, and controllers would read "2" as a percentage.
+    const amount = mapOf(given['spec'])[field];
+    if (typeof amount !== 'string') continue;
+    if (!/^\d+%$|^(0|[1-9]\d*)$/.test(amount)) return err(`spec.${field} must be an integer or a percentage`);
+    repair(value, ['spec', field]);
+  }
   const repaired = new Set<string>();
   for (;;) {
     const canonical = canonicalize(value, type);

@@ -1,5 +1,7 @@
 import { mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { parseYaml } from '../../../src/api/yaml/document.ts';
+import { parseGoSyntax } from '../../../src/api/yaml/go-parser.ts';
+import { ValueBuilder } from '../../../src/api/yaml/values.ts';
 import { UserError } from '../../../src/base/user-error.ts';
 
 /** An object of a dump, and the line on which it begins. */
@@ -101,7 +103,7 @@ export function* yamlObjects(lines: Iterable<string>, source: Source): Generator
   let indent: number | undefined;
   const parsed = (text: string, at: number): unknown => {
     try {
-      return parseYaml(text, 'scenario');
+      return parseDocument(text);
     } catch (error) {
       // The parser's message may quote a value of a Secret.
       const [, inner] = / at line (\d+)/.exec((error as Error).message) ?? [];
@@ -128,6 +130,10 @@ export function* yamlObjects(lines: Iterable<string>, source: Source): Generator
   for (const text of lines) {
     line++;
     const column = text.search(/[^ \t]/);
+    if (item !== '' && column > indent! && item.length + text.length < source.lengthMax) {
+      item += `${text}\n`;
+      continue;
+    }
     const isContent = column >= 0 && text[column] !== '#';
     const isDash = /^ *-(?: |$)/.test(text);
     if (/^(?:---|\.\.\.)\s*(?:#.*)?$|^%/.test(text)) yield* endDocument();
@@ -148,6 +154,18 @@ export function* yamlObjects(lines: Iterable<string>, source: Source): Generator
     if (document.length + item.length > source.lengthMax) throw malformed(source, line, tooLong(source));
   }
   yield* endDocument();
+}
+
+/** The parser for the syntax of kubectl is many times faster than the standard one, which gets all other text. */
+function parseDocument(text: string): unknown {
+  try {
+    const [tree, second] = parseGoSyntax(text);
+    if (tree && !second)
+      return new ValueBuilder({ dialect: 'scenario', fileLength: text.length }).build(tree.root);
+  } catch {
+    // The standard parser accepts the text, or reports the error.
+  }
+  return parseYaml(text, 'scenario');
 }
 
 function isTypedList(value: unknown): boolean {

@@ -5,6 +5,7 @@ import { manifestsIn, type LocatedObject } from '../../../src/api/manifests/mani
 import { apiVersionOf } from '../../../src/api/meta/resource.ts';
 import { findSchemaMismatch } from '../../../src/api/schema/canonical.ts';
 import { UserError } from '../../../src/base/user-error.ts';
+import { withoutLogs } from '../dumps/container-logs.ts';
 import { jsonObjects, yamlObjects } from '../dumps/documents.ts';
 import { builtinResourceOf, newestVersions, unwrapEvent, withKinds } from '../dumps/items.ts';
 import { isExported } from './cluster-export.ts';
@@ -12,11 +13,12 @@ import { isExported } from './cluster-export.ts';
 /** Parses the forms that are not manifests, such as a watch or a PodList. Returns undefined for any other text. */
 export function parseDump(text: string, file: string): readonly LocatedObject[] | undefined {
   const source = { name: file, lengthMax: Infinity };
-  const values = /^\s*[{[]/.test(text)
-    ? jsonObjects([text], source)
-    : yamlObjects(text.split(/\r?\n/), source);
   const objects: (LocatedObject & { readonly event: string })[] = [];
   try {
+    const lists = [...withoutLogs([text], file)].join('');
+    const values = /^\s*[{[]/.test(lists)
+      ? jsonObjects([lists], source)
+      : yamlObjects(lists.split(/\r?\n/), source);
     for (const { value, line } of withKinds(values)) {
       const { object, event } = unwrapEvent(value);
       if (event === 'BOOKMARK' || textOf(object['kind']).endsWith('List')) continue;

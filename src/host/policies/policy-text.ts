@@ -12,9 +12,9 @@ import { pythonCommand } from './python.ts';
 
 const commandPrefix = 'exec:';
 const pathSeparator = process.platform === 'win32' ? /[\\/]/ : /\//;
-const extensionPattern = /\.(m?[jt]s|ya?ml|json|py)$/;
+const extensionPattern = /\.(m?[jt]s|ya?ml|json|py)$/i;
 /** The files of a Slurm site. */
-export const slurmFilePattern = /\.(conf(\.example)?|cfg|txt|psv)$/;
+export const slurmFilePattern = /\.(conf(\.example)?|cfg|txt|psv)$/i;
 const labelPattern = /^(.*\S)\s+as\s+([^\s,'"]+)$/s;
 /** File systems allow 255 bytes, and callers add a prefix and a suffix. */
 const fileNameLengthMax = 120;
@@ -180,7 +180,8 @@ function parsePart(piece: string, text: string): TextPart {
     const words = splitWords(head.slice(commandPrefix.length)) ?? fail('a quote is not closed');
     return words.length > 0 ? { type: 'command', words, values } : fail('expected a command after exec:');
   }
-  if (extname(head) === '.py') return { type: 'command', words: [pythonCommand(), head], values };
+  if (extname(head).toLowerCase() === '.py')
+    return { type: 'command', words: [pythonCommand(), head], values };
   if (hasExtension(head) || (pathSeparator.test(head) && !head.includes('(')))
     return { type: 'file', path: head, values };
   return /[()]/.test(head)

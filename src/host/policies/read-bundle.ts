@@ -70,7 +70,9 @@ function readPart(part: TextPart, directory: string): BundlePart {
   const common = { name: partNameOf(part), values: part.values };
   if (part.type === 'built-in') return { type: 'built-in', ...common };
   if (part.type === 'command') {
-    const missing = part.words.find((word) => /^[^-].*\.py$/.test(word) && !isFile(resolve(directory, word)));
+    const missing = part.words.find(
+      (word) => /^[^-].*\.py$/i.test(word) && !isFile(resolve(directory, word)),
+    );
     if (missing !== undefined) throw new Error(`${resolve(directory, missing)} does not exist`);
     const words = part.words.map((word) =>
       isFileArgument(word, directory) ? resolve(directory, word) : word,
@@ -78,7 +80,7 @@ function readPart(part: TextPart, directory: string): BundlePart {
     return { type: 'command', ...common, words };
   }
   const path = resolve(directory, part.path);
-  if (!/\.(ya?ml|json)$/.test(path)) return { type: 'module', ...common, ...readModuleGraph(path) };
+  if (!/\.(ya?ml|json)$/i.test(path)) return { type: 'module', ...common, ...readModuleGraph(path) };
   const read = readDocuments(readText(path), 'core');
   if (!read.ok)
     throw new Error(
@@ -138,12 +140,12 @@ function compile(path: string, source: string): string {
   // Loading the compiler takes 100 ms, which a run without a policy file should not pay.
   const { transform } = createRequire(import.meta.url)('sucrase') as typeof sucrase;
   try {
-    if (path.endsWith('.json')) {
+    if (/\.json$/i.test(path)) {
       JSON.parse(source);
       return `exports.__esModule = true; exports.default = JSON.parse(${JSON.stringify(source)});`;
     }
     const { code } = transform(source.replace(/^\uFEFF?(#!.*)?/, ''), {
-      transforms: path.endsWith('ts') ? ['typescript', 'imports'] : ['imports'],
+      transforms: /ts$/i.test(path) ? ['typescript', 'imports'] : ['imports'],
       disableESTransforms: true,
     });
     const meta = JSON.stringify({ url: pathToFileURL(path).href, filename: path, dirname: dirname(path) });

@@ -12,6 +12,7 @@ import {
 } from 'pako';
 
 import { chunkBytes, mustLocate, readRange, unreadable } from './files.ts';
+import { readPipe, withFirst } from './pipes.ts';
 import { findZipMember } from './zip.ts';
 
 /** The values of zlib's `windowBits` that select a container. */
@@ -37,6 +38,13 @@ export function readBytes(path: string): Iterable<Uint8Array> {
   return start.startsWith('\x1f\x8b')
     ? decompress(path, { file, start: 0, end: location.sizeBytes }, 'gzip')
     : readRange(file);
+}
+
+/** Like `readBytes`, for a pipe or `-`. */
+export function readPipedBytes(path: string): Iterable<Uint8Array> {
+  return withFirst(readPipe(path), (first, all): Iterable<Uint8Array> =>
+    first.toString('latin1', 0, 2) === '\x1f\x8b' ? inflate(path, all, 'gzip') : all,
+  );
 }
 
 function* verified(path: string, chunks: Iterable<Uint8Array>, expectedCrc: number): Generator<Uint8Array> {

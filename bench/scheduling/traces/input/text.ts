@@ -22,10 +22,10 @@ const binaryFormats: readonly (readonly [offset: number, magic: string, cause: s
  * show it, and otherwise UTF-8, or Latin-1 from the first chunk that is not valid UTF-8.
  * @throws UserError
  */
-export function* readText(path: string): Generator<string> {
+export function* readText(path: string, content?: Iterable<Uint8Array>): Generator<string> {
   let decoder: TextDecoder | undefined;
   let isLatin1 = false;
-  for (const bytes of readBytes(path)) {
+  for (const bytes of content ?? readBytes(path)) {
     const chunk = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     decoder ??= decoderFor(path, chunk.toString('latin1', 0, 512));
     let text: string | undefined;
@@ -50,9 +50,9 @@ function decoderFor(path: string, start: string): TextDecoder {
 }
 
 /** Yields the lines of a file. LF, CRLF and CR end a line, in any mixture. @throws UserError */
-export function* readLines(path: string): Generator<string> {
+export function* readLines(path: string, chunks: Iterable<string> = readText(path)): Generator<string> {
   let rest = '';
-  for (const chunk of readText(path)) {
+  for (const chunk of chunks) {
     const text = rest + chunk;
     // The LF that belongs to a final CR may be in the next chunk.
     const held = text.endsWith('\r') ? '\r' : '';
