@@ -5,7 +5,7 @@ import { usageError } from '../../../src/host/options.ts';
 import { matchesNodeAffinity } from '../../../src/scheduler/plugins/node-affinity.ts';
 import { readAddition } from './addition.ts';
 import type { Alternative } from './alternatives.ts';
-import { carryOut, reach } from './carry-out.ts';
+import { carryOut } from './carry-out.ts';
 import { Inventory } from './inventory.ts';
 import { nameOf, selectNodes } from './nodes.ts';
 import type { PlanOptions } from './plan-types.ts';
@@ -92,7 +92,7 @@ function createChange(
     arrange: (run) =>
       searched === undefined
         ? carryOut(run, { nodes: fixed, removed: [...removed] })
-        : reach(run, reshape(run, fixed, searched)),
+        : reshape(run, fixed, searched),
   };
 }
 

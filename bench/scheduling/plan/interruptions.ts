@@ -1,9 +1,11 @@
 /** Finds what a change stops or interrupts, even though nothing keeps its steps from finishing. */
 
+import { isNodePod } from '../../../sim/cluster/dumps/node-pods.ts';
 import { mapOf } from '../../../src/api/formats/json.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
+import { keyOf } from '../../../src/client/informer.ts';
 import type { Execution } from './carry-out.ts';
 import { createStatusReader, groupByBudget } from './health.ts';
 import type { Inventory, PlanPod } from './inventory.ts';
@@ -38,10 +40,6 @@ const podTests: readonly (readonly [Kind, (pod: PlanPod) => boolean | undefined]
       ),
   ],
   ['protected', ({ object }) => isProtected(object)],
-  [
-    'finalizer',
-    ({ object }) => object.metadata.finalizers?.some((name) => !name.startsWith('batch.kubernetes.io/')),
-  ],
 ];
 
 export function isProtected({ metadata: { annotations = {} } }: ApiObject): boolean {
@@ -89,7 +87,12 @@ export function findInterruptions(
       .filter(({ application }) => application.kind !== 'DaemonSet')
       .map(({ view }) => view.key.replace(`-${nameOf(node)}`, ''));
   const staticPods = new Set(nodes.flatMap(staticPodsOn));
+  // A drain also waits for the finished and terminating pods, which the inventory leaves out.
+  const drained = new Set<string | undefined>(removed.map(nameOf));
+  const finalized = inventory.dump.pods.filter((pod) => drained.has(pod.spec.nodeName) && !isNodePod(pod) &&
+    pod.metadata.finalizers?.some((name) => !name.startsWith('batch.kubernetes.io/')));
   const found = [
+    ...named('finalizer', finalized.map(keyOf)),
     ...named(
       'daemon',
       stoppedDaemons(inventory, nodes).map(({ application }) => application.name),

@@ -3,6 +3,7 @@
 import type { Node } from '../../../src/api/types/node.ts';
 import { listedAmounts, type CpuAndMemory } from '../../../src/scheduler/state/amounts.ts';
 import { arrange, displacedPods, moveToFront, type Arrangement, type Run } from './arrange.ts';
+import { carryOut, reach, type Execution } from './carry-out.ts';
 import type { Inventory, PlanPod } from './inventory.ts';
 import { nameOf, zoneOf } from './nodes.ts';
 import type { Shape } from './shape-nodes.ts';
@@ -10,8 +11,36 @@ import type { Shape } from './shape-nodes.ts';
 /** Kubernetes supports no more. */
 const nodesMax = 5000;
 
+/**
+ * Changes to `kept` and new nodes. The steps can need more nodes than their result, as when a spread constraint
+ * still counts the zone of a cordoned node.
+ */
+export function reshape(run: Run, kept: readonly Node[], shape: Shape): Execution {
+  const fewest = reach(run, arrangeOnShape(run, kept, shape));
+  if (shape.count !== undefined || fewest.blocked.size === 0) return fewest;
+  const nodes = [...fewest.placement.nodes.values()];
+  const count = nodes.length - kept.length;
+  const spare = newNodes(shape, 0, Math.min(nodesMax, 2 * (count + shape.zones))).filter((node) => !nodes.includes(node));
+  let best = carryOut(run, { nodes: [...nodes, ...spare] });
+  if (best.blocked.size >= fewest.blocked.size || best.unfit.size > fewest.unfit.size) return fewest;
+  for (let tooFew = 0, enough = spare.length; enough > tooFew + 1; ) {
+    const middle = Math.floor((tooFew + enough) / 2);
+    const tried = carryOut(run, { nodes: [...nodes, ...spare.slice(0, middle)] });
+    if (isWorse(tried, best)) tooFew = middle;
+    else [best, enough] = [tried, middle];
+  }
+  // Only some zones may need a spare node.
+  const used = [...best.placement.nodes.values()].filter((node) => nodes.includes(node) || best.placement.podsOn(node).some((pod) => !pod.belongsToNode));
+  const trimmed = carryOut(run, { nodes: used });
+  return isWorse(trimmed, best) ? best : trimmed;
+}
+
+function isWorse(a: Execution, b: Execution): boolean {
+ return a.blocked.size > b.blocked.size || a.unfit.size > b.unfit.size;
+}
+
 /** Arranges the pods on `kept` and new nodes. A given number is divided evenly among the zones, if the pods then fit. */
-export function reshape(run: Run, kept: readonly Node[], shape: Shape): Arrangement {
+function arrangeOnShape(run: Run, kept: readonly Node[], shape: Shape): Arrangement {
   const estimate = createEstimator(run, shape.nodeAt(0));
   // Pods with volumes and large pods have the fewest choices, so they choose first.
   const queue = moveToFront(

@@ -28,7 +28,7 @@ const reasonsMax = 3;
 const interruptionLabels: Readonly<Record<Interruption['kind'], string>> = {
   daemon: 'Left with no pod, or with fewer than its budget requires',
   static: 'Static pods that no other node runs',
-  job: 'Running jobs that lose their progress',
+  job: 'Jobs and other pods that run once, and lose their progress',
   'no-retry': 'Pods whose Job then fails, because it has backoffLimit 0',
   'no-owner': 'Pods that no controller creates again',
   'local-data': 'Leaving emptyDir, hostPath or ephemeral data behind',
@@ -95,11 +95,8 @@ function describeNewRisks(risks: readonly NewRisk[]): readonly Detail[] {
     listed(
       harmLabels[harm],
       group.map(({ name, domain, count, before }) => {
-        const extent =
-          harm === 'down'
-            ? ''
-            : `${counted(count, 'pod')}${before > 0 ? ` instead of ${before}` : ''} short `;
-        return `${name} (${extent}without ${domain})`;
+        const extent = `: ${counted(count, 'pod')} short, now ${before}`;
+        return `${name} (if ${domain} is lost${harm === 'down' ? '' : extent})`;
       }),
     ),
   );

@@ -23,6 +23,7 @@ export function verdictOf(row: PlanRow, present: PlanRow): string {
       'It makes room for the pending',
       present.unfit.map(({ pod }) => pod).filter((pod) => placed.has(pod)),
     ),
+    ...sentence('It finishes only if a controller removes the finalizers of', namesOf('finalizer')),
     ...sentence('It stops', namesOf('daemon', 'static', 'no-owner')),
     ...sentence('It interrupts', namesOf('job', 'protected', 'delayed')),
     ...sentence(
