@@ -6,22 +6,14 @@ import { usageError } from '../../../src/host/options.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { kubeDefault } from '../../../src/scheduler/policies/kube-default.ts';
-import { repack, type Run } from './arrange.ts';
-import { carryOut, directTo, type Execution } from './carry-out.ts';
-import { createChanges } from './changes.ts';
+import { repack } from './arrange.ts';
+import { carryOut, directTo } from './carry-out.ts';
+import { createChanges, type Alternative } from './changes.ts';
 import { Inventory } from './inventory.ts';
-import type { PlanOptions, PlanRow } from './plan-types.ts';
+import type { PlanOptions } from './plan-types.ts';
 import { withPrices } from './prices.ts';
 
 type Warn = (line: string) => void;
-
-export interface Alternative extends Pick<PlanRow, 'name' | 'kind'> {
-  readonly inventory: Inventory;
-  /** Its name is the text that selects it. */
-  readonly policy: PolicySource;
-  readonly inherited?: PlanRow['inherited'];
-  arrange(run: Run): Execution;
-}
 
 /** @throws UserError (exit code 2) */
 export async function createAlternatives(

@@ -2,17 +2,26 @@
 
 import type { Node } from '../../../src/api/types/node.ts';
 import { usageError } from '../../../src/host/options.ts';
+import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { matchesNodeAffinity } from '../../../src/scheduler/plugins/node-affinity.ts';
 import { readAddition } from './addition.ts';
-import type { Alternative } from './alternatives.ts';
-import { carryOut } from './carry-out.ts';
+import type { Run } from './arrange.ts';
+import { carryOut, type Execution } from './carry-out.ts';
 import { Inventory } from './inventory.ts';
 import { nameOf, selectNodes } from './nodes.ts';
-import type { PlanOptions } from './plan-types.ts';
+import type { PlanOptions, PlanRow } from './plan-types.ts';
 import { newNodes, reshape } from './reshape.ts';
 import { isGeneralWorker, parseShape, type Shape } from './shape-nodes.ts';
 
 type Warn = (line: string) => void;
+
+export interface Alternative extends Pick<PlanRow, 'name' | 'kind'> {
+  readonly inventory: Inventory;
+  /** Its name is the text that selects it. */
+  readonly policy: PolicySource;
+  readonly inherited?: PlanRow['inherited'];
+  arrange(run: Run): Execution;
+}
 
 /** One use of a flag. */
 interface Part {

@@ -65,13 +65,13 @@ export function stoppedDaemons(inventory: Inventory, nodes: readonly Node[]): re
   const [left, gone] = [daemonsOn(nodes), daemonsOn(inventory.nodes.filter((node) => !kept.has(node)))];
   const running = new Set(left.map(({ application }) => application));
   const readStatus = createStatusReader(inventory, left);
-  const broken = [...groupByBudget(gone).keys()].filter((budget) => {
-    const { currentHealthy = 0, desiredHealthy = 0 } = readStatus(budget, () => true);
-    return currentHealthy < desiredHealthy;
-  });
-  return gone.filter(
-    (pod) => !running.has(pod.application) || pod.budgets.some((each) => broken.includes(each)),
+  const broken = new Set(
+    [...groupByBudget(gone).keys()].filter((budget) => {
+      const { currentHealthy = 0, desiredHealthy = 0 } = readStatus(budget, () => true);
+      return currentHealthy < desiredHealthy;
+    }),
   );
+  return gone.filter((pod) => !running.has(pod.application) || pod.budgets.some((each) => broken.has(each)));
 }
 
 export function findInterruptions(
@@ -89,8 +89,12 @@ export function findInterruptions(
   const staticPods = new Set(nodes.flatMap(staticPodsOn));
   // A drain also waits for the finished and terminating pods, which the inventory leaves out.
   const drained = new Set<string | undefined>(removed.map(nameOf));
-  const finalized = inventory.dump.pods.filter((pod) => drained.has(pod.spec.nodeName) && !isNodePod(pod) &&
-    pod.metadata.finalizers?.some((name) => !name.startsWith('batch.kubernetes.io/')));
+  const finalized = inventory.dump.pods.filter(
+    (pod) =>
+      drained.has(pod.spec.nodeName) &&
+      !isNodePod(pod) &&
+      pod.metadata.finalizers?.some((name) => !name.startsWith('batch.kubernetes.io/')),
+  );
   const found = [
     ...named('finalizer', finalized.map(keyOf)),
     ...named(

@@ -20,23 +20,27 @@ export function reshape(run: Run, kept: readonly Node[], shape: Shape): Executio
   if (shape.count !== undefined || fewest.blocked.size === 0) return fewest;
   const nodes = [...fewest.placement.nodes.values()];
   const count = nodes.length - kept.length;
-  const spare = newNodes(shape, 0, Math.min(nodesMax, 2 * (count + shape.zones))).filter((node) => !nodes.includes(node));
+  const spare = newNodes(shape, 0, Math.min(nodesMax, 2 * (count + shape.zones))).filter(
+    (node) => !nodes.includes(node),
+  );
   let best = carryOut(run, { nodes: [...nodes, ...spare] });
   if (best.blocked.size >= fewest.blocked.size || best.unfit.size > fewest.unfit.size) return fewest;
-  for (let tooFew = 0, enough = spare.length; enough > tooFew + 1; ) {
+  for (let tooFew = 0, enough = spare.length; enough > tooFew + 1;) {
     const middle = Math.floor((tooFew + enough) / 2);
     const tried = carryOut(run, { nodes: [...nodes, ...spare.slice(0, middle)] });
     if (isWorse(tried, best)) tooFew = middle;
     else [best, enough] = [tried, middle];
   }
   // Only some zones may need a spare node.
-  const used = [...best.placement.nodes.values()].filter((node) => nodes.includes(node) || best.placement.podsOn(node).some((pod) => !pod.belongsToNode));
+  const used = [...best.placement.nodes.values()].filter(
+    (node) => nodes.includes(node) || best.placement.podsOn(node).some((pod) => !pod.belongsToNode),
+  );
   const trimmed = carryOut(run, { nodes: used });
   return isWorse(trimmed, best) ? best : trimmed;
 }
 
 function isWorse(a: Execution, b: Execution): boolean {
- return a.blocked.size > b.blocked.size || a.unfit.size > b.unfit.size;
+  return a.blocked.size > b.blocked.size || a.unfit.size > b.unfit.size;
 }
 
 /** Arranges the pods on `kept` and new nodes. A given number is divided evenly among the zones, if the pods then fit. */

@@ -4,7 +4,12 @@ import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.
 import { budget, fileOf, node, nodes, plan, pods, workload, zone } from './clusters.ts';
 
 const topologySpreadConstraints = [
-  { labelSelector: { matchLabels: { app: 'web' } }, topologyKey: zone, maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' },
+  {
+    labelSelector: { matchLabels: { app: 'web' } },
+    topologyKey: zone,
+    maxSkew: 1,
+    whenUnsatisfiable: 'DoNotSchedule',
+  },
 ];
 const six = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
 const spread = [nodes(...six), pods('web', 1, six, { spec: { topologySpreadConstraints } })];
@@ -18,7 +23,9 @@ describe('the steps of a drain', () => {
   it('hang if a cordoned zone keeps a replacement pending', async () => {
     const result = await plan([...spread, oneAtATime], { drains: ['c*'] });
     expect(stepsOf(result.row)).toEqual(['cordon c1 c2', 'drain c1', 'drain c2']);
-    expect(result.row.blocked).toEqual([{ pod: 'default/web-5', node: 'c2', reason: expect.stringContaining('default/web-4 stays pending') }]);
+    expect(result.row.blocked).toEqual([
+      { pod: 'default/web-5', node: 'c2', reason: expect.stringContaining('default/web-4 stays pending') },
+    ]);
     expect(renderPlanText(result)).toContain('The 2 nodes cannot go');
   });
 
@@ -29,24 +36,42 @@ describe('the steps of a drain', () => {
   });
 
   const withStatus = (status) => ({ ...oneAtATime, status: { disruptionsAllowed: 0, ...status } });
-  const migration = pods('migrate', 1, ['a2'], { kind: 'Job', metadata: { labels: { app: 'web' } }, status: { phase: 'Succeeded' } });
+  const migration = pods('migrate', 1, ['a2'], {
+    kind: 'Job',
+    metadata: { labels: { app: 'web' } },
+    status: { phase: 'Succeeded' },
+  });
 
   it.each([
-    ['failed sync: no scale', [web, withStatus({ conditions: [{ reason: 'SyncFailed', message: 'no scale' }] })]],
+    [
+      'failed sync: no scale',
+      [web, withStatus({ conditions: [{ reason: 'SyncFailed', message: 'no scale' }] })],
+    ],
     ['Job default/migrate has no scale', [web, migration, oneAtATime]],
-    ['needs 1 healthy pods and has 1', [web, withStatus({ expectedPods: 2, currentHealthy: 1, desiredHealthy: 1 })]],
+    [
+      'needs 1 healthy pods and has 1',
+      [web, withStatus({ expectedPods: 2, currentHealthy: 1, desiredHealthy: 1 })],
+    ],
     ['needs 2 healthy pods and has 2', [web, withStatus({ expectedPods: 3 })]],
     ['Insufficient cpu', [pods('web', 2, ['a1', 'a1', 'a2', 'a2']), oneAtATime]],
   ])('are blocked: %s', async (reason, objects) => {
-    expect((await drain(...objects)).row.blocked).toMatchObject([{ reason: expect.stringContaining(reason) }]);
+    expect((await drain(...objects)).row.blocked).toMatchObject([
+      { reason: expect.stringContaining(reason) },
+    ]);
   });
 
-  it.each([['Unknown', 1], ['False', 0]])('need a kubelet that responds: Ready=%s', async (status, blocked) => {
+  it.each([
+    ['Unknown', 1],
+    ['False', 0],
+  ])('need a kubelet that responds: Ready=%s', async (status, blocked) => {
     const { most } = await plan([node('a1', { status: ready(status) }), node('a2'), web], { drains: ['a1'] });
     expect(most.blocked).toBe(blocked);
   });
 
-  it.each([['OrderedReady', 1], ['Parallel', 0]])('follow a StatefulSet with %s and an unready first pod', async (policy, unfit) => {
+  it.each([
+    ['OrderedReady', 1],
+    ['Parallel', 0],
+  ])('follow a StatefulSet with %s and an unready first pod', async (policy, unfit) => {
     const set = workload('StatefulSet', 'db', 1, 2);
     set.spec.podManagementPolicy = policy;
     const [first, second] = pods('db', 1, ['a2', 'a1'], { kind: 'StatefulSet' });
@@ -58,16 +83,30 @@ describe('the steps of a drain', () => {
     ['static', { kind: 'Node' }, 'It stops default/x-0'],
     ['no-owner', { kind: 'Pod' }, 'It stops default/x-0'],
     ['job', { kind: 'Job' }, 'It interrupts default/x-0'],
-    ['protected', { metadata: { annotations: { 'karpenter.sh/do-not-disrupt': 'true' } } }, 'It interrupts default/x-0'],
+    [
+      'protected',
+      { metadata: { annotations: { 'karpenter.sh/do-not-disrupt': 'true' } } },
+      'It interrupts default/x-0',
+    ],
     ['local-data', { spec: { volumes: [{ name: 'cache', emptyDir: {} }] } }, 'data behind: default/x-0'],
-    ['finalizer', { metadata: { finalizers: ['a.test/b'], deletionTimestamp: '2026-01-01T00:00:00Z' } }, 'finalizers of default/x-0'],
+    [
+      'finalizer',
+      { metadata: { finalizers: ['a.test/b'], deletionTimestamp: '2026-01-01T00:00:00Z' } },
+      'finalizers of default/x-0',
+    ],
   ])('name an interruption of the kind %s', async (kind, options, text) => {
-    const result = await drain(pods('x', 1, ['a1'], options), pods('logs', 0, ['a1', 'a2'], { kind: 'DaemonSet' }));
+    const result = await drain(
+      pods('x', 1, ['a1'], options),
+      pods('logs', 0, ['a1', 'a2'], { kind: 'DaemonSet' }),
+    );
     expect(result.row.interruptions).toEqual([{ kind, names: [expect.any(String)] }]);
     expect(renderPlanText(result)).toContain(text);
   });
 
-  it.each([[-100, 0], [-1, 2]])('need room for pods of priority %i only if they are not expendable', async (priority, unfit) => {
+  it.each([
+    [-100, 0],
+    [-1, 2],
+  ])('need room for pods of priority %i only if they are not expendable', async (priority, unfit) => {
     const { most } = await drain(web, pods('spare', 3, ['a1', 'a2'], { spec: { priority } }));
     expect(most.unfit).toBe(unfit);
   });
@@ -80,7 +119,9 @@ describe('the steps of a shape', () => {
   });
 
   it('direct the pods if a plain drain would strand one', async () => {
-    const { row } = await plan([nodes('a1', 'a2'), pods('web', 2, ['a1', 'a1']), pods('big', 4, ['a2'])], { shapes: ['2x4c16g'] });
+    const { row } = await plan([nodes('a1', 'a2'), pods('web', 2, ['a1', 'a1']), pods('big', 4, ['a2'])], {
+      shapes: ['2x4c16g'],
+    });
     expect(row.unfit).toEqual([]);
     expect(row.steps.find(({ action }) => action === 'move').pods).toHaveLength(3);
   });
@@ -97,15 +138,27 @@ describe('a combined row', () => {
     [4, { addedNodes: ['1x4c16g'] }, 'It does not fit, because 1 pod would stay pending'],
   ])('adds two applications of %i cores, with %j', async (cpu, options, verdict) => {
     const additions = ['x', 'y'].map((name) => fileOf(workload('Deployment', name, cpu, 1)));
-    const result = await plan(full, { combine: true, additions, addedNodes: ['4c16g'], seeds: [1], ...options });
+    const result = await plan(full, {
+      combine: true,
+      additions,
+      addedNodes: ['4c16g'],
+      seeds: [1],
+      ...options,
+    });
     expect(result.rows.map(({ kind }) => kind)).toEqual(['present', 'combined']);
     expect(renderPlanText(result)).toContain(verdict);
   });
 
   it('extends one pool for a pending pod', async () => {
     const labels = { pool: 'arm' };
-    const cluster = [node('a1', { labels }), node('a2'), pods('web', 3, ['a1', undefined], { spec: { nodeSelector: labels } })];
-    expect(renderPlanText(await plan(cluster, { addedNodes: ['4c16g'], like: 'pool=arm' }))).toContain('It fits with 1 more node. It makes room for the pending default/web-1.');
+    const cluster = [
+      node('a1', { labels }),
+      node('a2'),
+      pods('web', 3, ['a1', undefined], { spec: { nodeSelector: labels } }),
+    ];
+    expect(renderPlanText(await plan(cluster, { addedNodes: ['4c16g'], like: 'pool=arm' }))).toContain(
+      'It fits with 1 more node. It makes room for the pending default/web-1.',
+    );
   });
 
   it.each([
@@ -122,18 +175,33 @@ describe('risk', () => {
   it('is new only for the replicated applications that are safe now', async () => {
     const { row, most } = await drain(web, pods('one', 0.1, ['a1']), pods('both', 0.1, ['a1', 'a1']));
     expect(most).toMatchObject({ nodeLossDown: 3, nodeLossReplicated: 2, nodeLossSingle: 1 });
-    expect(row.newRisks.filter(({ harm }) => harm === 'down')).toMatchObject([{ level: 'node', name: 'ReplicaSet default/web', domain: 'a2' }]);
+    expect(row.newRisks.filter(({ harm }) => harm === 'down')).toMatchObject([
+      { level: 'node', name: 'ReplicaSet default/web', domain: 'a2' },
+    ]);
   });
 
   it('includes a DaemonSet only behind a Service', async () => {
-    const service = { kind: 'Service', metadata: { name: 'ingress' }, spec: { selector: { app: 'ingress' } } };
-    const { row } = await drain(service, ...['ingress', 'logs'].map((name) => pods(name, 1, ['a1', 'a2'], { kind: 'DaemonSet' })));
+    const service = {
+      kind: 'Service',
+      metadata: { name: 'ingress' },
+      spec: { selector: { app: 'ingress' } },
+    };
+    const { row } = await drain(
+      service,
+      ...['ingress', 'logs'].map((name) => pods(name, 1, ['a1', 'a2'], { kind: 'DaemonSet' })),
+    );
     expect(row.newRisks).toMatchObject([{ name: 'DaemonSet default/ingress' }]);
   });
 
-  it.each([['pool', 2], ['pool=spot', 1]])('follows the label %s', async (label, domains) => {
+  it.each([
+    ['pool', 2],
+    ['pool=spot', 1],
+  ])('follows the label %s', async (label, domains) => {
     const pools = ['spot', 'spot', 'fixed'].map((pool, i) => node(`a${i + 1}`, { labels: { pool } }));
     const { row } = await plan([pools, web], { failureDomains: [label] });
-    expect(row.labelLosses[label]).toMatchObject({ domains, losses: [{ domain: 'spot', down: [{ replicas: 2 }] }] });
+    expect(row.labelLosses[label]).toMatchObject({
+      domains,
+      losses: [{ domain: 'spot', down: [{ replicas: 2 }] }],
+    });
   });
 });
