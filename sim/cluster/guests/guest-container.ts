@@ -67,7 +67,10 @@ export function runInContainer(
       args: argumentsOf(plan.command, container).map((word) => replacedArguments.get(word) ?? word),
       env: plan.environment,
       files: () => readers.flatMap((read) => read()),
-      mountPoints: mounts.map(({ containerPath }) => containerPath),
+      mountPoints: mounts.map(({ containerPath, hostPath, readOnly }) => ({
+        path: containerPath,
+        isWritable: readOnly !== true && hostPath.includes('empty-dir/'),
+      })),
       token: () => {
         const [file] = account === undefined ? [] : filesAt(fileSystem, `${account.hostPath}/token`, '');
         return file === undefined ? '' : decodeUtf8(file[1]);

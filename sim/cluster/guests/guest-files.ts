@@ -3,28 +3,39 @@
 import { equalBytes } from '../../../src/base/bytes.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
-import type { OutputStream } from '../../../src/platform/processes.ts';
 
 export type FileEntry = readonly [path: string, content: Uint8Array];
 
-interface GuestFile {
-  readonly content: Uint8Array;
-  readonly modifiedMillis: number;
+export interface GuestFile {
+  /** Undefined for a directory. */
+  content: Uint8Array | undefined;
+  mode: number;
+  modifiedMillis: number;
 }
 
-/** The read-only files of one process, by absolute path. Mounted ones change when the kubelet updates them. */
+export interface MountPoint {
+  readonly path: string;
+  readonly isWritable: boolean;
+}
+
+/** The files of one process, by absolute path. Mounted ones change when the kubelet updates them. */
 export class GuestFiles {
+  /** What the process has created (file-calls.ts). */
+  readonly written = new Map<string, GuestFile>();
   readonly #read: () => readonly FileEntry[];
-  readonly #mountPoints: readonly string[];
+  /** The deepest come first. */
+  readonly #mountPoints: readonly MountPoint[];
   readonly #clock: Clock;
   #files = new Map<string, GuestFile>();
   #readAtMillis: number | undefined;
   #missed: string | undefined;
 
   /** `read` returns the current files. Directories are implied by them and by `mountPoints`. */
-  constructor(read: () => readonly FileEntry[], mountPoints: readonly string[], clock: Clock) {
+  constructor(read: () => readonly FileEntry[], mountPoints: readonly MountPoint[], clock: Clock) {
     this.#read = read;
-    this.#mountPoints = mountPoints.map((path) => path.replace(/\/$/, ''));
+    this.#mountPoints = [...mountPoints, { path: '/tmp', isWritable: true }]
+      .map((point) => ({ ...point, path: point.path.replace(/\/$/, '') }))
+      .toSorted((a, b) => b.path.length - a.path.length);
     this.#clock = clock;
   }
 
@@ -33,33 +44,46 @@ export class GuestFiles {
     return this.#missed;
   }
 
-  get(path: string): Uint8Array | undefined {
-    const content = this.#current.get(path)?.content;
-    if (content === undefined && this.isMounted(path) && !this.isDirectory(path)) this.#missed = path;
+  find(path: string): GuestFile | undefined {
+    const mount = this.#mountOf(path);
+    const file = this.written.get(path) ?? this.#current.get(path);
+    if (file === undefined && (mount?.path === path || this.list(path).length > 0))
+      return { content: undefined, mode: mount?.isWritable ? 0o777 : 0o555, modifiedMillis: 0 };
+    if (file === undefined && mount?.isWritable === false) this.#missed = path;
     else if (path === this.#missed) this.#missed = undefined;
-    return content;
-  }
-
-  /** Returns the wall time at which a file's content was first read, or 0 for anything else. */
-  modifiedMillis(path: string): number {
-    return this.#current.get(path)?.modifiedMillis ?? 0;
+    return file;
   }
 
   /** Returns the sorted names in a directory, or none if it is not a directory. */
   list(directory: string): readonly string[] {
     const prefix = directory.replace(/\/?$/, '/');
-    const below = [...this.#current.keys(), ...this.#mountPoints].filter((path) => path.startsWith(prefix));
+    const below = [
+      ...this.#current.keys(),
+      ...this.written.keys(),
+      ...this.#mountPoints.map(({ path }) => path),
+    ].filter((path) => path.startsWith(prefix));
     return [...new Set(below.map((path) => path.slice(prefix.length).split('/')[0]!))].toSorted(
       compareStrings,
     );
   }
 
-  isDirectory(path: string): boolean {
-    return !this.#current.has(path) && (this.#mountPoints.includes(path) || this.list(path).length > 0);
+  isWritable(path: string): boolean {
+    return this.#mountOf(path)?.isWritable === true && !this.#current.has(path);
   }
 
-  isMounted(path: string): boolean {
-    return this.#mountPoints.some((point) => path.startsWith(`${point}/`));
+  /**
+   * Reports whether a missing path would also be missing on a real cluster. Programs look for optional settings in
+   * these places, and a mounted volume may lack an optional key.
+   */
+  isOptional(path: string): boolean {
+    return (
+      /^\/(proc\/self|sys\/fs\/cgroup|var\/run\/secrets)\/|^\/\.env[^/]*$|\/\.kube\//.test(path) ||
+      this.#mountOf(path) !== undefined
+    );
+  }
+
+  #mountOf(path: string): MountPoint | undefined {
+    return this.#mountPoints.find((point) => `${path}/`.startsWith(`${point.path}/`));
   }
 
   get #current(): ReadonlyMap<string, GuestFile> {
@@ -72,7 +96,9 @@ export class GuestFiles {
         const known = this.#files.get(path);
         return [
           path,
-          known !== undefined && equalBytes(known.content, content) ? known : { content, modifiedMillis },
+          known !== undefined && equalBytes(known.content!, content)
+            ? known
+            : { content, mode: 0o444, modifiedMillis },
         ];
       }),
     );
@@ -80,28 +106,6 @@ export class GuestFiles {
   }
 }
 
-/** Where a write goes, for the paths that a guest may write. */
-export const outputFiles: ReadonlyMap<string, OutputStream | 'discarded'> = new Map([
-  ['/dev/stdout', 'stdout'],
-  ['/dev/stderr', 'stderr'],
-  ['/dev/termination-log', 'stderr'],
-  ['/dev/null', 'discarded'],
-] as const);
-
-/**
- * Reports whether reading a missing path only fails, and is not an escape. Programs look for optional settings
- * in these places, and a mounted volume may lack an optional key.
- */
-export function isOptionalPath(
-  { files, env }: { readonly files: GuestFiles; readonly env: Readonly<Record<string, string>> },
-  path: string,
-): boolean {
-  const parent = path.slice(0, path.lastIndexOf('/'));
-  return (
-    /^\/(proc\/self|sys\/fs\/cgroup|var\/run\/secrets)\/|^\/\.env[^/]*$/.test(path) ||
-    path.startsWith(`${env['HOME']}/.kube/`) ||
-    files.isMounted(path) ||
-    (!['', '/etc'].includes(parent) &&
-      files.list(parent).some((name) => !files.isDirectory(`${parent}/${name}`)))
-  );
+export function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/')) || '/';
 }

@@ -11,7 +11,7 @@ export interface GuestReport {
   readonly exits: readonly { readonly code: number; readonly lastLine: string }[];
   /** The distinct reasons for which the API server denied its requests. */
   readonly denied: readonly string[];
-  /** The distinct connections inside the cluster that were refused, because they are not simulated. */
+  /** The distinct calls that were refused, because they are invalid or not simulated. */
   readonly refused: readonly string[];
   /** The distinct functions that it called, although js/wasm has only a stand-in for them. */
   readonly standIns: readonly string[];
@@ -24,6 +24,15 @@ const lastLineLengthMax = 500;
 /** The authorizer's message, in a Status that is encoded as protobuf or as unescaped JSON. */
 const denialPattern =
   /User "[^"]*" cannot [ -~]*?(at the cluster scope|in the namespace "[^"]*"|path "[^"]*")|user "[^"]*" [ -~]*? is attempting to grant RBAC permissions not currently held/;
+
+/** These complete the sentence "the controller was refused ...". */
+export const refusals = {
+  connection:
+    'connections to Services and pods, because simulated containers respond only to the HTTP requests that behaviours script',
+  upgrade:
+    'exec, attach or port forwarding, because simulated containers run only the commands that behaviours script',
+  outside: (attempt: string) => `an attempt to ${attempt.slice(0, lastLineLengthMax)}, which needs --native`,
+};
 
 export class GuestTally {
   starts = 0;

@@ -66,8 +66,8 @@ export interface GuestEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * The read-only files, by absolute path: `$HOME/.kube/config`, the service account's `token` and
-   * `namespace`, and the pod's mounts. Directories are implied. No other file exists.
+   * The files, by absolute path: `$HOME/.kube/config`, the service account's `token` and
+   * `namespace`, the pod's mounts, and an empty `/tmp`. No other file exists.
    */
   readonly files: GuestFiles;
   readonly memoryLimitBytes: number;
@@ -75,12 +75,15 @@ export interface GuestEnvironment {
    * Sends a request, and resolves when the response head arrives. Rejects with a NetworkError if the
    * connection fails or `signal` aborts. `http` and `https` are equivalent, and the core supplies the
    * credentials. A protocol upgrade, and a request to a Service or a pod, are refused unless a behaviour
-   * scripts the result. Any other URL that is not the API server's is an escape: the run fails, and the
-   * promise never settles.
+   * scripts the result. Any other URL that is not the API server's is refused too.
    */
   request(request: GuestRequest): Promise<GuestResponse>;
   /** Reports that the runtime has refused a connection to the API server, a Service or a pod. */
   refused(host: string): void;
+  /** Reports a call that fails because it would leave the simulation. `attempt` is as for `escape`. */
+  deny(attempt: string): void;
+  /** Reports a call that fails inside the process, as it would on a real cluster. */
+  invalidCall(attempt: string): void;
   /** Reports the call of a function that exists only so that the program compiles, such as `syscall.Flock`. */
   calledStandIn(name: string): void;
   /** Appends to the guest's output. The core splits it into lines for the run's log. */
@@ -90,7 +93,7 @@ export interface GuestEnvironment {
   /** Reports a Go panic or an uncaught exception. The runtime then exits with a code other than 0. */
   panic(message: string): void;
   /**
-   * Fails the run, after the current event, because the guest tried to leave the simulation. `attempt`
+   * Fails the run, after the current event, because the simulation cannot go on after a call. `attempt`
    * completes the sentence "controller NAME tried to ...", as in `write the file /etc/hosts`.
    */
   escape(attempt: string): void;

@@ -1,7 +1,7 @@
 import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { deferred } from '../../../src/base/deferred.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import { withoutQuery, type HttpRequest, type HttpResponse } from '../../../src/platform/http.ts';
+import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import type { Platform } from '../../../src/platform/platform.ts';
 import { guestHeader } from '../api-request.ts';
@@ -15,9 +15,9 @@ import { apiPathOf, ApiRoute, kubeconfigFile, serviceEnvironment } from './api-r
 import { exposePort, listensOn } from './exposed-port.ts';
 import { GuestCaches } from './guest-caches.ts';
 import { GuestError } from './guest-error.ts';
-import { GuestFiles, type FileEntry } from './guest-files.ts';
+import { GuestFiles, type FileEntry, type MountPoint } from './guest-files.ts';
 import { GuestOutput } from './guest-output.ts';
-import { GuestTally, standInText, type GuestReport } from './guest-report.ts';
+import { GuestTally, refusals, standInText, type GuestReport } from './guest-report.ts';
 import type {
   GuestEnvironment,
   GuestProcess,
@@ -27,6 +27,7 @@ import type {
   GuestSpec,
 } from './guest.ts';
 import { ScriptedCalls, type ScriptedCluster } from './scripted-calls.ts';
+import type { UnscriptedCall } from './unscripted-calls.ts';
 
 /** The simulated process in which a guest runs: a container, the main process of its own host, or a server's child. */
 export interface GuestPlace {
@@ -41,7 +42,7 @@ export interface GuestPlace {
   readonly env: Readonly<Record<string, string>>;
   /** Replaces the route through the `kubernetes` Service. */
   readonly route?: ApiRoute;
-  readonly mountPoints: readonly string[];
+  readonly mountPoints: readonly MountPoint[];
   /** Returns the current files. */
   files(): readonly FileEntry[];
   /** Returns the current token of the service account, or '' if there is none. */
@@ -61,7 +62,9 @@ export interface GuestObserver {
   logged(line: string): void;
   panicked?(message: string): void;
   /** Reports something that was not simulated, as a sentence. */
-  noticed?(text: string): void;
+  noticed?(text: string, call?: UnscriptedCall): void;
+  /** Reports a call that would also fail on a real cluster, as a sentence. */
+  failedCall?(text: string): void;
   /** A process has exited by itself. */
   exited(code: number): void;
 }
@@ -219,25 +222,21 @@ export class Guest {
     const escape = (attempt: string): void =>
       fail(
         'controller-escape',
-        `tried to ${attempt}, but a simulated controller can use only the API server and its own read-only files; ` +
+        `tried to ${attempt}, but a simulated controller can use only the API server and its own files; ` +
           'disable that feature with `args` or `env`, or test the program with `drydock sim test --native`',
       );
-    const describe = (host: string): string =>
-      apiPathOf(`https://${host}`, env.KUBERNETES_SERVICE_HOST) === undefined
-        ? 'connections to Services and pods, because simulated containers respond only to the HTTP requests that behaviours script'
-        : 'exec, attach or port forwarding, because simulated containers run only the commands that behaviours script';
-    const refused = (host: string, connection = describe(host)): void => {
-      this.#log(hostname, 'warn', 'connection refused, because it is not simulated', { host });
-      if (this.#tally.refused(connection))
-        this.#observer?.noticed?.(`the controller was refused ${connection}`);
+    const list = (call: string): string => {
+      this.#log(hostname, 'warn', 'call refused', { call });
+      return `the controller was refused ${this.#tally.refused(call) ? call : 'further calls'}`;
     };
-    const refuse = async (host: string, connection?: string): Promise<never> => {
+    const refused = (call: string, unscripted?: UnscriptedCall): void => {
+      const notice = list(call);
+      this.#observer?.noticed?.(notice, unscripted);
+    };
+    const refuse = async (target: string, call: string, unscripted?: UnscriptedCall): Promise<never> => {
       await platform.clock.sleep(refusalMillis);
-      refused(host, connection);
-      throw new NetworkError(
-        'ECONNREFUSED',
-        `connection refused: this connection to ${host} is not simulated`,
-      );
+      refused(call, unscripted);
+      throw new NetworkError('ECONNREFUSED', `this connection to ${target} is not simulated`);
     };
     const send = this.#connect(place);
     const calls = new ScriptedCalls(this.#cluster(), { ...place, send, refuse });
@@ -261,12 +260,19 @@ export class Guest {
           return request.headers['upgrade'] === undefined
             ? send(request, path)
             : calls.upgrade(request, path);
-        const response = calls.request(request);
-        if (response !== undefined) return response;
-        escape(`send a request to ${withoutQuery(request.url)}`);
-        return deferred<never>().promise;
+        return calls.request(request);
       },
-      refused,
+      refused: (host) =>
+        refused(
+          refusals[
+            apiPathOf(`https://${host}`, env.KUBERNETES_SERVICE_HOST) === undefined ? 'connection' : 'upgrade'
+          ],
+        ),
+      deny: (attempt) => refused(refusals.outside(attempt)),
+      invalidCall: (attempt) => {
+        const notice = list(`an attempt to ${attempt}, as it would be on a real cluster`);
+        this.#observer?.failedCall?.(notice);
+      },
       calledStandIn: (standIn) => {
         if (!this.#tally.calledStandIn(standIn)) return;
         this.#log(hostname, 'warn', 'stand-in returned an error', { function: standIn });

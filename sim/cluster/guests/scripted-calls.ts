@@ -22,8 +22,10 @@ import { connectionDenial } from '../traffic/network-policies.ts';
 import { roundTripMillis } from '../traffic/reachability.ts';
 import type { ServiceNetwork } from '../traffic/service-network.ts';
 import { isClusterHost } from './cluster-hosts.ts';
+import { refusals } from './guest-report.ts';
 import type { GuestRequest, GuestResponse } from './guest.ts';
 import { resolvePods } from './pod-addresses.ts';
+import { patternOf, type UnscriptedCall } from './unscripted-calls.ts';
 
 /** The `upgrade` header of a Go guest's exec (sim/runner/go-overlay/exec.go). The response is a CommandOutput. */
 const goExecProtocol = 'drydock-exec';
@@ -49,13 +51,12 @@ interface Caller {
   /** Sends a request to the API server. */
   send(request: GuestRequest, path: string): Promise<GuestResponse>;
   /** Reports a connection that is not simulated, and rejects with a NetworkError. */
-  refuse(host: string, connection?: string): Promise<never>;
+  refuse(target: string, call: string, unscripted?: UnscriptedCall): Promise<never>;
 }
 
-const urlParts = /^http(s?):\/\/(?:[^/?#@]*@)?([^/?#:@]*)(?::(\d+))?([/?][^#]*)?(?:#.*)?$/;
+const urlParts = /^http(s?):\/\/(?:[^/?#@]*@)?(\[.*?\]|[^/?#:@]*)(?::(\d+))?([/?][^#]*)?(?:#.*)?$/;
 const responseMillis = 2;
 const timeoutMillis = 10_000;
-const shownCharactersMax = 200;
 
 export class ScriptedCalls {
   readonly #cluster: ScriptedCluster;
@@ -69,28 +70,28 @@ export class ScriptedCalls {
   /** Handles a protocol upgrade at the API server. */
   upgrade(request: GuestRequest, path: string): Promise<GuestResponse> {
     const info = parseRequestInfo(request.method, path);
-    const host = urlParts.exec(request.url)?.[2] ?? '';
+    const target =
+      info.isResource && info.resource === 'pods' ? `Pod ${info.namespace}/${info.name}` : withoutQuery(path);
     const isExec = info.isResource && info.resource === 'pods' && info.subresource === 'exec';
     return isExec && info.query.has('command')
-      ? this.#exec(request, path, info, host)
-      : this.#caller.refuse(host);
+      ? this.#exec(request, path, info, target)
+      : this.#caller.refuse(target, refusals.upgrade);
   }
 
-  /** Handles a request to a Service or a pod. Returns undefined if the URL is outside the cluster. */
-  request(request: GuestRequest): Promise<GuestResponse> | undefined {
+  /** Handles a request to anything but the API server. */
+  request(request: GuestRequest): Promise<GuestResponse> {
     const { network, behaviours } = this.#cluster;
     const [, secure, host = '', port = secure ? 443 : 80, path = '/'] = urlParts.exec(request.url) ?? [];
     const addresses = resolvePods(network, host, Number(port), this.#caller.namespace);
-    if (addresses === undefined && !isClusterHost(host)) return undefined;
+    if (addresses === undefined && !isClusterHost(host))
+      return this.#caller.refuse(`${host}:${port}`, refusals.outside(`send a request to ${host}:${port}`));
     const live = (addresses ?? []).filter(({ ip }) => network.containersAt(ip).length > 0);
-    if (
-      request.headers['upgrade'] !== undefined ||
-      (live.length === 0 && !behaviours.some(({ http }) => http !== undefined))
-    )
-      return this.#caller.refuse(host);
+    const hasScripts = behaviours.some(({ http }) => http !== undefined);
+    if (request.headers['upgrade'] !== undefined || (live.length === 0 && !hasScripts))
+      return this.#caller.refuse(host, refusals.connection);
     if (live.length === 0) return this.#fail(`no pod is running at ${host}:${port}`);
     const address = this.#random.pick(live);
-    return this.#respond(request, path, network.containersAt(address.ip), address.port, host);
+    return this.#respond(request, path, network.containersAt(address.ip), address.port);
   }
 
   get #random() {
@@ -102,7 +103,6 @@ export class ScriptedCalls {
     path: string,
     containers: readonly RunningContainer[],
     port: number,
-    host: string,
   ): Promise<GuestResponse> {
     const { network } = this.#cluster;
     const scriptOf = ({ behaviour }: RunningContainer) =>
@@ -112,14 +112,15 @@ export class ScriptedCalls {
           (one.port ?? port) === port &&
           [path, withoutQuery(path)].some((text) => matchesGlob(one.path ?? '*', text)),
       );
-    const listener = containers.find(({ model }) => model?.listensOn(port));
-    const server = listener ?? containers.find((one) => scriptOf(one) !== undefined) ?? containers[0]!;
+    const candidates = containers.filter((one) => mayServe(one, port));
+    const listener = candidates.find(({ model }) => model?.listensOn(port));
+    const server = listener ?? candidates.find((one) => scriptOf(one) !== undefined) ?? candidates[0];
+    if (server === undefined) return this.#fail(`nothing listens on ${containers[0]!.ip}:${port}`);
     const script = scriptOf(server);
-    if (script === undefined)
-      return this.#caller.refuse(
-        host,
-        unscripted('http', `${method} ${withoutQuery(path)} on port ${port}`, server),
-      );
+    if (script === undefined) {
+      const item = { method, port, path: patternOf(withoutQuery(path), server.facts.pod), body: {} };
+      return this.#refuseUnscripted(server, 'http', `${method} ${item.path} on port ${port}`, item);
+    }
     // A container also serves ports that it does not declare, unless its behaviour names its ports.
     if (
       listener === undefined &&
@@ -145,12 +146,13 @@ export class ScriptedCalls {
     request: GuestRequest,
     path: string,
     { namespace, name = '', query }: ResourceRequest,
-    host: string,
+    target: string,
   ): Promise<GuestResponse> {
     const { network } = this.#cluster;
     const { upgrade, ...headers } = request.headers;
     const socket = webSocketHeaders(request.headers, ['v5.channel.k8s.io', 'v4.channel.k8s.io']);
-    if (socket === undefined && upgrade !== goExecProtocol) return this.#caller.refuse(host);
+    if (socket === undefined && upgrade !== goExecProtocol)
+      return this.#caller.refuse(target, refusals.upgrade);
     // The API server authorizes, admits and validates the request before it misses the upgrade.
     const asked = network.state.get(pods, namespace, name);
     const checked = await this.#caller.send({ ...request, headers }, path);
@@ -170,7 +172,10 @@ export class ScriptedCalls {
       return { status: 500, headers: {}, body: encodeUtf8(`container not found ("${container ?? ''}")`) };
     const command = query.getAll('command').join(' ');
     const script = server.behaviour?.exec?.find((one) => matchesGlob(one.command ?? '*', command));
-    if (script === undefined) return this.#caller.refuse(host, unscripted('exec', command, server));
+    if (script === undefined) {
+      const item = { command: patternOf(command, name), stdout: '' };
+      return this.#refuseUnscripted(server, 'exec', item.command, item);
+    }
     await this.#reach(server, request.signal);
     const streamText = (stream: 'stdout' | 'stderr'): string =>
       isTrue(query.get(stream)) ? render(script[stream] ?? '', server) : '';
@@ -199,15 +204,33 @@ export class ScriptedCalls {
       );
   }
 
+  #refuseUnscripted(
+    { container: { name, image = '' }, facts, behaviour }: RunningContainer,
+    key: UnscriptedCall['key'],
+    call: string,
+    item: object,
+  ): Promise<never> {
+    return this.#caller.refuse(
+      `Pod ${facts.namespace}/${facts.pod}`,
+      `${JSON.stringify(call)} by container ${name} (image ${image}); script the result with \`${key}\` in its behaviour`,
+      { behaviour: { ...behaviour, image, container: name }, key, item },
+    );
+  }
+
   async #fail(message: string): Promise<never> {
     await this.#caller.platform.clock.sleep(responseMillis);
     throw new NetworkError('ECONNREFUSED', message);
   }
 }
 
-function unscripted(key: 'exec' | 'http', call: string, { container }: RunningContainer): string {
-  const shown = JSON.stringify(call.slice(0, shownCharactersMax));
-  return `${shown} by container ${container.name} (image ${container.image}); script the result with \`${key}\` in its behaviour`;
+/** A port belongs to the container that declares it, even before that runs, and otherwise to no init container. */
+function mayServe({ pod: { spec }, container, behaviour }: RunningContainer, port: number): boolean {
+  const { containers, initContainers = [] } = spec;
+  const all = [...containers, ...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always')];
+  const declaring = all.filter(({ ports }) => ports?.some(({ containerPort }) => containerPort === port));
+  const isScripted = (behaviour?.http ?? behaviour?.port) !== undefined;
+  const owners = declaring.length > 0 ? declaring : isScripted ? all : containers;
+  return owners.some(({ name }) => name === container.name);
 }
 
 function render(value: unknown, { facts, ip }: RunningContainer): string {

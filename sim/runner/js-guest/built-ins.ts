@@ -72,16 +72,16 @@ const ignore = (): void => {};
 export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
   const { life, timers, builtIn } = parts;
   const { hostname, env, args, clock } = life.environment;
-  /** Returns the module with `overrides`. Its other functions are escapes, except for those in `kept`. */
+  /** Returns the module with `overrides`. Its other functions are denied, except for those in `kept`. */
   const trapped = (overrides: object = {}, kept = /^$/): Module => {
     const module: Module = {};
     for (const [key, { value, get }] of Object.entries(Object.getOwnPropertyDescriptors(real(name)))) {
-      const escape = function (first?: unknown): never {
+      const deny = function (first?: unknown): never {
         const argument = typeof first === 'string' ? ` (${first})` : '';
-        return life.escapeAndThrow(`${attempts[name] ?? 'use'} ${name}.${key}${argument}`);
+        return life.denyAndThrow(`${attempts[name] ?? 'use'} ${name}.${key}${argument}`);
       };
       if (kept.test(key)) module[key] = callAs(undefined, () => real(name)[key]);
-      else module[key] = typeof value === 'function' || get !== undefined ? escape : value;
+      else module[key] = typeof value === 'function' || get !== undefined ? deny : value;
     }
     return Object.assign(module, overrides);
   };
@@ -122,7 +122,7 @@ export function createBuiltIn(name: string, parts: BuiltInParts): unknown {
       );
     case 'dns': {
       const lookup = (host: string, options?: { readonly all?: boolean }) => {
-        if (host !== 'localhost') life.escapeAndThrow(`look up ${host} on the real network`);
+        if (host !== 'localhost') life.denyAndThrow(`look up ${host} on the real network`);
         return options?.all === true ? [{ address: '127.0.0.1', family: 4 }] : '127.0.0.1';
       };
       return trapped({

@@ -5,8 +5,7 @@ import type { Lifecycle } from './lifecycle.ts';
 /** Returns `node:crypto` with the guest's random stream, and without the thread pool. */
 export function createCrypto(life: Lifecycle) {
   const { random } = life.environment;
-  const unsupported = (name: string) => (): never =>
-    life.escapeAndThrow(`use crypto.${name}, which is not simulated`);
+  const unsupported = (name: string) => (): never => life.denyAndThrow(`use crypto.${name}`);
   const randomBytes = (length: number): Buffer => Buffer.from(random.bytes(length));
   const randomFillSync = <T extends NodeJS.TypedArray | ArrayBuffer>(
     target: T,

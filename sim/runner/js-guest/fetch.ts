@@ -77,8 +77,7 @@ export function createFetch(life: Lifecycle, adopt: Adopt): typeof fetch {
 
 /** Returns the package `undici`, which client-node 2 uses. Its dispatchers have no effect on `fetch`. */
 export function createUndici(life: Lifecycle, simulatedFetch: typeof fetch): object {
-  const unsupported = (): never =>
-    life.escapeAndThrow('use a function of undici other than fetch, which is not simulated');
+  const unsupported = (): never => life.denyAndThrow('use a function of undici other than fetch');
   class Dispatcher extends EventEmitter {
     readonly dispatch = unsupported;
     readonly request = unsupported;

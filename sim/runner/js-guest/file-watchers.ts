@@ -25,7 +25,7 @@ export function createFileWatchers(
     new Map(
       [path, ...files.list(path).map((name) => posix.join(path, name))].map((one) => [
         one,
-        files.modifiedMillis(one),
+        files.find(one)?.modifiedMillis ?? 0,
       ]),
     );
   /** `eventOf` returns the arguments of the `change` event for a changed file. */

@@ -50,7 +50,7 @@ class ClientRequest extends Stream {
   constructor(life: Lifecycle, timers: Timers, options: RequestOptions) {
     super();
     const { protocol, hostname, host, port, socketPath, signal, timeout, auth } = options;
-    if (socketPath) life.escapeAndThrow(`connect to the socket ${socketPath}`);
+    if (socketPath) life.denyAndThrow(`connect to the socket ${socketPath}`);
     this.#life = life;
     this.#timers = timers;
     this.method = (options.method || 'GET').toUpperCase();

@@ -140,10 +140,10 @@ export class Lifecycle implements UserCode {
     if (!this.hasExited) this.environment.escape(attempt);
   }
 
-  /** Fails the run, and stops the guest's current operation. */
-  escapeAndThrow(attempt: string): never {
-    this.escape(attempt);
-    throw new Error(`a simulated controller cannot ${attempt}`);
+  /** Fails a call that would leave the simulation. */
+  denyAndThrow(attempt: string): never {
+    if (!this.hasExited) this.environment.deny(attempt);
+    throw Object.assign(new Error(`a simulated controller cannot ${attempt}`), { code: 'EPERM' });
   }
 
   onUncaught(error: unknown, origin: 'uncaughtException' | 'unhandledRejection'): void {

@@ -22,8 +22,7 @@ export function fillProcess(life: Lifecycle, entry: string, builtIn: (name: stri
     return [Number(elapsed / 1_000_000_000n), Number(elapsed % 1_000_000_000n)];
   };
   const memory = { rss: 2 ** 26, heapTotal: 2 ** 25, heapUsed: 2 ** 24, external: 0, arrayBuffers: 0 };
-  const unsupported = (name: string) => (): never =>
-    life.escapeAndThrow(`use process.${name}, which is not simulated`);
+  const unsupported = (name: string) => (): never => life.denyAndThrow(`use process.${name}`);
   const { version, versions, release, features } = process;
   life.environment.onTerminate(() => life.signal('SIGTERM', constants.signals.SIGTERM));
   return Object.assign(life.process, {
@@ -66,7 +65,7 @@ export function fillProcess(life: Lifecycle, entry: string, builtIn: (name: stri
     exit: (code?: number) => life.exitAndUnwind(code),
     abort: () => life.exitAndUnwind(128 + constants.signals.SIGABRT),
     kill(target: number, signal: NodeJS.Signals | 0 = 'SIGTERM') {
-      if (target !== pid) life.escapeAndThrow(`send a signal to the process ${target}`);
+      if (target !== pid) life.denyAndThrow(`send a signal to the process ${target}`);
       if (signal !== 0) life.later(() => life.signal(signal, constants.signals[signal] ?? signal));
       return true;
     },

@@ -37,7 +37,7 @@ const languageTypes =
  */
 const prelude = new Script(
   `'use strict';
-({ random, escape, checkMemory, isGuestFile, languageTypes, outer }) => {
+({ random, deny, checkMemory, isGuestFile, languageTypes, outer }) => {
   for (const name of languageTypes) {
     const type = globalThis[name];
     const isInstance = (constructor, value) => Function.prototype[Symbol.hasInstance].call(constructor, value);
@@ -72,7 +72,7 @@ const prelude = new Script(
     deref() { return this.#target; }
   };
   globalThis.FinalizationRegistry = class FinalizationRegistry { register() {} unregister() { return false; } };
-  Atomics.wait = Atomics.waitAsync = () => escape('wait on the real clock with Atomics.wait');
+  Atomics.wait = Atomics.waitAsync = () => deny('wait on the real clock with Atomics.wait');
   const { Module, Instance } = WebAssembly;
   WebAssembly.compile = async (bytes) => new Module(bytes);
   WebAssembly.instantiate = async (source, imports) => {
@@ -101,7 +101,7 @@ export function createRealm(
   timeAndLocale.runInContext(context)(() => clock.wallMillis());
   prelude.runInContext(context)({
     random: () => random.float(),
-    escape: (attempt: string) => life.escapeAndThrow(attempt),
+    deny: (attempt: string) => life.denyAndThrow(attempt),
     checkMemory,
     isGuestFile,
     languageTypes,
@@ -109,7 +109,7 @@ export function createRealm(
   });
   const unsupported = (name: string) =>
     function (): never {
-      return life.escapeAndThrow(`use ${name}, which is not simulated`);
+      return life.denyAndThrow(`use ${name}`);
     };
   const adopt = createAdopt(context);
   Object.assign(context, {

@@ -69,6 +69,7 @@ describe('a controller on its own host', () => {
       'db.default',
       '10.96.0.7',
       '10.244.1.2:80',
+      'example.invalid',
     ];
     const report = await runScripted(scenarioWith({}), async (guest) => {
       for (const host of hosts)
@@ -84,6 +85,7 @@ describe('a controller on its own host', () => {
     expect(report.notices).toEqual([
       'controller app sent no request to the API server',
       expect.stringContaining('app was refused connections to Services and pods'),
+      expect.stringContaining('app was refused an attempt to send a request to example.invalid:80'),
       expect.stringContaining('app was refused exec, attach or port forwarding'),
     ]);
   });
@@ -147,7 +149,7 @@ describe('a controller in pods', () => {
     const text = scenarioWith({ image: 'example/app', args: ['-x'] }, { objects, timeline, duration: '10s' });
     let seen;
     const report = await runScripted(text, async (guest) => {
-      const file = decodeUtf8(guest.files.get('/etc/app/app.yaml') ?? emptyBytes);
+      const file = decodeUtf8(guest.files.find('/etc/app/app.yaml')?.content ?? emptyBytes);
       seen = [guest.args, guest.env['LEVEL'], guest.hostname, file, await listConfigMaps(guest)];
       await new Promise<void>((resolve) => guest.onTerminate(resolve));
       await guest.clock.sleep(100);
@@ -216,13 +218,8 @@ describe('perturbations of informers', () => {
 });
 
 describe('a controller that misbehaves', () => {
-  const elsewhere = { url: 'https://example.invalid/a?key=1', method: 'GET', headers: {}, body: emptyBytes };
   it.each([
-    [
-      'escape',
-      (guest) => guest.request(elsewhere),
-      'tried to send a request to https://example.invalid/a, but',
-    ],
+    ['escape', async (guest) => guest.escape('use the real clock'), 'tried to use the real clock, but'],
     ['panic', async (guest) => guest.panic('nil map'), 'panicked: nil map'],
     ['memory', async () => {}, 'exceeded its memory limit of 64 MiB'],
   ])('fails the run with controller-%s', async (kind, script, message) => {

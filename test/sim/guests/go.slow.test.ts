@@ -59,15 +59,38 @@ describe('a Go guest', requires('go'), () => {
   });
 
   it.each([
-    ['get', 'escape', 'tried to send a request to http://example.invalid/a,'],
-    ['dial', 'escape', 'tried to connect to example.invalid:5432,'],
-    ['lookup', 'escape', 'tried to look up a name in DNS,'],
+    ['get', /connection refused/, 'send a request to example.invalid:80,'],
+    ['no-host', /http: no Host in request URL/, 'request an invalid URL'],
+    ['no-scheme', /unsupported protocol scheme ""/, 'request an invalid URL'],
+    ['no-port', /missing port in address/, 'which has no port'],
+    ['dial', /no such host/, 'connect to example.invalid:5432,'],
+    ['lookup', /no such host/, 'look up example.invalid in DNS,'],
+    ['read', /no such file/i, 'read the file /opt/example/settings,'],
+    ['write', /read-only file system/i, 'write the file /opt/example/state,'],
+    ['fill', /no space left/i, 'write more than 64 MiB'],
+    ['exec', /executable file not found/, 'start the program example-tool,'],
+    ['datagram', /<nil>/, 'send a UDP datagram,'],
+    ['chdir', /no such file/i, 'change its working directory to /opt,'],
+  ])('gets an error and goes on in the mode %s', async (mode, error, call) => {
+    const { violations, output, controllers } = await run({ program: module, args: [mode] });
+    expect([violations, output, controllers[0].refused]).toEqual([
+      [],
+      [expect.stringMatching(error)],
+      [expect.stringContaining(call)],
+    ]);
+  });
+
+  it('has a /tmp that is empty at each start', async () => {
+    const { violations, output, controllers } = await run(
+      { program: module, args: ['tmp'] },
+      { timeline: [{ at: '5s', restart: 'app' }] },
+    );
+    const lines = ['found: 0', 'read: aXcd -rw------- true true', 'removed: <nil> 1'];
+    expect([violations, output, controllers[0].refused]).toEqual([[], [...lines, ...lines], []]);
+  });
+
+  it.each([
     ['dialer', 'escape', 'custom dialers and TLS settings in a .wasm file'],
-    ['read', 'escape', 'tried to read the file /opt/example/settings,'],
-    ['write', 'escape', 'tried to write the file /opt/example/state,'],
-    ['exec', 'escape', 'tried to start the program example-tool,'],
-    ['datagram', 'escape', 'tried to send a UDP datagram,'],
-    ['chdir', 'escape', 'tried to change its working directory to /var,'],
     ['panic', 'panic', 'panicked: assignment to entry in nil map'],
     ['grow', 'memory', 'exceeded its memory limit of 64 MiB'],
     ['spin', 'spin', 'computed for 1 s of real time'],
@@ -80,9 +103,9 @@ describe('a Go guest', requires('go'), () => {
   });
 
   it('can look up its user and optional settings, and write to devices', async () => {
-    const { violations, output } = await run({ program: module, args: ['startup'] });
+    const { controllers, output } = await run({ program: module, args: ['startup'] });
     expect(output).toEqual(['written: yes']);
-    expect(violations).toMatchObject([{ message: expect.stringContaining('read the file /etc/group,') }]);
+    expect(controllers[0].refused).toEqual([expect.stringContaining('read the file /etc/group,')]);
   });
 
   it('is loaded again after its file has changed', async () => {

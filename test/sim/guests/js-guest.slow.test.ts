@@ -1,6 +1,6 @@
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 
 import { installNodeTraps } from '../../../sim/runner/node-traps.ts';
@@ -194,12 +194,58 @@ describe('a JavaScript guest', () => {
   });
 
   it.each([
-    ['escape', `try { require('fs').readFileSync('/etc/hosts'); } catch {}`, 'read the file /etc/hosts'],
-    ['escape', `require('fs').readFile('/proc/uptime', () => {})`, 'read the file /proc/uptime'],
-    ['escape', `require('fs').writeFileSync(__dirname + '/out', '')`, 'write the file /'],
-    ['escape', `require('child_process').execSync('true')`, 'start a child process'],
-    ['escape', `require('net').connect(21500, '127.0.0.1')`, 'use the real network'],
-    ['escape', `require('http').get('http://127.0.0.1:21500/')`, 'send a request to http://127.0.0.1:21500/'],
+    [`require('fs').readFileSync('/etc/hosts')`, 'ENOENT', 'read the file /etc/hosts'],
+    [`require('fs').promises.readFile('/proc/uptime')`, 'ENOENT', 'read the file /proc/uptime'],
+    [
+      `require('fs').writeFileSync('/tmp/../opt/example/out', '')`,
+      'EROFS',
+      'write the file /opt/example/out',
+    ],
+    [`require('child_process').execSync('true')`, 'EPERM', 'start a child process'],
+    [`require('net').connect(21500, 'example.invalid')`, 'EPERM', 'use the real network'],
+    [`fetch('http://example.invalid/')`, 'ECONNREFUSED', 'send a request to example.invalid:80'],
+  ])('gets an error and goes on after: %s', async (call, code, attempt) => {
+    const main = `(async () => ${call})().catch((error) => console.log('<<%s>>', (error.cause ?? error).code));`;
+    const { violations, output, controllers } = await run({ 'main.cjs': main + stayAlive });
+    expect([violations, output, controllers[0].refused]).toEqual([
+      [],
+      [code],
+      [expect.stringContaining(attempt)],
+    ]);
+  });
+
+  it('writes to /tmp and to an emptyDir in memory, but not to another mount', async () => {
+    const volumes = [
+      { name: 'cache', emptyDir: {} },
+      { name: 'keys', secret: { secretName: 'keys', optional: true } },
+    ];
+    const volumeMounts = [
+      { name: 'cache', mountPath: '/cache' },
+      { name: 'keys', mountPath: '/tmp/keys' },
+    ];
+    const others = {
+      cluster: scriptedDatabase.cluster,
+      objects: [...account, deployment({ volumeMounts }, { volumes })],
+      duration: '8s',
+    };
+    const directory = `/tmp/${basename(root)}/private`;
+    const main = `
+      import fs from 'node:fs';
+      const print = (value) => console.log('<<%s>>', value);
+      fs.mkdirSync('${directory}', { recursive: true });
+      const path = fs.mkdtempSync('${directory}/') + '/a';
+      await new Promise((done) => fs.createWriteStream(path).end('one', done));
+      await fs.promises.appendFile(path, ' two');
+      fs.copyFileSync(path, '/cache/a');
+      fs.rmSync(path + '/..', { recursive: true });
+      print([fs.readFileSync('/cache/a'), fs.existsSync(path)].join());
+      await fs.promises.writeFile('/tmp/keys/a', '').catch(({ code }) => print(code));
+      ${stayAlive}`;
+    const { violations, output } = await run({ 'main.mjs': main }, { controller: { image: 'app' }, others });
+    expect([violations, output, existsSync(directory)]).toEqual([[], ['one two,false', 'EROFS'], false]);
+  });
+
+  it.each([
     ['panic', `Promise.reject(new Error('lost'))`, 'unhandled rejection: Error: lost'],
     [
       'panic',
@@ -319,7 +365,7 @@ describe('a JavaScript guest', () => {
       [
         '1:db-0 leads 3:{"metadata":{},"status":"Success"}',
         expect.stringMatching(/^2:no 3:.*"ExitCode","message":"3"/),
-        expect.stringContaining('ECONNREFUSED'),
+        'ECONNREFUSED: this connection to Pod default/db-0 is not simulated',
         'Unexpected server response: 403',
         ...Array(4).fill('200 {"ready":"db-0"}'),
         '409 busy',

@@ -17,12 +17,17 @@ type Settle = (result: unknown) => void;
 
 /** `fetched` is called for each request, with a function that aborts it. */
 export function goFetch(
-  { request }: Pick<GuestEnvironment, 'request'>,
+  { request, invalidCall }: Pick<GuestEnvironment, 'request' | 'invalidCall'>,
   fetched: (url: string, abort: () => void) => void,
 ): object {
   return {
     fetch: (url: string, { method, headers, signal, body = emptyBytes }: FetchOptions) => {
       fetched(url, () => signal.abort());
+      const error = urlErrorOf(url);
+      if (error !== undefined) {
+        invalidCall(`request an invalid URL (${error})`);
+        return forGo(Promise.reject(new NetworkError('EOTHER', error)));
+      }
       return forGo(
         request({ url, method, headers: headers.values, signal: signal.signal, body }).then(responseOf),
       );
@@ -40,6 +45,13 @@ export function goFetch(
       return { signal: controller, abort: () => controller.abort() };
     },
   };
+}
+
+/** Returns the error of Go's own transport, whose checks the port to js/wasm skips. */
+function urlErrorOf(url: string): string | undefined {
+  const [, scheme = '', host = ''] = /^([a-z][a-z\d+.-]*):(?:\/\/(?:[^/?#]*@)?([^/?#]*))?/.exec(url) ?? [];
+  if (scheme !== 'http' && scheme !== 'https') return `unsupported protocol scheme "${scheme}"`;
+  return host === '' ? 'http: no Host in request URL' : undefined;
 }
 
 /** Returns a promise as Go sees it. Any error other than a NetworkError is a bug, which fails the run. */

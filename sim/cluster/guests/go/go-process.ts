@@ -9,7 +9,7 @@ import type { OutputStream } from '../../../../src/platform/processes.ts';
 import { isClusterHost } from '../cluster-hosts.ts';
 import type { GuestEnvironment, GuestProcess, GuestResponse } from '../guest.ts';
 import { goFetch } from './go-fetch.ts';
-import { goFileSystem, resolvePath } from './go-files.ts';
+import { goFileSystem } from './go-files.ts';
 import { GoMemory } from './go-memory.ts';
 import { hookedFunctions, hookImport, type HookedFunction } from './hooks.ts';
 import { isProbablePrime } from './probable-prime.ts';
@@ -217,6 +217,7 @@ export class GoProcess implements GuestProcess {
       this.#isLookingUpUser = false;
       return wasLookingUpUser && path === '/etc/passwd';
     };
+    const { fs, resolve, cwd, chdir } = goFileSystem(environment, write, isExpected);
     const ids = ['getuid', 'getgid', 'geteuid', 'getegid'].map((name) => [name, () => -1]);
     return {
       ...goFetch(environment, (url, abort) => this.#fetched(url, abort)),
@@ -225,15 +226,15 @@ export class GoProcess implements GuestProcess {
       Uint8Array: (length: number) => new Uint8Array(length),
       Date: () => ({ getTimezoneOffset: () => 0 }),
       console: { error: (text: unknown) => environment.write('stderr', `${String(text)}\n`) },
-      fs: goFileSystem(environment, write, isExpected),
-      path: { resolve: resolvePath },
+      fs,
+      path: { resolve },
       process: {
         ...Object.fromEntries(ids),
         argv0: environment.name,
         pid: 1,
         ppid: 0,
-        cwd: () => '/',
-        chdir: (path: string) => environment.escape(`change its working directory to ${path}`),
+        cwd,
+        chdir,
         umask: () => 0o022,
         getgroups: () => [],
       },
@@ -330,37 +331,37 @@ export class GoProcess implements GuestProcess {
     throw new Halt();
   }
 
-  #escape(attempt: string): never {
-    this.#environment.escape(attempt);
-    this.#halt();
-  }
-
   /** Handles a dial of the address whose string is at `at`. */
   #dialed(m: GoMemory, at: number): void {
     const address = m.string(at);
     const host = address.replace(/:\w*$/, '');
-    if (address.endsWith(':53')) this.#escape('look up a name in DNS');
     const isApi = host === this.#environment.env['KUBERNETES_SERVICE_HOST'];
     const isTransport = this.#isTransportDialing;
     this.#isTransportDialing = false;
-    if (isApi && isTransport)
-      this.#escape(
+    if (isApi && isTransport) {
+      this.#environment.escape(
         'open its own connection to the API server (custom dialers and TLS settings in a .wasm file do)',
       );
-    if (!isApi && !isClusterHost(host)) this.#escape(`connect to ${address}`);
+      this.#halt();
+    }
+    this.#isRefusing = true;
+    if (host === address && m.string(at - 16) !== 'unix')
+      return this.#environment.invalidCall(`dial "${address}", which has no port`);
+    // The lookup of a name fails, and the network inside the module has only the program's own servers.
+    if (!isApi && !isClusterHost(host)) return this.#environment.deny(`connect to ${address}`);
     this.#environment.refused(host);
     // Without its host, the address needs no DNS, and the network inside the module refuses the connection.
     const hostBytes = encodeUtf8(host).length;
     m.setInteger(at, m.integer(at) + hostBytes);
     m.setInteger(at + 8, m.integer(at + 8) - hostBytes);
-    this.#isRefusing = true;
   }
 
   /** Handles a lookup of the host whose string is at `at`. Some clients resolve a name before they dial. */
   #lookedUp(m: GoMemory, at: number): void {
     const host = m.string(at);
-    if (parseIpv4(host) !== undefined || !isClusterHost(host)) return;
-    this.#environment.refused(host);
+    if (parseIpv4(host) !== undefined || /^(localhost)?$|:/.test(host)) return;
+    if (isClusterHost(host)) this.#environment.refused(host);
+    else if (!this.#isRefusing) this.#environment.deny(`look up ${host} in DNS`);
     // For an empty name, Go returns "no such host" without a query.
     m.setInteger(at + 8, 0);
   }
@@ -379,12 +380,12 @@ export class GoProcess implements GuestProcess {
       case 'crypto_internal_fips140_rsa.isPrime':
         return m.view.setUint8(at + 24, Number(isProbablePrime(m.bytes(at))));
       case 'net.__UDPConn_.writeTo':
-        return this.#escape('send a UDP datagram');
+        return this.#environment.deny('send a UDP datagram');
       case 'os_user.current':
         this.#isLookingUpUser = true;
         return;
       case 'net.fakeConnect':
-        return this.#isRefusing ? undefined : this.#escape('open a network connection');
+        return this.#isRefusing ? undefined : this.#environment.deny('open a network connection');
       case 'net_http.__Server_.Serve':
         if (support === undefined || this.#servers === serversMax) return;
         m.bytesAt(support.serversAddress + serverBytes * this.#servers++, serverBytes).set(
@@ -395,7 +396,7 @@ export class GoProcess implements GuestProcess {
         this.#isTransportDialing = true;
         return;
       case 'os_exec.__Cmd_.Start':
-        return this.#escape(`start the program ${m.string(m.integer(at))}`);
+        return this.#environment.deny(`start the program ${m.string(m.integer(at))}`);
       case 'net_http.__Transport_.RoundTrip':
         this.#requestAddress = m.integer(at + 8);
         // A transport uses `fetch` only if it has no dialer.

@@ -3,7 +3,7 @@
  * that, and its results follow them.
  *
  * A program sees only the own properties of the host's values, so it cannot reach the engine's built-in objects.
- * Constructors are plain functions.
+ * Constructors are plain functions. A function throws an exception in Go by returning an Error.
  */
 
 import { encodeUtf8 } from '../../../../src/base/bytes.ts';
@@ -17,7 +17,7 @@ export function valueImports(memory: () => GoMemory): GoImports {
     const isCallable = typeof callee === 'function';
     const result: unknown = isCallable ? callee(...args) : { message: 'not supported in a simulation' };
     memory().setValue(resultAt, result);
-    memory().view.setUint8(resultAt + 8, Number(isCallable));
+    memory().view.setUint8(resultAt + 8, Number(isCallable && !(result instanceof Error)));
   };
   const copy = (resultAt: number, to: unknown, from: unknown): void => {
     const areBytes = to instanceof Uint8Array && from instanceof Uint8Array;

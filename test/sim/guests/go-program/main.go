@@ -70,6 +70,26 @@ func serveWebhook() {
 	}))
 }
 
+// report prints the error of a call.
+func report(results ...any) {
+	fmt.Println("result:", results[len(results)-1])
+}
+
+func useTemporaryFiles() {
+	fmt.Println("found:", len(must(os.ReadDir(os.TempDir()))))
+	must(0, os.MkdirAll("/tmp/server/certs", 0o700))
+	file := must(os.CreateTemp("", "key"))
+	must(file.WriteString("abc"))
+	must(file.WriteAt([]byte("X"), 1))
+	must(0, os.Rename(file.Name(), "/tmp/server/certs/key"))
+	must(0, os.Rename("/tmp/server", "/tmp/moved"))
+	must(0, os.Chdir("/tmp/moved/certs"))
+	must(must(os.OpenFile("key", os.O_APPEND|os.O_WRONLY, 0)).WriteString("d"))
+	fmt.Println("read:", string(must(os.ReadFile("key"))), must(file.Stat()).Mode(), os.IsExist(os.Mkdir("key", 0)), os.Remove("/tmp/moved") != nil)
+	must(os.MkdirTemp("", "kept"))
+	fmt.Println("removed:", os.RemoveAll("/tmp/moved"), len(must(os.ReadDir("/tmp"))))
+}
+
 func main() {
 	switch os.Args[1] {
 	case "work":
@@ -81,9 +101,19 @@ func main() {
 		<-ctx.Done()
 		os.Exit(7)
 	case "get":
-		http.Get("http://example.invalid/a")
+		report(http.Get("http://example.invalid/a"))
+	case "no-host":
+		report(http.Get("http:///a"))
+	case "no-scheme":
+		report(http.Get("/a"))
+	case "no-port":
+		report(net.Dial("tcp", "db"))
+	case "fill":
+		report(must(os.Create("/tmp/large")).Truncate(1 << 30))
+	case "tmp":
+		useTemporaryFiles()
 	case "dial":
-		net.Dial("tcp", "example.invalid:5432")
+		report(net.Dial("tcp", "example.invalid:5432"))
 	case "refused":
 		for _, address := range []string{os.Getenv("KUBERNETES_SERVICE_HOST") + ":443", "db.default.svc:5432"} {
 			_, err := net.Dial("tcp", address)
@@ -101,7 +131,7 @@ func main() {
 	case "webhook":
 		serveWebhook()
 	case "lookup":
-		net.LookupHost("example.invalid")
+		report(net.LookupHost("example.invalid"))
 	case "resolve":
 		_, err := net.LookupHost("db.default.svc.cluster.local")
 		fmt.Println("resolved:", err)
@@ -111,13 +141,13 @@ func main() {
 		key := must(rsa.GenerateKey(cryptorand.Reader, 1024))
 		fmt.Println("generated:", key.Validate(), key.Primes[0].ProbablyPrime(1), key.Primes[1].ProbablyPrime(1))
 	case "read":
-		os.ReadFile("/opt/example/settings")
+		report(os.ReadFile("/opt/example/settings"))
 	case "write":
-		os.WriteFile("/opt/example/state", nil, 0o600)
+		report(os.WriteFile("/opt/example/state", nil, 0o600))
 	case "datagram":
-		must(net.ListenPacket("udp", "127.0.0.1:0")).WriteTo(nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 21500})
+		report(must(net.ListenPacket("udp", "127.0.0.1:0")).WriteTo(nil, &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 21500}))
 	case "chdir":
-		os.Chdir("/var")
+		report(os.Chdir("/opt"))
 	case "startup":
 		user.Current()
 		os.ReadFile(".env")
@@ -125,7 +155,7 @@ func main() {
 		os.WriteFile("/dev/termination-log", []byte("written: yes\n"), 0o600)
 		os.ReadFile("/etc/group")
 	case "exec":
-		exec.Command("example-tool").Run()
+		report(exec.Command("example-tool").Run())
 	case "panic":
 		var counts map[string]int
 		counts["a"]++
