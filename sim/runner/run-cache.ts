@@ -42,6 +42,11 @@ export class RunCache {
     }
   }
 
+  /** Identifies the version of the programs. */
+  get programHashes(): readonly string[] {
+    return Object.values(this.#runs.files).toSorted();
+  }
+
   get(request: RunRequest): RunRecord | undefined {
     return this.#runs.records[hashOf(JSON.stringify(request))];
   }

@@ -70,6 +70,10 @@ export class SimulatedExecutor implements Executor {
     });
   }
 
+  get programHashes(): readonly string[] {
+    return this.#cache.programHashes;
+  }
+
   async run(request: RunRequest, onLog?: (line: string) => void): Promise<RunRecord> {
     const isBaseline = request.plan.faults.length === 0 && onLog === undefined;
     const known = isBaseline ? this.#cache.get(request) : undefined;

@@ -4,6 +4,7 @@ import type { ApiObject } from '../../../src/api/types/meta.ts';
 import type { ApiClient } from '../../../src/client/api-client.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { HttpRequest, HttpResponse } from '../../../src/platform/http.ts';
+import type { UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
 import type { RunRecord, RunRequest } from './run-record.ts';
 import type { Disruption } from './plan.ts';
 import type { Symptom } from './state/symptom.ts';
@@ -17,6 +18,8 @@ export interface Executor {
    * with the number of attempts that reproduced it.
    */
   readonly isSimulated: boolean;
+  /** The hashes of the files from which the fault-free runs have loaded their programs. */
+  readonly programHashes?: readonly string[];
   /**
    * Starts a new cluster with `request.nodes` nodes, installs the test's objects, and returns the result of
    * `runPlan` (run-plan.ts). `onLog` receives the log of the run.
@@ -47,8 +50,8 @@ export interface TestCluster {
   killController(): void;
   /** Describes work that a built-in component has left undone, and that can explain one of the symptoms. */
   findStalledWork?(symptoms: readonly Symptom[]): string | undefined;
-  /** Injects a fault of a host, and resolves when it has ended. */
-  disrupt?(disruption: Disruption, millis: number): Promise<void>;
+  /** Injects a fault of a host, and resolves when it has ended, with whether it found a host. */
+  disrupt?(disruption: Disruption, millis: number): Promise<boolean>;
 }
 
 export interface RunObserver {
@@ -68,7 +71,9 @@ export interface RunObserver {
   /** Reports a panic that the output may not show. */
   panicked(message: string): void;
   /** Reports something that differs from a real cluster, as a sentence. There are few distinct ones. */
-  noticed(text: string): void;
+  noticed(text: string, call?: UnscriptedCall): void;
+  /** Reports a call that would also fail on a real cluster, as a sentence. */
+  failedCall(text: string): void;
   /** The controller has exited by itself. */
   exited(code: number): void;
 }

@@ -45,7 +45,9 @@ interface HiddenEvents {
 /** Injects the faults of a plan, and sees every request of the controller. */
 export class FaultInjector {
   readonly informers: InformerFaults;
-  /** The faults that have taken effect. */
+  /** The faults that have been injected, with the time. */
+  readonly injected = new Map<Fault, number>();
+  /** Those that have reached the controller or the cluster. */
   readonly effective = new Set<Fault>();
   readonly #faults: readonly Fault[];
   readonly #cluster: TestCluster;
@@ -119,6 +121,11 @@ export class FaultInjector {
     this.#hidden?.last.set(resource, event.revision);
   }
 
+  markInjected(fault: Fault, isEffective = true): void {
+    this.injected.set(fault, this.#cluster.clock.monotonicMillis());
+    if (isEffective) this.effective.add(fault);
+  }
+
   killController(): void {
     this.#attribution.clear();
     this.#controller.kill();
@@ -155,7 +162,7 @@ export class FaultInjector {
     const fault = this.#current.find(
       (one) => 'nth' in one && number >= one.nth && number < one.nth + one.count,
     );
-    if (fault !== undefined) this.effective.add(fault);
+    if (fault !== undefined) this.markInjected(fault);
     if (fault?.fault === 'reject-write') return internalError(this.#cluster.clock);
     if (fault?.fault === 'delay-write') await this.#during(this.#cluster.clock.sleep(writeDelayMillis));
     if (this.informers.isBehind && ++this.#writesWhileBehind > behindLoop.slowAfter) {
@@ -177,7 +184,7 @@ export class FaultInjector {
   async #afterWrite({ change, point }: ObjectEvent): Promise<void> {
     for (const fault of this.#faults) {
       if (fault.change !== change || !('after' in fault) || fault.after !== point) continue;
-      this.effective.add(fault);
+      this.markInjected(fault);
       if (fault.fault === 'interrupt') await this.#during(this.#awaitNextChange());
       else {
         this.killController();
@@ -193,14 +200,14 @@ export class FaultInjector {
       this.#hide(fault, () => true);
       void this.#during(this.#awaitNextChange().then(() => this.endHiding()));
     } else if (fault.fault === 'lag') {
-      this.effective.add(fault);
-      void this.#during(this.#lag(fault.kind, fault.millis));
+      this.markInjected(fault, false);
+      void this.#during(this.#lag(fault));
     } else if ('at' in fault) {
       const strike = async (): Promise<void> => {
         await clock.sleep(fault.at);
-        this.effective.add(fault);
+        this.markInjected(fault);
         if (fault.fault === 'kill') this.killController();
-        else await this.#cluster.disrupt?.(fault.fault, fault.millis);
+        else if (!(await this.#cluster.disrupt?.(fault.fault, fault.millis))) this.effective.delete(fault);
       };
       void this.#during(strike());
     }
@@ -208,15 +215,19 @@ export class FaultInjector {
 
   #hide(fault: Fault, selects: (resource: string) => boolean): void {
     if (this.#hidden !== undefined) return;
-    this.effective.add(fault);
+    this.markInjected(fault, false);
     const deadline = this.#cluster.clock.setTimer(hideMillisMax, () => this.endHiding());
-    this.#hidden = { release: this.informers.hold(selects), last: new Map(), deadline };
+    const release = this.informers.hold(selects, () => this.effective.add(fault));
+    this.#hidden = { release, last: new Map(), deadline };
   }
 
-  async #lag(kind: string, millis: number): Promise<void> {
+  async #lag(fault: Fault & { readonly fault: 'lag' }): Promise<void> {
     for (let round = 0; round < lagRounds; round++) {
-      const release = this.informers.hold((resource) => this.#objects.kindOf(resource) === kind);
-      await this.#cluster.clock.sleep(millis);
+      const release = this.informers.hold(
+        (resource) => this.#objects.kindOf(resource) === fault.kind,
+        () => this.effective.add(fault),
+      );
+      await this.#cluster.clock.sleep(fault.millis);
       release('deliver');
       await this.#cluster.clock.sleep(1);
     }

@@ -17,7 +17,11 @@ export class InformerFaults {
   /** The resources that the controller has watched. */
   readonly watched = new Set<string>();
   readonly #sync: () => Promise<void>;
-  readonly #holds = new Set<{ readonly selects: Selector; readonly released: Promise<'deliver' | 'drop'> }>();
+  readonly #holds = new Set<{
+    readonly selects: Selector;
+    readonly onHeld: () => void;
+    readonly released: Promise<'deliver' | 'drop'>;
+  }>();
   /** For each resource, the revision before which no watch can resume. */
   readonly #compactions = new Map<string, number>();
   /** The resources whose watch has expired and has not been replaced yet. */
@@ -43,9 +47,9 @@ export class InformerFaults {
   }
 
   /** Holds the events of the selected resources. The returned function delivers or drops them. */
-  hold(selects: Selector): (outcome: 'deliver' | 'drop') => void {
+  hold(selects: Selector, onHeld = (): void => {}): (outcome: 'deliver' | 'drop') => void {
     const { promise, resolve } = deferred<'deliver' | 'drop'>();
-    const hold = { selects, released: promise };
+    const hold = { selects, onHeld, released: promise };
     this.#holds.add(hold);
     return (outcome) => {
       this.#holds.delete(hold);
@@ -102,8 +106,9 @@ export class InformerFaults {
       const chunk = await source.next();
       // The change in this chunk may be the one that starts a hold.
       await this.#sync();
-      for (const { selects, released } of this.#holds) {
+      for (const { selects, onHeld, released } of this.#holds) {
         if (!selects(resource)) continue;
+        onHeld();
         const outcome = await released;
         if (!isAlive()) return deferred<never>().promise;
         if (outcome === 'deliver') continue;

@@ -59,6 +59,7 @@ export class ObjectTracker {
   activeAtMillis = 0;
   readonly #clock: Clock;
   readonly #rules: IgnoreRules;
+  readonly #scheduled: ReadonlyMap<string, IgnoreRules>;
   readonly #resources = new Map(builtinNames);
   /** By group, kind, namespace and name. */
   readonly #entries = new Map<string, Entry>();
@@ -69,7 +70,8 @@ export class ObjectTracker {
   readonly #pointCounts = new Map<string, number>();
   #checkpointRevision = 0;
 
-  constructor(clock: Clock, ignore: readonly string[]) {
+  constructor(clock: Clock, ignore: readonly string[], scheduled: readonly string[] = []) {
+    this.#scheduled = new Map(scheduled.map((rule) => [rule, new IgnoreRules([rule])]));
     this.#clock = clock;
     this.#rules = new IgnoreRules(ignore);
   }
@@ -97,6 +99,9 @@ export class ObjectTracker {
       kind,
       namespace,
       name,
+      uid: metadata.uid,
+      ownerUid: metadata.ownerReferences?.[0]?.uid,
+      series: verb === 'create' ? this.#seriesOf(object) : undefined,
       revision,
       atMillis,
       isByController: false,
@@ -204,6 +209,18 @@ export class ObjectTracker {
       entry.isInstalled = false;
       this.#seen.add(keyOf(entry.object));
     }
+  }
+
+  #seriesOf({ kind = '', metadata }: ApiObject): string | undefined {
+    const { namespace, name, generateName, ownerReferences: [owner] = [] } = metadata;
+    const ruleOf = (one: { readonly kind: string; readonly name: string }) =>
+      [...this.#scheduled].find(([, rules]) => rules.ignores(one.kind, one.name))?.[0];
+    const rule = ruleOf({ kind, name });
+    if (rule === undefined) return undefined;
+    // What a scheduled object owns follows that object, and the garbage collector removes what a deleted one owns.
+    if (owner && (ruleOf(owner) !== undefined || this.#removedByUid.has(owner.uid))) return undefined;
+    const pattern = generateName?.replace(/\d.*|$/, '*') ?? rule.slice(kind.length + 1);
+    return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${pattern}${owner ? ` of ${owner.kind} ${owner.name}` : ''}`;
   }
 
   #isCompared({ object }: Entry): boolean {

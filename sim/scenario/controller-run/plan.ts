@@ -22,8 +22,11 @@ export type Disruption = (typeof disruptions)[number];
 
 export const requestFaults = ['reject-write', 'lose-response', 'delay-write'] as const;
 
-/** `change` is the number of the user's change during which the fault starts, counted from 1. */
-export type Fault = { readonly change: number } &
+/**
+ * `change` is the number of the user's change during which the fault starts, counted from 1. Until an `unhurried`
+ * fault happens, the run waits after each change as long as the first run does.
+ */
+export type Fault = { readonly change: number; readonly unhurried?: boolean } &
   /** Kills the controller when the API server has processed one of its writes. */
   (
     | { readonly fault: 'crash'; readonly after: Point }
@@ -87,7 +90,10 @@ export const faultSchema: Schema = {
   required: ['fault', 'change'],
   allOf: faultKeys.map(([names, required, optional]) => ({
     if: { not: { type: 'object', properties: { fault: { enum: names } }, required: ['fault'] } },
-    else: objectSchema({ fault: {}, change: {}, ...required, ...optional }, Object.keys(required)),
+    else: objectSchema(
+      { fault: {}, change: {}, unhurried: { type: 'boolean' }, ...required, ...optional },
+      Object.keys(required),
+    ),
   })),
 };
 

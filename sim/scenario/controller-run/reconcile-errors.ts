@@ -15,6 +15,9 @@ const backedOffCount = 10;
 const reconcileWord = /reconcil|\bsync(ing)?\b|re-?queu/i;
 /** A word in a sentence, a log level, or the prefix of klog. Names of fields, as in `failed=0`, do not count. */
 const failureWord = /\b(error|failed|unable)\b(?!"?=|":|: (0|null|<nil>))|^E\d{4} /i;
+/** The first level in a line of zap, slog, logrus, pino or klog. */
+const levelField =
+  /(?:^|[\s[])(TRACE|DEBUG|INFO|WARN|ERROR)\b|(?:^|\t|level"?[=:] ?"?)(trace|debug|info|warn|error|[1-6]0\b)|^([IWE])\d{4} /;
 const errorField = /\berr(?:or)?"?(?:: ?|=)"((?:[^"\\]|\\.)*)"/;
 /** Conflicts are part of optimistic concurrency, and a retry resolves them. */
 const conflict = 'the object has been modified';
@@ -27,7 +30,12 @@ export class ReconcileErrors {
     const line = text.slice(0, lineCharactersMax);
     if (/^\s/.test(line) || !reconcileWord.test(line) || !failureWord.test(line) || line.includes(conflict))
       return;
-    this.add(errorField.exec(line)?.[1]?.replaceAll('\\"', '"') ?? line, atMillis);
+    const error = errorField.exec(line)?.[1]?.replaceAll('\\"', '"');
+    const level = levelField.exec(line)?.slice(1).join('') ?? '';
+    // An informational line may only mention errors, so it counts only if it has one in a field.
+    if (error === undefined && (/^[tdi1-3]/i.test(level) || line.includes('Warning: Reconciler returned')))
+      return;
+    this.add(error ?? line, atMillis);
   }
 
   add(text: string, atMillis: number): void {

@@ -1,4 +1,5 @@
 import { textOf } from '../../../src/api/formats/json.ts';
+import type { UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { namespaceOf } from '../../cluster/manifests/manifest.ts';
 import type { TestCluster } from './executor.ts';
@@ -13,6 +14,7 @@ import { conditionOf, ObjectTracker } from './object-tracker.ts';
 import { periodicRules } from './periodic-work.ts';
 import { appliedBy, performChange, type PreparedChange } from './prepare-test.ts';
 import type { RunRecord, RunRequest } from './run-record.ts';
+import { ScheduleWatch } from './schedule-watch.ts';
 
 const pollMillis = 100;
 /** How much longer than in the fault-free run nothing must happen before a run with the right state proceeds. */
@@ -61,6 +63,9 @@ class PlanRun {
   readonly #checkpoints: Checkpoint[] = [];
   readonly #unschedulable = new Set<string>();
   readonly #notices = new Set<string>();
+  /** By their notice. */
+  readonly #unscripted = new Map<string, UnscriptedCall>();
+  #brokenSchedules: readonly Symptom[] = [];
   /** The changes since the latest checkpoint. */
   #unchecked: number[] = [];
   /** When the controller last made a call that is not simulated. */
@@ -75,7 +80,7 @@ class PlanRun {
     this.#changes = changes;
     this.#request = request;
     this.#cluster = cluster;
-    this.#objects = new ObjectTracker(cluster.clock, request.ignore);
+    this.#objects = new ObjectTracker(cluster.clock, request.ignore, request.scheduled);
     this.#controller = new ControllerMonitor(cluster);
     this.#faults = new FaultInjector(request.plan.faults, cluster, this.#objects, this.#controller);
   }
@@ -90,7 +95,9 @@ class PlanRun {
       intercept: (request, send) => faults.intercept(request, send),
       logged: (line) => controller.logged(line),
       panicked: (message) => controller.panicked(message),
-      noticed: (text) => {
+      failedCall: (text) => this.#notices.add(text),
+      noticed: (text, call) => {
+        if (call !== undefined) this.#unscripted.set(text, call);
         this.#notices.add(text);
         this.#refusedAtMillis = this.#now;
       },
@@ -111,10 +118,14 @@ class PlanRun {
     return {
       events: [...objects.events],
       checkpoints: this.#checkpoints,
-      symptoms: [...controller.panics, ...unsettled],
+      symptoms: [...controller.panics, ...unsettled, ...this.#brokenSchedules],
       change: objects.change,
       ...(error !== undefined && { error }),
       ineffective: this.#request.plan.faults.flatMap((fault, i) => (faults.effective.has(fault) ? [] : i)),
+      harmless: this.#request.plan.faults.flatMap((fault, i) =>
+        faults.injected.has(fault) && !faults.effective.has(fault) ? i : [],
+      ),
+      unscripted: [...this.#unscripted.values()],
       watched: [...faults.informers.watched].flatMap((resource) => objects.kindOf(resource) ?? []),
       denials: [...controller.denials],
       exits: [...controller.exits],
@@ -175,6 +186,7 @@ class PlanRun {
     for (const [i, number] of changes.entries()) {
       this.#objects.change = number;
       this.#unchecked.push(number);
+      const watch = new ScheduleWatch(this.#request, this.#objects, this.#now);
       const made = this.#faults.beginChange();
       await performChange(this.#changes[number - 1]!, number, this.#cluster).catch((error: unknown) => {
         throw error instanceof ScenarioError
@@ -184,19 +196,20 @@ class PlanRun {
       await this.#cluster.sync();
       made();
       const next = this.#changes[(changes[i + 1] ?? 0) - 1];
-      if (!(await this.#settle(next))) return;
+      if (!(await this.#settle(next, watch))) return;
       for (const fault of faults) {
         if (fault.fault !== 'stale' || fault.restart !== number) continue;
         await this.#restartStale(fault);
-        if (!(await this.#settle(next))) return;
+        watch.disturbances.push(this.#now);
+        if (!(await this.#settle(next, watch))) return;
       }
     }
   }
 
   /** Waits until the cluster has settled or a fault needs the `next` change. Returns whether the run goes on. */
-  async #settle(next: PreparedChange | undefined): Promise<boolean> {
+  async #settle(next: PreparedChange | undefined, watch: ScheduleWatch): Promise<boolean> {
     const [objects, controller, faults] = [this.#objects, this.#controller, this.#faults];
-    const { settleMillis, differenceMillis = settleMillis, waitMillis, plan } = this.#request;
+    const { settleMillis, differenceMillis = settleMillis, waitMillis, plan, reference } = this.#request;
     const enoughMillis = this.#quietMillisOf(this.#unchecked.length > 0 ? this.#unchecked : [objects.change]);
     const eventsBefore = objects.events.length;
     let startedAt = this.#now;
@@ -214,6 +227,8 @@ class PlanRun {
       if (faults.isHiding && now - objects.changedAtMillis >= Math.min(enoughMillis, settleMillis))
         faults.endHiding();
       const isDisturbed = faults.isActive || faults.isHiding || !controller.isWorking;
+      if (isDisturbed) watch.disturbances.push(now);
+      startedAt = Math.max(startedAt, ...faults.injected.values());
       if (isDisturbed || objects.activeAtMillis > quietSince) {
         pauseMillis = Math.max(pauseMillis, objects.activeAtMillis - quietSince);
         [quietSince, requestsBefore] = [isDisturbed ? now : objects.activeAtMillis, controller.requests];
@@ -238,6 +253,12 @@ class PlanRun {
       if (this.#unsettled !== undefined) return false;
       const isFinal = quietMillis >= (plan.faults.length === 0 ? settleMillis : differenceMillis);
       if (!isFinal && (quietMillis < enoughMillis || comparedAt === objects.changedAtMillis)) continue;
+      const isUnhurried =
+        reference === undefined || plan.faults.some((one) => one.unhurried && !faults.injected.has(one));
+      if (isUnhurried && quietMillis < settleMillis) continue;
+      const schedules = isUnhurried ? watch.learn(now) : [];
+      const broken = watch.compare(faults.injected, now);
+      if (schedules === undefined || broken === undefined) continue;
       comparedAt = objects.changedAtMillis;
       const errors = isFinal ? controller.errors.persistent(quietSince, now) : [];
       // The backoff from an earlier change can leave too few errors to count as persistent.
@@ -248,8 +269,8 @@ class PlanRun {
       const checkpoint = {
         ...objects.describe(this.#unchecked, pauseMillis),
         ...(isBlocked && { isBlocked }),
+        ...(schedules.length > 0 && { schedules }),
       };
-      const { reference } = this.#request;
       const differences = reference && compareCheckpoint([...this.#checkpoints, checkpoint], reference);
       const isExpected = differences?.length === 0;
       if (!isExpected && !isFinal) continue;
@@ -260,7 +281,10 @@ class PlanRun {
       }
       for (const message of errors) this.#reconcileErrors.push({ change: objects.change, message });
       this.#record(checkpoint);
-      return isExpected || plan.faults.length === 0;
+      // A refused call can keep work from being done, but cannot duplicate it.
+      const isNewlyBlocked = isBlocked && expectedAt(reference, objects.change)?.isBlocked !== true;
+      this.#brokenSchedules = broken.filter(({ type }) => !isNewlyBlocked || type === 'leaked');
+      return (isExpected && this.#brokenSchedules.length === 0) || plan.faults.length === 0;
     }
   }
 
@@ -328,6 +352,7 @@ class PlanRun {
       (one) => one.change === fault.change && one.point === (point ?? one.point),
     );
     if (event === undefined) return;
+    this.#faults.markInjected(fault, false);
     const thaw = this.#faults.informers.freeze(
       event.revision - (fault.before === undefined ? 0 : 1),
       (resource) => fault.only === undefined || objects.kindOf(resource) === fault.only,

@@ -1,5 +1,6 @@
 /** The input and the output of one run. Both are plain data, for worker threads. */
 
+import type { UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
 import type { Violation } from '../../cluster/observations.ts';
 import type { Plan, Point } from './plan.ts';
 import type { Checkpoint } from './state/checkpoint.ts';
@@ -18,6 +19,8 @@ export interface RunRequest {
   readonly waitMillis: number;
   /** The user's `--ignore` rules. */
   readonly ignore: readonly string[];
+  /** Those of `ignore` that match scheduled objects, which schedules.ts compares instead. */
+  readonly scheduled?: readonly string[];
   /** A run proceeds sooner when it has reached these states. A run with faults ends at the first difference. */
   readonly reference?: Reference;
 }
@@ -34,6 +37,10 @@ export interface ObjectEvent {
   readonly kind: string;
   readonly namespace: string | undefined;
   readonly name: string;
+  readonly uid: string;
+  readonly ownerUid: string | undefined;
+  /** Describes the objects of one schedule, if this is the creation of one. */
+  readonly series: string | undefined;
   readonly revision: number;
   readonly atMillis: number;
   isByController: boolean;
@@ -44,7 +51,7 @@ export interface ObjectEvent {
 export interface RunRecord {
   readonly events: readonly ObjectEvent[];
   readonly checkpoints: readonly Checkpoint[];
-  /** Panics, and the reason if the cluster did not settle. The checkpoints show all other symptoms. */
+  /** Panics, broken schedules, and the reason if the cluster did not settle. The checkpoints show all other symptoms. */
   readonly symptoms: readonly Symptom[];
   /** The latest change that was made. */
   readonly change: number;
@@ -56,6 +63,9 @@ export interface RunRecord {
   readonly reconcileErrors: readonly { readonly change: number; readonly message: string }[];
   /** The indexes of the plan's faults that did not take effect. */
   readonly ineffective: readonly number[];
+  /** Those of them that were injected, but withheld nothing that the controller reads. */
+  readonly harmless?: readonly number[];
+  readonly unscripted?: readonly UnscriptedCall[];
   /** The kinds that the controller watches. */
   readonly watched: readonly string[];
   /** The API server's distinct messages about requests that RBAC denied. */

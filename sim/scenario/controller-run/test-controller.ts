@@ -60,6 +60,7 @@ export const testController: SimulatedAction = {
     ...objectSchema(
       {
         ...required,
+        scheduled: required.ignore,
         webhooks: objectSchema({ port: number, objects: listOf({ type: 'object' }) }, ['port', 'objects']),
         reference: objectSchema({ noise: { type: 'object' }, states: listOf({ type: 'object' }) }, [
           'noise',
@@ -153,16 +154,16 @@ async function disrupt(
   millis: number,
   guest: Guest,
   context: SimulationContext,
-): Promise<void> {
+): Promise<boolean> {
   const [own] = guest.hosts;
   if (disruption === 'server-crash' || disruption === 'node-crash') {
     const host = context.hosts(disruption === 'server-crash' ? 'servers' : 'agents').at(-1)!;
     host.crash({ silently: false });
     await context.sleep(millis);
     host.restart();
-    return;
+    return true;
   }
-  if (own === undefined) return;
+  if (own === undefined) return false;
   const aimed = { ...context, hosts: () => [own] };
   const host = own.name;
   if (disruption === 'pause') own.pause(millis);
@@ -172,4 +173,5 @@ async function disrupt(
   else await clock.perform({ host, jump: `${millis}ms` }, aimed);
   await context.sleep(millis);
   await heal.perform(host, aimed);
+  return true;
 }

@@ -1,6 +1,6 @@
 import type { Executor } from '../../scenario/controller-run/executor.ts';
 import type { Plan } from '../../scenario/controller-run/plan.ts';
-import type { RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
+import type { ObjectEvent, RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
 import { learnNoise } from '../../scenario/controller-run/state/noise.ts';
 import { referenceOf, type Reference } from '../../scenario/controller-run/state/reference.ts';
 
@@ -15,6 +15,8 @@ export const firstSeed = 1;
 const nodeCounts = [1, 3, 6];
 /** A run ends at the first change that does not settle, and a later change may start other periodic work. */
 const periodicRoundsMax = 4;
+/** The longest period of a schedule that is found without `--settle`, and the number of periods that show it. */
+const slowSchedule = { periodMillisMax: 300_000, marginMillis: 15_000, periods: 5 };
 /** The number of fault-free runs before the search, and before the first difference is reported. */
 const seedCounts = { simulated: [4, 8], real: [2, 3] } as const;
 
@@ -25,7 +27,7 @@ export class Baseline {
   /** The ignore rules for what changes periodically without faults. */
   readonly periodic: string[] = [];
   readonly #executor: Executor;
-  readonly #settings: RunSettings;
+  #settings: RunSettings;
   readonly #changes: readonly number[];
   readonly #records = new Map<number, RunRecord>();
   #nodes = 1;
@@ -50,6 +52,11 @@ export class Baseline {
     return this.#nodes;
   }
 
+  /** The rules of `periodic` that match whole objects. */
+  get scheduled(): readonly string[] {
+    return this.periodic.filter((rule) => !rule.includes(':'));
+  }
+
   planOf(faults: Plan['faults'], seed = this.#settings.seed): Plan {
     return { seed, changes: this.#changes, faults };
   }
@@ -62,13 +69,14 @@ export class Baseline {
       settleMillis,
       waitMillis,
       ignore: [...ignore, ...this.periodic],
+      ...(this.scheduled.length > 0 && { scheduled: this.scheduled }),
       ...(differenceMillis !== undefined && { differenceMillis }),
       ...(reference && { reference }),
     };
   }
 
-  /** Performs the first run, on the smallest cluster that serves. */
-  async runFirst(): Promise<RunRecord> {
+  /** Performs the first run, on the smallest cluster that serves. `mayHaveSchedule` is a guess from the input. */
+  async runFirst(mayHaveSchedule: boolean): Promise<RunRecord> {
     const { nodes } = this.#settings;
     let record: RunRecord | undefined;
     for (const count of nodes === undefined ? nodeCounts : [nodes]) {
@@ -81,6 +89,8 @@ export class Baseline {
       )
         break;
     }
+    if (await this.#findSlowSchedule(record!, mayHaveSchedule))
+      record = await this.#runIgnoringPeriodicWork();
     this.#records.set(firstSeed, record!);
     return record!;
   }
@@ -102,7 +112,10 @@ export class Baseline {
   /** Returns the reference for some of the changes, or undefined if they do not work on their own. */
   async referenceFor(changes: readonly number[]): Promise<Reference | undefined> {
     if (changes.every((change, i) => change === i + 1)) return this.#reference;
-    const record = await this.#run({ ...this.planOf([], firstSeed), changes });
+    const plan = { ...this.planOf([], firstSeed), changes };
+    // Other changes can give other schedules, which only a run without a reference learns.
+    const { reference: _, ...request } = this.requestOf(plan);
+    const record = await this.#run(plan, this.scheduled.length > 0 ? request : undefined);
     const isComplete = record.checkpoints.length === changes.length;
     return isComplete ? referenceOf([record.checkpoints], this.#reference!.noise) : undefined;
   }
@@ -124,6 +137,28 @@ export class Baseline {
       ...this.requestOf(plan, { noise, states: longer }),
       settleMillis: differenceMillis,
     });
+  }
+
+  /** Looks for a schedule whose period exceeds the settle time. If there is one, all runs wait longer. */
+  async #findSlowSchedule({ checkpoints, events }: RunRecord, mayHaveSchedule: boolean): Promise<boolean> {
+    const { periodMillisMax, marginMillis, periods } = slowSchedule;
+    if (!this.#executor.isSimulated || this.scheduled.length > 0 || checkpoints.length === 0) return false;
+    const isCreation = ({ verb, isByController }: ObjectEvent): boolean =>
+      verb === 'create' && isByController;
+    const hasPause = checkpoints.some(({ pauseMillis }) => pauseMillis > marginMillis);
+    if (!mayHaveSchedule && !hasPause && events.some(isCreation)) return false;
+    const timesFor = (periodMillis: number) => {
+      const settleMillis = Math.max(this.#settings.settleMillis, Math.round(periodMillis) + marginMillis);
+      return { settleMillis, waitMillis: Math.max(this.#settings.waitMillis, periods * settleMillis) };
+    };
+    const plan = { ...this.planOf([], firstSeed), changes: [1] };
+    const long = await this.#run(plan, { ...this.requestOf(plan), ...timesFor(periodMillisMax) });
+    if (long.periodic?.some((rule) => !rule.includes(':')) !== true) return false;
+    const times = long.events.filter(isCreation).map(({ atMillis }) => atMillis);
+    const pauses = times.slice(1).map((time, i) => time - times[i]!);
+    this.#settings = { ...this.#settings, ...timesFor(Math.max(0, ...pauses)) };
+    this.periodic.push(...long.periodic);
+    return true;
   }
 
   async #runIgnoringPeriodicWork(): Promise<RunRecord> {
@@ -157,8 +192,8 @@ export class Baseline {
     this.#reference = referenceOf(runs, learnNoise(runs));
   }
 
-  #run(plan: Plan): Promise<RunRecord> {
+  #run(plan: Plan, request = this.requestOf(plan)): Promise<RunRecord> {
     this.runs++;
-    return this.#executor.run(this.requestOf(plan));
+    return this.#executor.run(request);
   }
 }

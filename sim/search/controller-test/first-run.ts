@@ -1,8 +1,13 @@
 /** What the first fault-free run shows about a test. */
 
+import { compareStrings } from '../../../src/base/order.ts';
 import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
 import { errorKeyOf } from '../../scenario/controller-run/reconcile-errors.ts';
 import type { RunRecord } from '../../scenario/controller-run/run-record.ts';
+import { ticksOf } from '../../scenario/controller-run/schedules.ts';
+import { kindOf } from '../../scenario/controller-run/state/checkpoint.ts';
+import { IgnoreRules } from '../../scenario/controller-run/state/ignore-rules.ts';
+import type { Reference } from '../../scenario/controller-run/state/reference.ts';
 import { violationText, type SearchWarning } from './search-report.ts';
 
 const logLinesShownMax = 10;
@@ -33,14 +38,62 @@ function problemOf(first: RunRecord): string | undefined {
 function idleAdviceOf({ reconcileErrors: [error], missedFile }: RunRecord): string {
   if (error !== undefined) return `its reconciles keep failing: ${error.message}`;
   if (missedFile !== undefined) return `it may be waiting for the file ${missedFile}, which its volume lacks`;
-  return 'check that it watches their kinds and namespaces';
+  return 'check that it watches their kinds and namespaces, and that any schedule has a period of at most 5 minutes';
 }
 
-/** `periodic` has the rules by which periodic work is ignored. */
+/** Guesses from the names of the changes' fields. */
+export function mayHaveSchedule({ changes }: ControllerTest): boolean {
+  return /"\w*(schedule(?!r)|cron|interval|every|frequency)\w*":/i.test(JSON.stringify(changes));
+}
+
+/** Returns the kinds whose state or schedule is compared, and whether the controller creates one of those objects. */
+export function comparisonOf({ events }: RunRecord, { states, noise }: Reference, ignore: readonly string[]) {
+  const open = states.filter(({ isBlocked }) => isBlocked === undefined);
+  const scheduled = states
+    .flatMap(({ schedules = [] }) => schedules)
+    .flatMap(({ series, dependents }) => [kindOf(series), ...Object.keys(dependents)]);
+  const existing = open
+    .flatMap(({ objects }) => Object.entries(objects))
+    .filter(([key, { isWritten, isDerived }]) => (isWritten || !isDerived) && !noise.counts.includes(key))
+    .map(([key]) => kindOf(key));
+  const rules = new IgnoreRules([...ignore, ...noise.counts.map((key) => key.replace(/ (.*\/)?/, '/'))]);
+  const created = events
+    .filter(
+      ({ verb, isByController, kind, name }) =>
+        verb === 'create' && isByController && !rules.ignores(kind, name),
+    )
+    .filter(({ kind, change }) => existing.includes(kind) || open.some((state) => state.change === change))
+    .map(({ kind }) => kind);
+  return {
+    kinds: [...new Set([...existing, ...created, ...scheduled])].toSorted(compareStrings),
+    hasCreations: created.length + scheduled.length > 0,
+  };
+}
+
+/** Describes the scheduled work that is not compared. */
+export function* scheduleGaps(
+  { events, checkpoints }: RunRecord,
+  { changes }: ControllerTest,
+): Iterable<string> {
+  const known = checkpoints.flatMap(({ schedules = [] }) => schedules.map(({ series }) => series));
+  for (const series of ticksOf(events).keys())
+    if (!known.includes(series))
+      yield `${series} is not compared, because it is not created at even intervals`;
+  const cron = /"(@(hourly|daily|weekly|monthly)|([\d*/,-]+ ){2}[\d*/,?-]+( [\w*/,?-]+){2,3})"/.exec(
+    JSON.stringify(changes),
+  );
+  if (cron !== null && known.length === 0 && !events.some(({ kind }) => kind === 'CronJob'))
+    yield `no work of the schedule ${cron[0]} is compared; to test it, make it run every minute`;
+}
+
+/** `periodic` has the rules by which periodic work is left out of the states. */
 export function* noticesOf(first: RunRecord, periodic: readonly string[]): Iterable<string> {
-  yield* first.notices;
-  if (periodic.length > 0)
-    yield `not compared, because it changes periodically even without faults: ${periodic.join(', ')}; check that this is intended`;
+  const fields = periodic.filter((rule) => rule.includes(':'));
+  const objects = periodic.filter((rule) => !fields.includes(rule));
+  if (fields.length > 0)
+    yield `not compared, because it changes periodically even without faults: ${fields.join(', ')}; check that this is intended`;
+  if (objects.length > 0)
+    yield `created periodically even without faults, so their creations are compared, but not their fields: ${objects.join(', ')}`;
   if (first.denials.length > 0) yield `RBAC denies events: the controller ${first.denials[0]}`;
   if (first.unschedulable.length > 0) yield `even without faults, no node can take ${first.unschedulable[0]}`;
   const stuck = first.checkpoints

@@ -3,6 +3,7 @@
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { disruptions, requestFaults, type Fault } from '../../scenario/controller-run/plan.ts';
 import type { ObjectEvent, RunRecord } from '../../scenario/controller-run/run-record.ts';
+import { ticksOf } from '../../scenario/controller-run/schedules.ts';
 
 export const strategies = ['crash', 'stale', 'hide', 'interrupt', 'random'] as const;
 export type Strategy = (typeof strategies)[number];
@@ -47,8 +48,11 @@ export function systematicFaults(first: RunRecord): readonly Fault[] {
 function withoutHeartbeats(events: readonly ObjectEvent[]): readonly ObjectEvent[] {
   const ends = new Map<number, number>();
   const updated = new Set<string>();
-  const distinct = events.filter(({ change, verb, field, kind, namespace, name, atMillis }) => {
-    const hasEffect = field !== undefined || (verb !== 'update' && verb !== 'status');
+  const ticks = events.filter(({ series }) => series !== undefined);
+  const distinct = events.filter((event) => {
+    const { change, verb, field, kind, namespace, name, atMillis } = event;
+    const hasEffect =
+      field !== undefined || leadsTo(event, ticks) || (verb !== 'update' && verb !== 'status');
     if (hasEffect || !ends.has(change)) {
       ends.set(change, atMillis + tailMillis);
       updated.clear();
@@ -60,6 +64,11 @@ function withoutHeartbeats(events: readonly ObjectEvent[]): readonly ObjectEvent
     return isFirst;
   });
   return distinct.filter(({ change, atMillis }) => atMillis <= ends.get(change)!);
+}
+
+/** Reports whether an event is one of the scheduled `creations`, or directly precedes one. */
+function leadsTo({ atMillis }: ObjectEvent, creations: readonly ObjectEvent[]): boolean {
+  return creations.some((one) => one.atMillis >= atMillis && one.atMillis - atMillis < tailMillis);
 }
 
 function isSameObject(a: ObjectEvent, b: ObjectEvent): boolean {
@@ -76,11 +85,13 @@ function* writeCandidates({ events }: RunRecord, changes: readonly number[]): It
     const writes = ofChange.filter(({ isByController }) => isByController);
     // Nothing can follow a deletion before the object is gone, so all its interruptions are the same.
     const isDeletion = ofChange[0]?.verb === 'delete';
+    // The first tick has no earlier one to be compared with.
+    const ticks = [...ticksOf(ofChange).values()].flatMap((all) => all.slice(1).flat());
     for (const [i, write] of writes.entries()) {
       const next = writes[i + 1];
       const isMidway = next !== undefined && next.atMillis - write.atMillis < reconcileMillis;
       const group = `${typeOf(write)} ${typeOf(next)}`;
-      const rank = next === undefined ? 3 : isMidway ? 0 : 1;
+      const rank = leadsTo(write, ticks) ? -1 : next === undefined ? 3 : isMidway ? 0 : 1;
       yield { fault: { fault: 'crash', change, after: write.point }, rank, group };
       if (change === changes.at(-1) || (next === undefined) !== isDeletion) continue;
       yield {

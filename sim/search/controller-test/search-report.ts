@@ -12,6 +12,8 @@ export interface Finding extends Symptom {
   readonly reconcileErrors: readonly string[];
   /** The shrunk plan. */
   readonly plan: Plan;
+  /** Set if the time ran out before the plan was shrunk. */
+  readonly isReduced?: false;
   /** The number of runs that had this finding. */
   runs: number;
   /** In real time, whether the plan had the same result when it was run again. */
@@ -37,7 +39,7 @@ export interface DrydockViolation extends Pick<Finding, 'message' | 'plan' | 're
 export interface SearchReport {
   /** `error` means that the test does not work even without faults, so that nothing was searched. */
   readonly verdict: 'passed' | 'failed' | 'error';
-  /** The verdict, or `incomplete` instead of `passed` if faults were left out or there is a warning. */
+  /** The verdict, or `incomplete` if there are gaps or warnings, but nothing reaches `failOn`. */
   readonly outcome: SearchReport['verdict'] | 'incomplete';
   readonly failOn: FailLevel;
   readonly error?: string;
@@ -47,11 +49,22 @@ export interface SearchReport {
   readonly findings: readonly Finding[];
   readonly warnings: readonly SearchWarning[];
   readonly drydockViolations: readonly DrydockViolation[];
-  /** The faults of each kind that a search was to try. Of `random`, it counts plans. */
+  /** The faults of each kind that a search was to try, and those that happened. Of `random`, it counts plans. */
   readonly faults: readonly { readonly kind: Strategy; readonly tried: number; readonly total: number }[];
   readonly runs: Readonly<Record<Strategy | 'fault-free', number>>;
   /** The number of faults that took effect. Most runs have several. */
   readonly injectedFaults: number;
+  /** The same number by kind. */
+  readonly happened: Readonly<Partial<Record<Strategy, number>>>;
+  readonly comparedKinds: readonly string[];
+  /** The reasons why the search shows nothing about the controller. They fail it by default. */
+  readonly untested: readonly string[];
+  /** What else was not tested, although more time would not help. */
+  readonly gaps: readonly string[];
+  /** YAML that scripts the refused calls to containers, or ''. */
+  readonly behaviours: string;
+  /** The command that continues a search that ran out of time. */
+  readonly continue?: string | undefined;
   /** The number of systematic faults that were not tried. */
   readonly skippedFaults: number;
   /** The objects and fields that differ between fault-free runs. */
@@ -74,6 +87,9 @@ export function findingLines(finding: Finding, changes: readonly string[]): read
     ...finding.reconcileErrors.slice(0, otherSymptomsShownMax).map((message) => `failing: ${message}`),
     ...(runs > 1 ? [`found in ${runs} runs`] : []),
     ...(isReproduced === false ? ['the plan did not fail again, so this depends on timing'] : []),
+    ...(finding.isReduced === false
+      ? ['the time ran out before the plan was reduced, so it may not need all these faults and changes']
+      : []),
     `replay:  ${replay}`,
     ...(view === undefined ? [] : [`view:    ${view}`]),
   ];
@@ -95,22 +111,44 @@ export function violationText({
   ].join('\n  ');
 }
 
-/** Returns a line about the faults that were left out, if any were. */
-export function gapLines({ faults, findings, drydockViolations }: SearchReport): readonly string[] {
-  const sum = (key: 'tried' | 'total'): number => faults.reduce((count, one) => count + one[key], 0);
-  if (sum('tried') === sum('total')) return [];
-  const counts = faults.map(({ kind, tried, total }) => `${kind} ${tried} of ${total}`).join(', ');
-  const remedy =
-    findings.length + drydockViolations.length === 0 ? '; raise --minutes to try the others' : '';
-  return [`tried only ${sum('tried')} of ${sum('total')} faults (${counts})${remedy}`];
+/** Returns the lines that ask for behaviours, which are valid YAML. */
+export function scriptLines({ behaviours }: SearchReport): readonly string[] {
+  const advice =
+    '# To test the code after the refused calls, put this first in the file of --behaviours, and fill in the results:';
+  return behaviours === '' ? [] : [advice, behaviours];
 }
 
-export function summaryText({ findings, runs, injectedFaults, nodes }: SearchReport): string {
-  const counts = Object.entries(runs).filter(([, count]) => count > 0);
-  const total = counts.reduce((sum, [, count]) => sum + count, 0);
+/** Describes what was left out. */
+export function gapLines({
+  faults,
+  untested,
+  gaps,
+  verdict,
+  outcome,
+  continue: command,
+}: SearchReport): readonly string[] {
+  const sum = (key: 'tried' | 'total'): number => faults.reduce((count, one) => count + one[key], 0);
+  const counts = faults.map(({ kind, tried, total }) => `${kind} ${tried} of ${total}`).join(', ');
+  const remedy =
+    verdict === 'failed' && outcome === 'incomplete' ? '; to accept that, pass --fail-on error' : '';
+  return [
+    ...untested.map((text) => text + remedy),
+    ...gaps,
+    ...(sum('tried') < sum('total')
+      ? [`tried only ${sum('tried')} of ${sum('total')} faults (${counts})`]
+      : []),
+    ...(command === undefined ? [] : [`the time ran out\n  continue: ${command}`]),
+  ];
+}
+
+export function summaryText(report: SearchReport): string {
+  const { findings, runs, injectedFaults, happened, comparedKinds, nodes } = report;
+  const total = Object.values(runs).reduce((sum, count) => sum + count);
   const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
-  const details = counts.map(([name, count]) => `${count} ${name}`).join(', ');
-  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} (${details}) with ${counted(injectedFaults, 'fault')} on ${counted(nodes, 'node')}`;
+  const details = Object.entries(happened)
+    .map(([name, count]) => `${count} ${name}`)
+    .join(', ');
+  return `${counted(findings.length, 'finding')} in ${counted(total, 'run')} on ${counted(nodes, 'node')}; ${counted(injectedFaults, 'fault')} happened${details && ` (${details})`}; compared ${comparedKinds.join(', ') || 'nothing'}`;
 }
 
 /** Formats a report as JUnit XML: one test for the fault-free run, and one for each finding, warning and gap. */
@@ -143,6 +181,9 @@ export function searchJunit(report: SearchReport): string {
       outcome: { element: 'error', message: violation.message },
       lines: [violationText(violation)],
     })),
-    ...completenessCases(gapLines(report), failOn),
+    ...completenessCases(
+      gapLines(report),
+      report.verdict === 'failed' && report.outcome === 'incomplete' ? 'incomplete' : failOn,
+    ),
   ]);
 }

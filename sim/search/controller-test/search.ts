@@ -1,13 +1,16 @@
+import { sum } from '../../../src/base/lists.ts';
+import { listOf } from '../../../src/base/text.ts';
 import { UserError } from '../../../src/base/user-error.ts';
-import { Baseline, type RunSettings } from './baseline.ts';
+import { behaviourLines, type UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
+import { Baseline, firstSeed, type RunSettings } from './baseline.ts';
+import { Coverage, type FaultState } from './coverage.ts';
 import type { ControllerTest } from '../../scenario/controller-run/controller-test.ts';
 import type { Executor } from '../../scenario/controller-run/executor.ts';
 import { changeTitle, explainFault } from './explain.ts';
-import { outcomeOf, type FailLevel } from '../fail-on.ts';
-import { errorOf, noticesOf, warningsOf } from './first-run.ts';
+import { verdictOf, type FailLevel } from '../fail-on.ts';
+import { comparisonOf, errorOf, mayHaveSchedule, noticesOf, scheduleGaps, warningsOf } from './first-run.ts';
 import { randomFaults, systematicFaults, type Strategy } from './generate-plans.ts';
-import { groupFaults } from './group-faults.ts';
-import { faultText, type Fault, type Plan } from '../../scenario/controller-run/plan.ts';
+import { faultText, type Plan } from '../../scenario/controller-run/plan.ts';
 import { symptomsOf } from '../../scenario/controller-run/run-plan.ts';
 import type { RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
 import type { DrydockViolation, Finding, SearchReport } from './search-report.ts';
@@ -20,7 +23,7 @@ export interface SearchOptions extends RunSettings {
   readonly seeds: Iterable<number>;
   /** The number of `seeds`, unless it is endless. */
   readonly seedCount?: number;
-  readonly failOn: FailLevel;
+  readonly failOn: FailLevel | undefined;
   readonly failFast: boolean;
   readonly notices: readonly string[];
   /** Reports whether the time budget is used up. */
@@ -28,6 +31,26 @@ export interface SearchOptions extends RunSettings {
   /** Returns the commands that repeat a plan. */
   commandsFor(plan: Plan): Pick<Finding, 'replay' | 'view'>;
   onProgress(text: string): void;
+  /** Returns the progress of the search that this one continues. It is called after the first runs. */
+  loadProgress?(): SearchProgress | undefined;
+  /** Returns the command that continues the search. */
+  saveProgress?(progress: SearchProgress): string | undefined;
+}
+
+export interface SearchProgress {
+  readonly states: Readonly<Record<string, FaultState>>;
+  readonly tally: Tally;
+  readonly notices: readonly string[];
+  /** They are run again, so that the next report has their findings. */
+  readonly failedPlans: readonly Plan[];
+}
+
+interface Tally {
+  readonly runs: Record<Strategy, number>;
+  /** The faults that happened, by the strategy of their run. */
+  readonly happened: Partial<Record<Strategy, number>>;
+  /** The random plans of which no fault happened. */
+  emptyPlans: number;
 }
 
 interface PlannedRun {
@@ -37,6 +60,7 @@ interface PlannedRun {
 
 /** A random plan follows this many systematic ones, so that a search that is cut short has its share. */
 const randomEvery = 8;
+const noticesMax = 100;
 
 /** Searches for the bugs of one controller. */
 export class Search {
@@ -48,7 +72,14 @@ export class Search {
   readonly #findings = new Map<string, Finding>();
   /** The first violation of each checker. */
   readonly #violations = new Map<string, DrydockViolation>();
-  readonly #runs: Record<Strategy, number> = { crash: 0, stale: 0, hide: 0, interrupt: 0, random: 0 };
+  #tally: Tally = {
+    runs: { crash: 0, stale: 0, hide: 0, interrupt: 0, random: 0 },
+    happened: {},
+    emptyPlans: 0,
+  };
+  readonly #unscripted = new Map<string, UnscriptedCall>();
+  /** What was not tested, although more time would not help. */
+  readonly #gaps: string[] = [];
   readonly #notices: string[];
   readonly #blockedChanges = new Set<number>();
   #first: RunRecord | undefined;
@@ -56,13 +87,7 @@ export class Search {
   /** The signatures of the symptoms of fault-free runs. */
   readonly #usual = new Set<string>();
   /** Undefined unless a search has begun. */
-  #systematic: readonly Fault[] | undefined;
-  /** The systematic faults that no run has reached yet. */
-  #untried = new Set<Fault>();
-  /** Those that had no effect after other faults, and so need a run of their own. */
-  readonly #displaced = new Set<Fault>();
-  readonly #effectiveTypes = new Set<Fault['fault']>();
-  #injectedFaults = 0;
+  #coverage: Coverage | undefined;
 
   constructor(test: ControllerTest, executor: Executor, options: SearchOptions) {
     this.#test = test;
@@ -76,20 +101,49 @@ export class Search {
     const first = await this.#runWithoutFaults();
     if (first === undefined) return this.#report();
     const { strategies, seeds } = this.#options;
-    this.#systematic = systematicFaults(first).filter(({ fault }) => strategies.includes(fault as Strategy));
-    this.#untried = new Set(this.#systematic);
-    this.#options.onProgress(`the fault-free run gives ${this.#untried.size} systematic faults`);
+    const earlier = this.#options.loadProgress?.();
+    const systematic = systematicFaults(first).filter(({ fault }) => strategies.includes(fault as Strategy));
+    const coverage = (this.#coverage = new Coverage(systematic, earlier?.states));
+    this.#options.onProgress(`the fault-free run gives ${systematic.length} systematic faults`);
+    if (earlier !== undefined) await this.#resume(earlier);
     const random = this.#randomRuns(first, strategies.includes('random') ? seeds : []);
     // The fault-free runs may have used up the time, and a verdict without any crash would mean little.
     await this.#runAll(this.#sampleRuns(random), () => false);
     // A run ends at its first difference, which leaves its later faults for another round.
-    while (this.#untried.size > 0 && !this.#isDone()) await this.#runAll(this.#systematicRuns(random));
+    while (coverage.pendingCount > 0 && !this.#isDone()) await this.#runAll(this.#systematicRuns(random));
     await this.#runAll(random);
-    if (this.#runs.stale > 0 && !this.#effectiveTypes.has('stale'))
+    const { runs, happened } = this.#tally;
+    const notices = [...this.#notices];
+    if (runs.stale > 0 && happened.stale === undefined)
       this.#notices.push(
         'a stale API server had no effect, because the controller only makes consistent reads',
       );
-    return this.#report();
+    const unreached = coverage.select('unreached').map(faultText);
+    if (unreached.length > 0) this.#gaps.push(`no run reached ${listOf(unreached, 3)}`);
+    this.#gaps.push(...scheduleGaps(first, this.#test));
+    const report = this.#report();
+    const hasWorkLeft =
+      coverage.pendingCount > 0 ||
+      report.faults.some(({ kind, tried, total }) => kind === 'random' && tried < total) ||
+      report.findings.some(({ isReduced }) => isReduced === false);
+    if (!hasWorkLeft || !this.#options.isOver()) return report;
+    const failedPlans = [...report.findings, ...report.drydockViolations].map(({ plan }) => plan);
+    const progress = { states: coverage.states, tally: this.#tally, notices, failedPlans };
+    return { ...report, continue: this.#options.saveProgress?.(progress) };
+  }
+
+  async #resume({ tally, notices, failedPlans }: SearchProgress): Promise<void> {
+    this.#tally = tally;
+    this.#addNotices(notices);
+    for (const plan of failedPlans) {
+      await this.#baseline.confirm(plan.seed);
+      this.#addFaultFreeFindings();
+      const request = this.#baseline.requestOf(plan, await this.#baseline.referenceFor(plan.changes));
+      const record = await this.#executor.run(request);
+      this.#addViolation(plan, record);
+      const symptoms = symptomsOf(record, request).filter((one) => !this.#usual.has(signatureOf(one)));
+      if (symptoms.length > 0) await this.#addShrunk({ plan, record, symptoms });
+    }
   }
 
   /** Returns the request that repeats a plan. @throws UserError if the test does not work without faults */
@@ -110,29 +164,27 @@ export class Search {
   async replay(plan: Plan, onLog: (line: string) => void): Promise<SearchReport> {
     const request = await this.requestFor(plan);
     const record = await this.#executor.run(request, onLog);
-    this.#noteBlocked(record);
+    this.#noteRefusals(record);
     const [fault, another] = plan.faults.map((one) => one.fault);
+    const isSystematic = another === undefined && fault !== undefined && fault in this.#tally.runs;
     if (fault !== undefined)
-      this.#runs[another === undefined && fault in this.#runs ? (fault as Strategy) : 'random']++;
+      this.#count({ strategy: isSystematic ? (fault as Strategy) : 'random', plan }, record);
     this.#addViolation(plan, record);
     const symptoms = symptomsOf(record, request);
     if (symptoms.length > 0) this.#addFinding({ plan, record, symptoms });
     else if (record.error !== undefined) this.#error = record.error;
     else if (record.ineffective.length > 0)
-      this.#notices.push(
-        `no effect: ${record.ineffective.map((i) => faultText(plan.faults[i]!)).join(', ')}`,
-      );
-    this.#injectedFaults += plan.faults.length - record.ineffective.length;
+      this.#gaps.push(`no effect: ${record.ineffective.map((i) => faultText(plan.faults[i]!)).join(', ')}`);
     return this.#report();
   }
 
   /** Returns the first run, unless it shows that no search is possible. */
   async #runWithoutFaults(): Promise<RunRecord | undefined> {
-    const first = (this.#first = await this.#baseline.runFirst());
+    const first = (this.#first = await this.#baseline.runFirst(mayHaveSchedule(this.#test)));
     this.#error = errorOf(first, this.#test);
+    this.#noteRefusals(first);
     if (this.#error !== undefined) return undefined;
-    this.#notices.push(...noticesOf(first, this.#baseline.periodic));
-    this.#noteBlocked(first);
+    this.#addNotices(noticesOf(first, this.#baseline.periodic));
     this.#addFaultFreeFindings();
     if (first.checkpoints.length < this.#test.changes.length) return undefined;
     await this.#baseline.calibrate();
@@ -140,12 +192,17 @@ export class Search {
     return first;
   }
 
-  #noteBlocked({ checkpoints, notices }: RunRecord): void {
-    for (const { change, isBlocked } of checkpoints) {
-      if (isBlocked === undefined) continue;
-      this.#blockedChanges.add(change);
-      this.#notices.push(...notices.filter((text) => !this.#notices.includes(text)));
-    }
+  #noteRefusals({ checkpoints, notices, unscripted = [] }: RunRecord): void {
+    for (const { change, isBlocked } of checkpoints) if (isBlocked) this.#blockedChanges.add(change);
+    for (const call of unscripted)
+      if (this.#unscripted.size < noticesMax) this.#unscripted.set(JSON.stringify(call), call);
+    this.#addNotices(notices);
+  }
+
+  #addNotices(notices: Iterable<string>): void {
+    const limit = this.#options.notices.length + noticesMax;
+    for (const text of notices)
+      if (this.#notices.length < limit && !this.#notices.includes(text)) this.#notices.push(text);
   }
 
   #addFaultFreeFindings(): void {
@@ -159,7 +216,9 @@ export class Search {
   }
 
   *#randomRuns(first: RunRecord, seeds: Iterable<number>): Iterator<PlannedRun, void> {
+    let earlierRuns = this.#tally.runs.random;
     for (const seed of seeds) {
+      if (earlierRuns-- > 0) continue;
       const faults = randomFaults(first, seed, this.#executor.isSimulated);
       yield { strategy: 'random', plan: this.#baseline.planOf(faults, seed) };
     }
@@ -168,27 +227,28 @@ export class Search {
   /** Yields the most promising run of each strategy. */
   *#sampleRuns(random: Iterator<PlannedRun, void>): Iterator<PlannedRun, void> {
     const sampled = new Set<Strategy>();
-    for (const faults of groupFaults([...this.#untried])) {
-      const strategy = faults[0]!.fault as Strategy;
-      if (!sampled.has(strategy)) yield { strategy, plan: this.#baseline.planOf(faults) };
-      sampled.add(strategy);
+    for (const run of this.#nextRuns()) {
+      if (!sampled.has(run.strategy)) yield run;
+      sampled.add(run.strategy);
     }
     const { done, value } = random.next();
     if (done !== true) yield value;
   }
 
   *#systematicRuns(random: Iterator<PlannedRun, void>): Iterator<PlannedRun, void> {
-    const untried = [...this.#untried];
-    const groups = [
-      ...groupFaults(untried.filter((fault) => !this.#displaced.has(fault))),
-      ...untried.filter((fault) => this.#displaced.has(fault)).map((fault) => [fault]),
-    ];
-    for (const [i, faults] of groups.entries()) {
-      yield { strategy: faults[0]!.fault as Strategy, plan: this.#baseline.planOf(faults) };
+    for (const [i, run] of this.#nextRuns().entries()) {
+      yield run;
       if ((i + 1) % randomEvery !== 0) continue;
       const { done, value } = random.next();
       if (done !== true) yield value;
     }
+  }
+
+  #nextRuns(): readonly PlannedRun[] {
+    return this.#coverage!.nextRuns().map((faults) => ({
+      strategy: faults[0]!.fault as Strategy,
+      plan: this.#baseline.planOf(faults, faults[0]!.unhurried ? firstSeed : undefined),
+    }));
   }
 
   get #hasFailedFast(): boolean {
@@ -216,33 +276,28 @@ export class Search {
       const record = await next.record;
       this.#count(next, record);
       this.#addViolation(next.plan, record);
-      this.#noteBlocked(record);
+      this.#noteRefusals(record);
       await this.#examine(next.plan, record);
-      const total = Object.values(this.#runs).reduce((sum, count) => sum + count);
+      const total = sum(Object.values(this.#tally.runs));
       this.#options.onProgress(
-        `${total} runs, ${this.#untried.size} systematic faults left, ${this.#findings.size} findings`,
+        `${total} runs, ${this.#coverage!.pendingCount} systematic faults left, ${this.#findings.size} findings`,
       );
     }
   }
 
   #count({ strategy, plan }: PlannedRun, record: RunRecord): void {
-    this.#runs[strategy]++;
+    const { runs, happened } = this.#tally;
+    runs[strategy]++;
+    // A simulation that was aborted shows only that some fault has happened.
+    const count =
+      record.events.length === 0 && record.error === undefined
+        ? 1
+        : plan.faults.length - record.ineffective.length;
+    if (count > 0) happened[strategy] = (happened[strategy] ?? 0) + count;
+    else if (strategy === 'random') this.#tally.emptyPlans++;
     const hasEndedEarly =
       (record.error ?? record.violation) !== undefined || this.#newSymptomsOf(plan, record).length > 0;
-    for (const [i, fault] of plan.faults.entries()) {
-      if (!record.ineffective.includes(i)) {
-        this.#injectedFaults++;
-        this.#effectiveTypes.add(fault.fault);
-      } else if (i > 0 && strategy !== 'random') {
-        if (hasEndedEarly) continue;
-        // An earlier fault can change which writes and events occur, but not which reads accept stale data.
-        if (fault.fault !== 'stale') {
-          this.#displaced.add(fault);
-          continue;
-        }
-      }
-      this.#untried.delete(fault);
-    }
+    if (strategy !== 'random') this.#coverage?.add(plan.faults, record, hasEndedEarly);
   }
 
   /** A panic of a fault-free run may be in every run, and must not hide the other symptoms. */
@@ -268,9 +323,11 @@ export class Search {
       known.runs++;
       return;
     }
-    const failure = await shrinkFailure({ plan, record, symptoms }, baseline, this.#executor, () =>
-      this.#options.isOver(),
-    );
+    await this.#addShrunk({ plan, record, symptoms });
+  }
+
+  async #addShrunk(found: Failure): Promise<void> {
+    const failure = await shrinkFailure(found, this.#baseline, this.#executor, () => this.#options.isOver());
     this.#addFinding(failure, this.#executor.isSimulated ? undefined : await this.#failsAgain(failure));
   }
 
@@ -290,7 +347,7 @@ export class Search {
     return symptomsOf(await this.#executor.run(request), request).length > 0;
   }
 
-  #addFinding({ plan, record, symptoms }: Failure, isReproduced?: boolean): void {
+  #addFinding({ plan, record, symptoms, isReduced }: Failure, isReproduced?: boolean): void {
     const [main, ...otherSymptoms] = symptoms;
     const causes = plan.faults.map(
       (fault) => `in change ${fault.change}, ${explainFault(fault, record.events, this.#first!.events)}`,
@@ -304,6 +361,7 @@ export class Search {
         .map(({ message }) => message),
       plan,
       runs: 1,
+      ...(isReduced !== undefined && { isReduced }),
       ...(isReproduced !== undefined && { isReproduced }),
       ...this.#options.commandsFor(plan),
     });
@@ -315,23 +373,37 @@ export class Search {
   }
 
   #countFaults(): SearchReport['faults'] {
-    const systematic = this.#systematic;
-    if (systematic === undefined) return [];
-    const { strategies, seedCount = this.#runs.random } = this.#options;
+    const coverage = this.#coverage;
+    if (coverage === undefined) return [];
+    const { runs, emptyPlans } = this.#tally;
+    const { strategies, seedCount = runs.random } = this.#options;
     return [...new Set(strategies)].map((kind) => {
-      if (kind === 'random') return { kind, tried: this.#runs.random, total: seedCount };
-      const all = systematic.filter(({ fault }) => fault === kind);
-      return { kind, tried: all.filter((fault) => !this.#untried.has(fault)).length, total: all.length };
+      if (kind === 'random') return { kind, tried: runs.random - emptyPlans, total: seedCount - emptyPlans };
+      const count = (...states: FaultState[]): number =>
+        coverage.select(...states).filter(({ fault }) => fault === kind).length;
+      const tried = count('happened');
+      return { kind, tried, total: tried + count('shared', 'alone', 'unhurried', 'unreached') };
     });
   }
 
   #report(): SearchReport {
     const findings = [...this.#findings.values()];
-    const { noise, states = [] } = this.#baseline.reference ?? {};
+    const { reference, periodic } = this.#baseline;
+    const { noise, states = [] } = reference ?? {};
     const { masks = [], counts = [], fields = {} } = noise ?? {};
     const isCompared = (key: string): boolean =>
       states.some(({ objects }) => objects[key]?.isDerived === false);
-    const { failOn } = this.#options;
+    const { failOn, ignore } = this.#options;
+    const { runs, happened } = this.#tally;
+    const injectedFaults = sum(Object.values(happened));
+    const compared = reference && comparisonOf(this.#first!, reference, [...ignore, ...periodic]);
+    const untested =
+      this.#coverage === undefined
+        ? []
+        : [
+            ...(injectedFaults === 0 ? ['no fault happened'] : []),
+            ...(compared!.hasCreations ? [] : ['nothing that the controller creates was compared']),
+          ];
     const faults = this.#countFaults();
     const warnings = warningsOf(this.#first!);
     const drydockViolations = [...this.#violations.values()];
@@ -339,13 +411,13 @@ export class Search {
     if (findings.length + drydockViolations.length > 0) levels.push('error');
     // The code after a step that always fails has not been tested.
     if (warnings.length > 0) levels.push('warning', 'incomplete');
-    if (faults.some(({ tried, total }) => tried < total)) levels.push('incomplete');
-    const outcome = this.#error === undefined ? outcomeOf(levels, failOn) : 'error';
+    const gapCount = untested.length + this.#gaps.length + this.#blockedChanges.size;
+    if (gapCount > 0 || faults.some(({ tried, total }) => tried < total)) levels.push('incomplete');
     return {
-      verdict: outcome === 'incomplete' ? 'passed' : outcome,
-      outcome,
-      failOn,
-      ...(this.#error !== undefined && { error: this.#error }),
+      // Few searches try every fault, so only an empty one fails by default.
+      ...verdictOf(levels, untested.length > 0 ? failOn : (failOn ?? 'error')),
+      failOn: failOn ?? 'error',
+      ...(this.#error !== undefined && { verdict: 'error', outcome: 'error', error: this.#error }),
       controller: this.#test.controller.program,
       changes: this.#test.changes.map(changeTitle),
       nodes: this.#baseline.nodes,
@@ -353,15 +425,20 @@ export class Search {
       warnings,
       drydockViolations,
       faults,
-      runs: { 'fault-free': this.#baseline.runs, ...this.#runs },
-      injectedFaults: this.#injectedFaults,
-      skippedFaults: this.#untried.size,
+      runs: { 'fault-free': this.#baseline.runs, ...runs },
+      injectedFaults,
+      happened,
+      skippedFaults: sum(faults.map(({ kind, tried, total }) => (kind === 'random' ? 0 : total - tried))),
+      comparedKinds: compared?.kinds ?? [],
+      untested,
+      gaps: [...this.#gaps, ...blockedNotices(this.#blockedChanges)],
+      behaviours: behaviourLines([...this.#unscripted.values()]).join('\n'),
       ignored: [
         ...masks.filter(isCompared).map((mask) => `the name of ${mask}`),
         ...counts.map((key) => `the existence of ${key}`),
         ...Object.entries(fields).flatMap(([key, paths]) => paths.map((path) => `${path} of ${key}`)),
       ],
-      notices: [...this.#notices, ...blockedNotices(this.#blockedChanges)],
+      notices: [...blockedNotices(this.#blockedChanges), ...this.#notices],
     };
   }
 }

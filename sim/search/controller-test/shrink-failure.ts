@@ -10,6 +10,8 @@ export interface Failure {
   readonly plan: Plan;
   readonly record: RunRecord;
   readonly symptoms: readonly Symptom[];
+  /** Set if the time ran out before the plan was shrunk. */
+  readonly isReduced?: false;
 }
 
 /** Each attempt to drop changes needs a fault-free run of its own. */
@@ -24,8 +26,10 @@ export async function shrinkFailure(
 ): Promise<Failure> {
   const signature = signatureOf(failure.symptoms[0]!);
   let best = withoutUnreached(failure);
+  let isCutShort = false;
   const attempt = async (plan: Plan): Promise<void> => {
-    if (isOver()) return;
+    isCutShort ||= isOver();
+    if (isCutShort) return;
     const reference = await baseline.referenceFor(plan.changes);
     if (reference === undefined) return;
     const request = baseline.requestOf(plan, reference);
@@ -49,7 +53,7 @@ export async function shrinkFailure(
     const changes = best.plan.changes.filter((change) => !dropped.includes(change));
     if (changes.length < best.plan.changes.length) await attempt({ ...best.plan, changes });
   }
-  return best;
+  return isCutShort ? { ...best, isReduced: false } : best;
 }
 
 /** What comes after the end of a run has no influence on it. */

@@ -89,11 +89,12 @@ export function searchOf(
   options: Partial<SearchOptions> = {},
   objects: object[] = account,
   replaces: string[] = [],
+  behaviours: object[] = [],
 ): Search {
   const controller = { name: 'app', program: './app', args: [], env: {}, serviceAccount: 'default/app' };
   // The script also runs as this guest, under the name `cluster`.
   const replacements = replaces.length === 0 ? [] : [{ name: 'cluster', program: './app', replaces }];
-  const test = { controller, replacements, objects, changes, behaviours: [] };
+  const test = { controller, replacements, objects, changes, behaviours };
   const base = { seed: 1, nodes: 1, settleMillis: 2000, waitMillis: 5000, ignore: [] };
   const { seed, ...settings } = base;
   const parsed = parseScripted(
@@ -114,7 +115,6 @@ export function searchOf(
     ...base,
     strategies: [],
     seeds: [],
-    failOn: 'error',
     failFast: true,
     notices: [],
     isOver: () => false,

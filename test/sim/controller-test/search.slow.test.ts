@@ -219,6 +219,70 @@ describe('the controller search', () => {
   });
 });
 
+describe('scheduled work', () => {
+  /** Calls `start` with a function that records the tick, if a period of 12 s has begun since the recorded one. */
+  const scheduler = (start) => async (environment) => {
+    const { clock } = environment;
+    const api = await new Promise((resolve) => void operator(async (one) => resolve(one))(environment));
+    const headers = { 'content-type': 'application/merge-patch+json' };
+    do {
+      const app = await api.get('app');
+      const tick = Math.floor(clock.wallMillis() / 12_000);
+      const record = () =>
+        send(environment, 'PATCH', `${configMapsPath}/app`, { data: { tick: `${tick}` } }, headers);
+      const add = (generateName, owner = app) => {
+        const { name, uid } = owner.metadata;
+        const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name, uid }];
+        return send(environment, 'POST', configMapsPath, { metadata: { generateName, ownerReferences } });
+      };
+      if (app && tick > Number(app.data.tick ?? 0)) await start({ ...api, tick, record, add });
+    } while (await clock.sleep(12_000 - (clock.wallMillis() % 12_000)));
+  };
+
+  it.each([
+    [
+      'has a random name',
+      /duplicated the scheduled ConfigMap default.backup-. of ConfigMap app; .* 1 every 12 s/,
+      async ({ add, record }) => {
+        await add('backup-');
+        await record();
+      },
+    ],
+    [
+      'is recorded first',
+      /skipped the scheduled ConfigMap/,
+      async ({ add, record }) => {
+        await record();
+        await add('backup-');
+      },
+    ],
+    [
+      'starts a job with a random name',
+      /has 2 of ConfigMap, but 1 without faults/,
+      async (api) => {
+        await api.create(`backup-${api.tick}`);
+        await api.add('job-', await api.get(`backup-${api.tick}`));
+        await api.record();
+      },
+    ],
+    [
+      'is correct, has a deadline and is pruned',
+      /^$/,
+      async (api) => {
+        if (api.environment.clock.wallMillis() % 12_000 > 500) return;
+        await api.delete(`backup-${api.tick - 1}`);
+        await api.create(`backup-${api.tick}`);
+        await api.record();
+      },
+    ],
+  ])('that %s', async (_, message, start) => {
+    const options = { strategies: ['crash'], settleMillis: 14_000, waitMillis: 60_000 };
+    const report = await searchOf(scheduler(start), [create], options).run();
+    expect(report.findings.map((one) => one.message).join()).toMatch(message);
+    expect(report).toMatchObject({ untested: [], gaps: [] });
+  });
+});
+
 describe('a controller that acts after the settle time', () => {
   const options = { strategies: ['crash'], settleMillis: 1000, differenceMillis: 4000, waitMillis: 10_000 };
 

@@ -1,7 +1,14 @@
 import { describe, expect, it } from 'vitest';
 
-import { gapLines, searchJunit } from '../../../sim/search/controller-test/search-report.ts';
-import { account, configMapsPath, send } from '../guests/scripted-guest.ts';
+import { parseYaml } from '../../../src/api/yaml/document.ts';
+import { emptyBytes } from '../../../src/base/bytes.ts';
+import {
+  gapLines,
+  scriptLines,
+  searchJunit,
+  summaryText,
+} from '../../../sim/search/controller-test/search-report.ts';
+import { account, configMapsPath, listConfigMaps, send } from '../guests/scripted-guest.ts';
 import { create, operator, searchOf, shrink, syncParts } from './scripted-operator.ts';
 
 const correct = operator(async (api) => syncParts(api, await api.get('app')));
@@ -22,10 +29,70 @@ describe('the verdict of a controller test', () => {
       outcome: 'incomplete',
       runs: { crash: 1, stale: 1, hide: 1, interrupt: 1, random: 1 },
     });
-    expect(gapLines(report)).toEqual([
-      expect.stringMatching(/\(crash 2 of 3, .*random 1 of 2\); raise --minutes/),
-    ]);
+    expect(gapLines(report)).toEqual([expect.stringMatching(/\(crash 2 of 3, .*random 1 of 2\)$/)]);
     expect(searchJunit(report)).toContain('failures="0" errors="0" skipped="1"');
+  });
+
+  it('continues with the faults that are left, and keeps its findings', async () => {
+    const script = operator(async (api) => {
+      if (!api.cache.has('app') || api.cache.has('first')) return;
+      for (const name of ['first', 'second']) await api.create(name);
+    });
+    let saved;
+    const options = {
+      strategies: ['crash'],
+      failFast: false,
+      isOver: () => true,
+      loadProgress: () => saved && JSON.parse(saved),
+      saveProgress: (progress) => (saved = JSON.stringify(progress)) && 'again',
+    };
+    const first = await searchOf(script, [create], options).run();
+    expect(gapLines(first)).toEqual([
+      'tried only 1 of 2 faults (crash 1 of 2)',
+      'the time ran out\n  continue: again',
+    ]);
+    const second = await searchOf(script, [create], options).run();
+    expect(second).toMatchObject({ findings: [{ type: 'missing' }], runs: { crash: 2 } });
+    expect(gapLines(second)).toEqual([]);
+    expect(summaryText(second)).toMatch(/; 2 faults happened \(2 crash\); compared ConfigMap$/);
+  });
+
+  it('says that a plan was not reduced', async () => {
+    const script = operator((api) => syncParts(api, api.cache.get('app')));
+    const options = { strategies: ['stale'], isOver: () => true };
+    const { findings } = await searchOf(script, [create, shrink, create], options).run();
+    expect(findings).toMatchObject([{ isReduced: false }]);
+  });
+
+  it.each([
+    ['no fault happened', { strategies: ['stale', 'hide'] }, 'failed'],
+    ['no fault happened', { failOn: 'error' }, 'passed'],
+    [
+      'nothing that the controller creates was compared',
+      { strategies: ['crash'], ignore: ['*/part'] },
+      'failed',
+    ],
+  ])('is incomplete if %s, with %j', async (reason, options, verdict) => {
+    const poller = async (guest) => {
+      do {
+        if ((await listConfigMaps(guest)).join() === 'app')
+          await send(guest, 'POST', configMapsPath, { metadata: { name: 'part' } });
+      } while (await guest.clock.sleep(600));
+    };
+    const report = await searchOf(poller, [create, shrink], options).run();
+    expect(report).toMatchObject({ verdict, outcome: 'incomplete', untested: [reason] });
+    expect(report.faults.reduce((count, { tried }) => count + tried, 0)).toBe(report.injectedFaults);
+    expect(searchJunit(report)).toContain(`failures="${Number(verdict === 'failed')}"`);
+  });
+
+  it('waits for a write that only the first run was slow enough to reach', async () => {
+    const script = operator(async (api, event) => {
+      if (event?.object.metadata.name !== 'app') return;
+      await api.environment.clock.sleep(1800);
+      await api.create('late');
+    });
+    const report = await searchOf(script, [create], { strategies: ['crash'], ignore: ['*/late'] }).run();
+    expect(report).toMatchObject({ injectedFaults: 1, runs: { crash: 2 }, faults: [{ tried: 1, total: 1 }] });
   });
 
   it('fails for an incomplete search with --fail-on incomplete', async () => {
@@ -85,6 +152,45 @@ describe('a controller whose reconciles keep failing', () => {
     const { findings, notices } = await searchOf(script, [create]).replay(crash, () => {});
     expect(findings.map(({ type }) => type)).toEqual(types);
     expect(notices.some((text) => /^only deletions .* change 1$/.test(text))).toBe(isRefused);
+  });
+});
+
+it('prints behaviours that script the refused calls, and blames no init container', async () => {
+  const metadata = { name: 'db', labels: { app: 'db' } };
+  const spec = {
+    initContainers: [{ name: 'setup', image: 'setup' }],
+    containers: [{ name: 'db', image: 'db:1' }],
+  };
+  const service = { selector: metadata.labels, clusterIP: 'None', publishNotReadyAddresses: true };
+  const change = [
+    { apply: { apiVersion: 'v1', kind: 'Service', metadata, spec: service } },
+    { apply: { apiVersion: 'v1', kind: 'Pod', metadata, spec } },
+    ...create,
+  ];
+  const script = operator(async (api) => {
+    if (!api.cache.has('app') || api.cache.has('second')) return;
+    const { request, write, clock, random } = api.environment;
+    const get = (path) => request({ url: `http://db/${path}`, method: 'GET', headers: {}, body: emptyBytes });
+    await api.create('first');
+    while (
+      !(await Promise.all([get('health'), get(`jobs/${1e6 + random.integer(1e6)}`)]).catch(() => false))
+    ) {
+      write('stderr', 'Reconciler error err="no job"\n');
+      await clock.sleep(200);
+    }
+    await api.create('second');
+  });
+  const options = { strategies: ['crash'], settleMillis: 5000, waitMillis: 20_000 };
+  const search = (behaviours) => searchOf(script, [change], options, account, [], behaviours).run();
+  const present = [{ image: 'db', http: [{ path: '/health' }] }];
+  const first = await search(present);
+  expect(first).toMatchObject({ verdict: 'failed', comparedKinds: [] });
+  const pasted = parseYaml(scriptLines(first).join('\n'));
+  expect(pasted).toMatchObject([{ container: 'db', http: [{ path: '/health' }, { path: '/jobs/*' }] }]);
+  expect(await search([...pasted, ...present])).toMatchObject({
+    outcome: 'passed',
+    behaviours: '',
+    notices: [],
   });
 });
 

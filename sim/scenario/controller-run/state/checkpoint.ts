@@ -1,3 +1,4 @@
+import type { Schedule } from '../schedules.ts';
 import type { Fields } from './fields.ts';
 
 /** `Kind namespace/name` or `Kind name`. The random part of a generated name is `*`. */
@@ -32,6 +33,8 @@ export interface Checkpoint {
    * had come when they began to fail.
    */
   readonly isBlocked?: true;
+  /** Only a run without a reference waits long enough to learn them. */
+  readonly schedules?: readonly Schedule[];
 }
 
 export function kindOf(key: ObjectKey): string {

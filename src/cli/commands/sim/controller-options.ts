@@ -1,6 +1,6 @@
 /** The flags of `drydock sim test --controller`. Each function throws a UserError with exit code 2. */
 
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 
 import { objectSchema } from '../../../../sim/cluster/input/schema.ts';
 import { parseYaml } from '../../../api/yaml/document.ts';
@@ -28,6 +28,7 @@ export interface ControllerFlags {
   readonly ignore?: readonly string[];
   readonly settle?: string;
   readonly minutes?: string;
+  readonly continue?: string;
   readonly plan?: readonly string[];
   readonly onlyChanges?: string;
 }
@@ -44,7 +45,7 @@ const runFlags = [
   'ignore',
   'settle',
 ] as const;
-export const controllerFlags = [...runFlags, 'minutes', 'plan', 'onlyChanges'] as const;
+export const controllerFlags = [...runFlags, 'minutes', 'continue', 'plan', 'onlyChanges'] as const;
 
 export const settleDefaults = { simulated: '65s', real: '5s' } as const;
 export const minutesDefault = '10';
@@ -84,6 +85,12 @@ export function addControllerOptions(command: Command): Command {
     .option(
       '--minutes <m>',
       `start no more runs after this many minutes, once each kind of fault has had one; without --seeds, random plans fill the time (default: at most ${minutesDefault})`,
+    )
+    .addOption(
+      new Option(
+        '--continue <file>',
+        'continue a search that ran out of time; its report has the whole command',
+      ).conflicts(['plan', 'onlyChanges', 'print', 'save']),
     )
     .option(
       '--plan <fault>',
@@ -142,16 +149,22 @@ export function parsePlan({ plan = [], onlyChanges }: ControllerFlags, seed: num
   return { seed, changes, faults };
 }
 
-/** Returns the shell words that run a plan again, after those of `argumentsText`. */
-export function replayText(flags: ControllerFlags, plan: Plan): string {
-  const given = runFlags.flatMap((name) =>
+/** Returns the shell words that repeat the flags of a run and `others`, after those of `argumentsText`. */
+export function flagsText<T extends ControllerFlags>(
+  flags: T,
+  others: readonly (keyof T & string)[] = [],
+): string {
+  const given = [...runFlags, ...others].flatMap((name) =>
     [flags[name] ?? []].flat().flatMap((value) => {
       if (typeof value !== 'string') return [flagOf(name)];
       return value.startsWith('-') ? [`${flagOf(name)}=${value}`] : [flagOf(name), value];
     }),
   );
-  const faults = plan.faults.flatMap((fault) => ['--plan', faultText(fault)]);
-  return [...given, '--seed', String(plan.seed), '--only-changes', plan.changes.join(','), ...faults]
-    .map(quoteArgument)
-    .join(' ');
+  return given.map(quoteArgument).join(' ');
+}
+
+/** Returns the shell words that run a plan again, after those of `argumentsText`. */
+export function replayText(flags: ControllerFlags, { seed, changes, faults }: Plan): string {
+  const planned = { seed: String(seed), onlyChanges: changes.join(','), plan: faults.map(faultText) };
+  return flagsText({ ...flags, ...planned }, ['seed', 'onlyChanges', 'plan']);
 }

@@ -19,6 +19,7 @@ import { runPlan } from '../../../../sim/scenario/controller-run/run-plan.ts';
 import {
   findingLines,
   gapLines,
+  scriptLines,
   searchJunit,
   summaryText,
   violationText,
@@ -35,6 +36,7 @@ import type { ObjectCatalog } from '../../../../sim/cluster/manifests/object-cat
 import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/application-input.ts';
 import { parseReplaceFlags, replaceFlagsText, replacementsOf } from '../../../../sim/runner/replace-flags.ts';
 import { verdictText } from '../../../../sim/runner/report-text.ts';
+import { loadProgress, saveProgress } from '../../../../sim/runner/search-progress.ts';
 import { parseMinutes, parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
 import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts';
 import { rebaseManifests } from '../../../../sim/runner/source.ts';
@@ -45,6 +47,7 @@ import { integerOption, usageError } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
 import { requirePosix } from '../../system-support.ts';
 import {
+  flagsText,
   minutesDefault,
   parseEnvironment,
   parsePlan,
@@ -69,6 +72,18 @@ const stopDefault = '500ms';
 const nativeDifferenceMillis = 35_000;
 const nodesMax = 50;
 const ignoredShownMax = 3;
+/** The flags that the command for continuing a search repeats, besides those of a run. */
+const searchFlags = [
+  'faults',
+  'seed',
+  'seeds',
+  'minutes',
+  'jobs',
+  'failOn',
+  'failFast',
+  'json',
+  'junit',
+] as const;
 
 /** Returns whether it printed a command that reads the input again. */
 export async function testController(
@@ -106,16 +121,30 @@ export async function testController(
   if (options.junit !== undefined) writeOutput('--junit', options.junit, '');
   const executor = isNative
     ? await openNative(test, jobs ?? 1)
-    : new SimulatedExecutor(test, jobs ?? availableParallelism(), { reusesRuns: isReplay });
+    : new SimulatedExecutor(test, jobs ?? availableParallelism(), {
+        reusesRuns: isReplay || options.continue !== undefined,
+      });
   const deadline = performance.now() + minutes * 60_000;
   const { faults: _, ...runOptions } = options;
+  const command = `${invocation()} sim test ${argumentsText(input.paths, runOptions)}${replaceFlagsText(options)}`;
+  const identity = () => [
+    test,
+    executor.programHashes,
+    flagsText(options, ['faults', 'seed', 'seeds', 'nodes', 'wait']),
+  ];
   const search = new Search(test, executor, {
     ...settings,
     notices: [...notices, ...(isLean ? [leanNotice] : [])],
     isOver: () => performance.now() >= deadline,
     onProgress: progressPrinter(),
+    loadProgress: () =>
+      options.continue === undefined ? undefined : loadProgress(identity(), options.continue),
+    saveProgress(progress) {
+      const file = saveProgress(identity(), progress);
+      return file && `${command} ${flagsText({ ...options, continue: file }, [...searchFlags, 'continue'])}`;
+    },
     commandsFor(found) {
-      const replay = `${invocation()} sim test ${argumentsText(input.paths, runOptions)}${replaceFlagsText(options)} ${replayText(options, found)}`;
+      const replay = `${command} ${replayText(options, found)}`;
       const view = `${replay} --save finding.yaml && ${invocation()} sim view finding.yaml --seed ${found.seed}`;
       return { replay, ...(!isNative && { view }) };
     },
@@ -140,11 +169,12 @@ export async function testController(
     await executor.close();
   }
   if (options.junit !== undefined) writeOutput('--junit', options.junit, searchJunit(report));
-  if (report.error !== undefined) process.stderr.write(`error: ${report.error}\n`);
+  if (report.error !== undefined)
+    process.stderr.write([...scriptLines(report), `error: ${report.error}\n`].join('\n'));
   if (options.json === true) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
   else if (report.error === undefined) process.stdout.write(renderSearch(report));
   process.exitCode = { passed: 0, failed: 1, error: 2 }[report.verdict];
-  return report.findings.length + report.drydockViolations.length > 0;
+  return report.findings.length + report.drydockViolations.length > 0 || report.continue !== undefined;
 }
 
 function parseSearchSettings(options: TestOptions, isNative: boolean) {
@@ -168,7 +198,7 @@ function parseSearchSettings(options: TestOptions, isNative: boolean) {
     seed: parseSeed(options.seed ?? '1'),
     seeds: seedsIn(seeds),
     ...(seeds.to < Infinity && { seedCount: seedCount(seeds) }),
-    failOn: options.failOn ?? 'error',
+    failOn: options.failOn,
     strategies: parseStrategies(faults),
     nodes: options.nodes === undefined ? undefined : integerOption('--nodes', options.nodes, 1, nodesMax),
     settleMillis: Math.round(durationMillis(settle)),
@@ -261,7 +291,7 @@ function renderSearch(report: SearchReport): string {
   const more = ignored.length - ignoredShownMax;
   const ignoredText = `${ignored.slice(0, ignoredShownMax).join(', ')}${more > 0 ? ` and ${more} more (--json lists all)` : ''}`;
   const notes = [
-    ...notices,
+    ...notices.filter((text) => !report.gaps.includes(text)),
     ...(ignored.length > 0 ? [`not compared, because fault-free runs differ there: ${ignoredText}`] : []),
   ];
   const shown = verdictText({
@@ -269,6 +299,7 @@ function renderSearch(report: SearchReport): string {
     ...(outcome === 'incomplete' && { untested: [] }),
   });
   const paragraphs = [
+    scriptLines(report),
     notes.map((text) => `note: ${text}`),
     ...findings.map((finding) => [
       `${stdoutColors.red('✘')} ${finding.type}: ${finding.message}`,
