@@ -187,7 +187,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
         encoding: 'utf8',
         stdio: 'pipe',
       });
-      expect(output).toContain('0 findings in 5 runs (4 fault-free, 1 random) with 1 fault on 1 node');
+      expect(output).toContain('0 findings in 5 runs on 1 node; 1 fault happened (1 random); compared ');
     });
 
   it('runs the tests of the TypeScript operator', { timeout: 300_000 }, async () => {

@@ -137,7 +137,7 @@ export function addTestCommand(sim: Command): void {
     .addOption(
       new Option(
         '--fail-on <level>',
-        'what fails the test: errors, also warnings, or also an incomplete test (default: errors and untested workloads; with --controller: error)',
+        'what fails the test: errors, also warnings, or also an incomplete test (default: errors and untested workloads; with --controller: errors and an empty search)',
       ).choices(failLevels),
     )
     .option(
@@ -189,7 +189,8 @@ Examples:
 Exit codes:
   0  nothing failed the test
   1  an error or an untested workload is not in the baseline, or something reached the level of --fail-on,
-     or drydock violated one of its own checks
+     or drydock violated one of its own checks;
+     with --controller, also if no fault happened or nothing that it creates was compared
   2  a manifest or a flag is invalid, or helm or kubectl is missing;
      with --controller, also if it does nothing or RBAC denies it without faults`,
     )
