@@ -16,17 +16,20 @@ const nodesMax = 5000;
  * still counts the zone of a cordoned node.
  */
 export function reshape(run: Run, kept: readonly Node[], shape: Shape): Execution {
-  const fewest = reach(run, arrangeOnShape(run, kept, shape));
-  if (shape.count !== undefined || fewest.blocked.size === 0) return fewest;
+  const goal = arrangeOnShape(run, kept, shape);
+  const fewest = reach(run, goal);
+  const isReached = fewest.blocked.size === 0 && fewest.unfit.size <= goal.unfit.size;
+  if (shape.count !== undefined || isReached) return fewest;
   const nodes = [...fewest.placement.nodes.values()];
   const count = nodes.length - kept.length;
   const spare = newNodes(shape, 0, Math.min(nodesMax, 2 * (count + shape.zones))).filter(
     (node) => !nodes.includes(node),
   );
   let best = carryOut(run, { nodes: [...nodes, ...spare] });
-  if (best.blocked.size >= fewest.blocked.size || best.unfit.size > fewest.unfit.size) return fewest;
+  if (isWorse(best, fewest) || !isWorse(fewest, best)) return fewest;
   for (let tooFew = 0, enough = spare.length; enough > tooFew + 1;) {
-    const middle = Math.floor((tooFew + enough) / 2);
+    // A few more nodes are usually enough, so the number doubles before the interval is halved.
+    const middle = Math.min(2 * tooFew + 1, Math.floor((tooFew + enough) / 2));
     const tried = carryOut(run, { nodes: [...nodes, ...spare.slice(0, middle)] });
     if (isWorse(tried, best)) tooFew = middle;
     else [best, enough] = [tried, middle];
