@@ -15,7 +15,7 @@ import type { Interruption } from './plan-types.ts';
 type Kind = Interruption['kind'];
 
 /** The annotations that keep an autoscaler or the descheduler away from a pod or a node, with their values. */
-const protections = Object.entries({
+export const protections = Object.entries({
   'cluster-autoscaler.kubernetes.io/safe-to-evict': /^(false|on-completion)$/,
   'cluster-autoscaler.kubernetes.io/scale-down-disabled': /^true$/,
   'karpenter.sh/do-not-disrupt': /^(true$|\d)/,

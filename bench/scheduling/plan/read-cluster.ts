@@ -39,13 +39,16 @@ export async function readCluster({ dump = [], kubeconfig, context }: PlanOption
 
 /** Without this, the nodes of a dump that has workloads but not their pods would all seem unused. */
 function withMissingPods(dump: ClusterDump): ClusterDump {
-  const present = new Set(dump.pods.map((pod) => findApplication(pod, dump).name));
   const workloads = ['Deployment', 'StatefulSet'].flatMap((kind) => dump.list<Workload>(kind));
-  const missing = workloads.filter((one) => one.spec.replicas !== 0 && !present.has(applicationName(one)));
+  // A saved row has a Deployment for each ReplicaSet that its dump lacked.
+  const owners = new Set(
+    dump.pods.map((pod) => findApplication(pod, dump).name.replace(/^Replica\w+/, 'Deployment')),
+  );
+  const missing = workloads.filter((one) => one.spec.replicas !== 0 && !owners.has(applicationName(one)));
   if (missing.length === 0) return dump;
   const lack = `the dump has no pods of ${listOf(missing.map(applicationName))}`;
   // If other workloads have pods, the cluster itself lacks these, for example because of a quota.
-  if ([...present].some((name) => /^(Deployment|ReplicaSet|StatefulSet) /.test(name))) {
+  if ([...owners].some((name) => /^(Deployment|StatefulSet) /.test(name))) {
     dump.notices.push(`${lack}, so no room is kept for them`);
     return dump;
   }

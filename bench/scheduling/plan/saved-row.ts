@@ -1,17 +1,22 @@
-/** Writes a row as manifests for `drydock sim test`. */
+/** Writes a row as a dump, for another plan and for `drydock sim test`. */
 
-import { dumpedKinds, type ClusterDump } from '../../../sim/cluster/dumps/cluster-dump.ts';
+import { dumpedKinds } from '../../../sim/cluster/dumps/cluster-dump.ts';
 import { isNodePod } from '../../../sim/cluster/dumps/node-pods.ts';
+import { planOnlyAnnotation } from '../../../sim/cluster/manifests/cluster-export.ts';
 import { isMap } from '../../../src/api/formats/json.ts';
-import { isPodTerminal, isPodTerminating } from '../../../src/api/pods/state.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import type { Node } from '../../../src/api/types/node.ts';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { findApplication } from '../../../sim/cluster/dumps/applications.ts';
+import { withHealth } from './health.ts';
+import { protections } from './interruptions.ts';
+import type { Plan } from './plan.ts';
+
+type Row = Plan['sources'][number];
 
 /** Other annotations may hold a copy of the object, with its environment. */
-const keptAnnotation = /^((storageclass(\.beta)?|pv)\.kubernetes\.io|([\w-]+\.)?drydock\.dev)\//;
+const keptAnnotation =
+  /^((storageclass(\.beta)?|pv)\.kubernetes\.io|([\w-]+\.)?drydock\.dev)\/|^kubernetes\.io\/config\.mirror$|\/gpu-(count|milli|card-model)$/;
 /** Free-form fields in which credentials are common. The reader of dumps has already removed environments. */
 const privateFields = new Set([
   'command',
@@ -28,17 +33,18 @@ const privateFields = new Set([
 /** Maps whose keys are the user's own. */
 const labelFields = new Set(['labels', 'matchLabels', 'selector', 'nodeSelector']);
 
-/** Returns a List in JSON with the nodes of a row and the dump's other objects. */
-export function renderSavedRow(
-  dump: ClusterDump,
-  nodes: readonly Node[],
-  warn: (line: string) => void,
-): string {
-  const isRecreated = (pod: Pod): boolean => isNodePod(pod) || findApplication(pod, dump).spec !== undefined;
+/** Returns a List in JSON with the nodes and pods of a row, and the dump's other objects. */
+export function renderSavedRow(row: Row, warn: (line: string) => void): string {
+  const { dump } = row.inventory;
+  const isRecreated = (pod: Pod): boolean =>
+    isNodePod(pod) ||
+    pod.metadata.annotations?.[planOnlyAnnotation] !== undefined ||
+    findApplication(pod, dump).spec !== undefined;
   const others = Object.keys(dumpedKinds)
-    .filter((kind) => !['Node', 'Pod', 'CSINode'].includes(kind))
+    .filter((kind) => !['Node', 'Pod'].includes(kind))
     .flatMap((kind) => dump.list(kind));
-  const loose = dump.pods.filter((pod) => !isRecreated(pod) && !isPodTerminal(pod) && !isPodTerminating(pod));
+  const placed = placePods(row);
+  const loose = placed.filter((pod) => !isRecreated(pod));
   const inferred = Array.from(
     groupedBy(loose, (pod) => findApplication(pod, dump).name),
     ([name, pods]) => {
@@ -47,11 +53,31 @@ export function renderSavedRow(
       const isStateless = owner.kind.startsWith('Replica');
       const savedAs = isStateless ? 'a Deployment with the default strategy' : 'pods that nothing replaces';
       warn(`the dump lacks ${name}, so it is saved as ${savedAs}`);
-      return isStateless ? inferDeployment(name.split('/')[1]!, pods) : pods;
+      return isStateless ? [inferDeployment(name.split('/')[1]!, pods), ...pods.map(markPlanOnly)] : pods;
     },
   );
-  const items = [...nodes, ...others, ...inferred.flat()].map(markExported);
+  const recreated = placed.filter(isRecreated).map(markPlanOnly);
+  const items = [...row.nodes, ...others, ...inferred.flat(), ...recreated].map(markExported);
   return `${JSON.stringify({ apiVersion: 'v1', kind: 'List', items: redact(items, '') }, null, 2)}\n`;
+}
+
+/** Returns each pod on the node that it has after the row's steps. */
+function placePods({ inventory, nodes, nodeOf }: Row): readonly Pod[] {
+  return [...inventory.pods, ...nodes.flatMap((node) => inventory.podsOfNode(node))].map((pod) => {
+    const { name, namespace } = pod.object.metadata;
+    // The inventory's copy may lack volumes.
+    const object = inventory.dump.find<Pod>('Pod', name, namespace) ?? pod.object;
+    const { nodeName: before, ...spec } = object.spec;
+    const nodeName = nodeOf(pod);
+    if (nodeName === before) return object;
+    if (nodeName === undefined) return { ...object, spec, status: { phase: 'Pending' } };
+    return { ...withHealth(pod, !pod.isFailing), spec: { ...spec, nodeName } };
+  });
+}
+
+function markPlanOnly(pod: Pod): Pod {
+  const annotations = { ...pod.metadata.annotations, [planOnlyAnnotation]: 'true' };
+  return { ...pod, metadata: { ...pod.metadata, annotations } };
 }
 
 function inferDeployment(name: string, pods: readonly Pod[]): ApiObject {
@@ -87,7 +113,7 @@ function redact(value: unknown, field: string): unknown {
   }
   const kept = Object.entries(value).filter(([key, item]) =>
     field === 'annotations'
-      ? keptAnnotation.test(key)
+      ? keptAnnotation.test(key) || protections.some(([name]) => name === key)
       : !privateFields.has(key) && !isAssignedAddress(key, item),
   );
   return Object.fromEntries(kept.map(([key, item]) => [key, redact(item, key)]));

@@ -7,6 +7,9 @@ import { fieldAt, withoutFields } from './fields.ts';
 
 type Item = NewObject<ApiObject>;
 
+/** Marks a pod of a saved plan that only records its placement. */
+export const planOnlyAnnotation = 'drydock.dev/plan-only';
+
 const hostnameLabel = 'kubernetes.io/hostname';
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
 const stateKinds = new Set(
@@ -60,6 +63,7 @@ export class ClusterExport {
     if (!isExported(object)) return undefined;
     if (fieldAt(object, 'metadata', 'deletionTimestamp') !== undefined) return 'it was being deleted';
     if (this.#hasController(object)) return 'its controller creates it again';
+    if (object.metadata.annotations?.[planOnlyAnnotation] !== undefined) return 'only plans use it';
     if (this.#isClusterState(object)) return 'the simulated cluster creates its own';
     return hasFinished(object) ? 'it had finished' : undefined;
   }

@@ -42,7 +42,7 @@ describe('drydock bench plan', () => {
   it('saves a Deployment for the pods of a missing ReplicaSet', async () => {
     const { path, read } = workspace();
     await bench('plan', fileOf(...cluster), `--save=${path('row.json')}`);
-    const saved = JSON.parse(read('row.json')).items.filter(({ kind }) => kind !== 'Node');
+    const saved = JSON.parse(read('row.json')).items.filter(({ kind }) => kind === 'Deployment');
     expect(saved).toMatchObject([workload('Deployment', 'web', 1, 2)]);
     expect(saved[0].spec.template.spec).not.toHaveProperty('nodeName');
   });

@@ -6,10 +6,11 @@ import { stringify } from 'yaml';
 
 import { readCluster } from '../../../bench/scheduling/plan/read-cluster.ts';
 import { withoutLogs } from '../../../sim/cluster/dumps/container-logs.ts';
+import { ClusterExport } from '../../../sim/cluster/manifests/cluster-export.ts';
 import { failure } from '../../../src/api/meta/status.ts';
 import { createListRetrier } from '../../../src/client/list-retries.ts';
 import { NetworkError } from '../../../src/platform/errors.ts';
-import { workspace } from '../bench-command.ts';
+import { bench, workspace } from '../bench-command.ts';
 import { budget, fileOf, nodes, plan, pods, workload } from './clusters.ts';
 
 const read = (dump) => readCluster({ dump: workspace({ dump }).path('dump') });
@@ -95,6 +96,31 @@ it.each([
   const { most, warned } = await plan([nodes('a1'), workload('Deployment', 'web', 1, 2), others]);
   expect(most.cpu).toBe(cpu);
   expect(warned).toContain(`no pods of Deployment default/web, so ${effect}`);
+});
+
+it('plans a saved row again, with its placement, prices and protections', async () => {
+  const metadata = { annotations: { 'karpenter.sh/do-not-disrupt': 'true' } };
+  const dump = fileOf(
+    nodes('a1', 'b1'),
+    pods('agent', 0.5, ['a1', 'b1'], { kind: 'DaemonSet' }),
+    pods('web', 1, ['a1', 'a1', 'b1'], { metadata }),
+    pods('huge', 9, [undefined], { kind: 'Pod' }),
+  );
+  const files = workspace();
+  const rowsOf = async (from, to) =>
+    JSON.parse(await bench('plan', from, '--shape=2c8g,price=1', '--json', `--save=${files.path(to)}`)).rows;
+  const [, saved] = await rowsOf(dump, 'first');
+  const [present, next] = await rowsOf(files.path('first'), 'second');
+  expect(present.nodes).toEqual(saved.nodes);
+  expect(present.metrics).toMatchObject({ cost: { max: 3 }, cpu: { max: 75 }, unfit: { max: 1 } });
+  expect(next.metrics.moved.max).toBe(3);
+  expect(next.interruptions).toMatchObject([{ kind: 'protected' }]);
+
+  const { items } = JSON.parse(files.read('second'));
+  const simulated = items.filter(
+    (item) => item.kind !== 'Node' && !new ClusterExport(items).whySkipped(item),
+  );
+  expect(namesOf(simulated)).toEqual(['web', 'huge-0']);
 });
 
 describe('listing a cluster', () => {

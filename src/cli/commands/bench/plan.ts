@@ -109,7 +109,7 @@ export function addPlanCommand(bench: Command): void {
       'maximum number of nodes for whose loss the pods are scheduled again',
       `${nodeLossesDefault}`,
     )
-    .option('--save <file>', 'write the nodes and workloads of a row as input for `drydock sim test`')
+    .option('--save <file>', 'write the cluster of a row as input for another plan or `drydock sim test`')
     .option('--row <n>', 'number of the row that --save writes (default: the last)')
     .option('--out <dir>', 'directory for plan.json, figures and an HTML report')
     .option('--json', 'print JSON')
@@ -176,9 +176,10 @@ function parseSeedList(text: string): readonly number[] {
   throw usageError(`invalid --seeds "${text}": expected at most ${seedsMax} seeds`);
 }
 
-function saveRow(file: string, { name, inventory, nodes, policy }: Plan['sources'][number]): void {
+function saveRow(file: string, row: Plan['sources'][number]): void {
+  const { name, policy } = row;
   try {
-    writeFileSync(file, renderSavedRow(inventory.dump, nodes, logWarning));
+    writeFileSync(file, renderSavedRow(row, logWarning));
   } catch (error) {
     throw usageError(`failed to write --save ${file}: ${(error as Error).message}`);
   }
