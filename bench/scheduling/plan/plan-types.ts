@@ -1,7 +1,7 @@
 /** The public types of `runPlan`. They must not refer to other modules, because their declarations are shipped. */
 
 export interface PlanOptions {
-  /** Files or directories with the output of `kubectl get -o json` or `-o yaml`, or one kubeconfig. */
+  /** Files, pipes or directories with the output of `kubectl get -o json` or `-o yaml`, or one kubeconfig. */
   readonly dump?: string | readonly string[];
   /** Reads the cluster of this kubeconfig instead of a dump. Only list requests are sent. */
   readonly kubeconfig?: string;
@@ -27,7 +27,7 @@ export interface PlanOptions {
   readonly combine?: boolean;
   /** Labels whose nodes fail together if they have the same value. `LABEL=VALUE` tries only that value. */
   readonly failureDomains?: readonly string[];
-  /** The hourly prices of the present nodes, by node name or instance type. `*` is the price of all others. */
+  /** The hourly prices of the present nodes, by name, instance type or `LABEL=VALUE`. `*` is for all others. */
   readonly prices?: Readonly<Record<string, number>>;
   /** Each seed determines an order of the pods and the random tie-breaks. */
   readonly seeds?: readonly number[];
