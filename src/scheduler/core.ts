@@ -125,6 +125,11 @@ export class SchedulerCore {
     this.#state.useProfiles(profiles, this.#options.seed);
   }
 
+  /** Restarts the tie-breaks and the sampling, so that the next decisions do not depend on the earlier ones. */
+  restartChoices(): void {
+    this.#state.restartChoices(this.#options.seed);
+  }
+
   /** Reports whether this scheduler has a profile for `schedulerName`. */
   hasProfile(schedulerName: string): boolean {
     return this.#state.hasProfile(schedulerName);

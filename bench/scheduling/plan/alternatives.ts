@@ -6,9 +6,9 @@ import { usageError } from '../../../src/host/options.ts';
 import { loadPolicy } from '../../../src/host/policies/load-policy.ts';
 import type { PolicySource } from '../../../src/scheduler/framework.ts';
 import { kubeDefault } from '../../../src/scheduler/policies/kube-default.ts';
-import { repack } from './arrange.ts';
-import { carryOut, directTo } from './carry-out.ts';
+import { carryOut } from './carry-out.ts';
 import { createChanges, type Alternative } from './changes.ts';
+import { applyPolicy } from './cheapest/policy-row.ts';
 import { Inventory } from './inventory.ts';
 import type { PlanOptions } from './plan-types.ts';
 import { withPrices } from './prices.ts';
@@ -44,7 +44,7 @@ export async function createAlternatives(
       kind: 'policy',
       inventory,
       policy,
-      arrange: (run) => directTo(run, repack(run)),
+      arrange: applyPolicy,
     });
   }
   return [...alternatives, ...createChanges(present, options, warn)];

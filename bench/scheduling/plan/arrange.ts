@@ -2,14 +2,13 @@
 
 import type { Node } from '../../../src/api/types/node.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
-import type { Profile } from '../../../src/scheduler/framework.ts';
+import type { PolicySource, Profile } from '../../../src/scheduler/framework.ts';
+import { expecting } from '../../../src/scheduler/policies/policy.ts';
+import { typicalPodsOf } from '../../../src/scheduler/policies/typical-pods.ts';
 import { RandomStream } from '../statistics/random-stream.ts';
 import { groupByApplication, type Inventory, type PlanPod } from './inventory.ts';
-import { isControlPlane, nameOf } from './nodes.ts';
+import { nameOf } from './nodes.ts';
 import { Placement, type Scheduled } from './placement.ts';
-
-/** How often a policy starts over, with the pods first that found their only nodes taken. */
-const restartsMax = 2;
 
 /** The inputs of one alternative for one seed. */
 export interface Run {
@@ -23,6 +22,26 @@ export interface Arrangement extends Scheduled {
   readonly placement: Placement;
 }
 
+/** Calls `use` with a run, and then stops the policies that it has created. */
+export function withRun<T>(
+  { inventory, policy }: { readonly inventory: Inventory; readonly policy: PolicySource },
+  seed: number,
+  use: (run: Run) => T,
+): T {
+  const typicalPods = typicalPodsOf(inventory.pods.map(({ view }) => view.shape));
+  const profiles: Profile[] = [];
+  const createProfile = (): Profile => {
+    const profile = policy.create();
+    profiles.push(profile);
+    return expecting(profile, typicalPods);
+  };
+  try {
+    return use({ inventory, seed, createProfile });
+  } finally {
+    for (const profile of profiles) profile.dispose?.();
+  }
+}
+
 /** Returns the pods in a random order of applications, as if one were deployed after the other. */
 export function shuffle(pods: readonly PlanPod[], seed: number): readonly PlanPod[] {
   const random = new RandomStream(`plan/${seed}`);
@@ -32,7 +51,10 @@ export function shuffle(pods: readonly PlanPod[], seed: number): readonly PlanPo
 }
 
 /** Returns the pods that are pending, or whose node is not among `nodes`, in the order of the seed. */
-export function displacedPods({ inventory, seed }: Run, nodes: readonly Node[]): readonly PlanPod[] {
+export function displacedPods(
+  { inventory, seed }: Pick<Run, 'inventory' | 'seed'>,
+  nodes: readonly Node[],
+): readonly PlanPod[] {
   const names = new Set<string | undefined>(nodes.map(nameOf));
   return shuffle(
     inventory.pods.filter(({ view }) => !names.has(view.nodeName)),
@@ -61,31 +83,6 @@ export function placeRunning(run: Run, nodes: readonly Node[], pods: readonly Pl
   return placement;
 }
 
-/** Schedules all pods again, and removes the workers that are left with only their own pods. */
-export function repack(run: Run): Arrangement {
-  const { nodes, pods } = run.inventory;
-  const isPending = ({ view }: PlanPod): boolean => view.nodeName === undefined;
-  let queue = moveToFront(shuffle(pods, run.seed), (pod) => !isPending(pod));
-  let best = arrange(run, nodes, queue);
-  let last = best;
-  for (let restart = 0; restart < restartsMax && ![...last.unfit.keys()].every(isPending); restart++) {
-    const starved = groupByApplication([...last.unfit.keys()].filter((pod) => !isPending(pod)));
-    queue = moveToFront(queue, ({ application, view }) => starved.has(application) || view.claims.length > 0);
-    last = arrange(run, nodes, queue);
-    if (last.unfit.size < best.unfit.size) best = last;
-  }
-  const unfit = new Map(best.unfit);
-  for (const node of nodes) {
-    if (isControlPlane(node) || best.placement.podsOn(node).some((pod) => !pod.belongsToNode)) continue;
-    best.placement.removeNode(node);
-    for (const pod of run.inventory.podsOfNode(node)) unfit.delete(pod);
-  }
-  return { ...best, unfit };
-}
-
-export function moveToFront(
-  pods: readonly PlanPod[],
-  isFirst: (pod: PlanPod) => boolean,
-): readonly PlanPod[] {
-  return [...pods.filter(isFirst), ...pods.filter((pod) => !isFirst(pod))];
+export function moveToFront<T>(items: readonly T[], isFirst: (item: T) => boolean): readonly T[] {
+  return [...items.filter(isFirst), ...items.filter((item) => !isFirst(item))];
 }

@@ -64,6 +64,11 @@ export function directTo(run: Run, { placement }: Arrangement): Execution {
   return carryOut(run, { nodes: [...placement.nodes.values()], targets });
 }
 
+/** Returns the running pods that cannot be evicted even one at a time, with the reason. */
+export function findUnevictable(run: Run, nodes: readonly Node[]): Map<PlanPod, string> {
+  return new Executor(run, { nodes }).findUnevictable();
+}
+
 class Executor {
   readonly #run: Run;
   readonly #added: readonly Node[];
@@ -128,6 +133,16 @@ class Executor {
       stopped: this.#stopped,
       delayed: new Set(waiting.filter((pod) => this.#stopped.has(pod) && !this.#pending.has(pod))),
     };
+  }
+
+  findUnevictable(): Map<PlanPod, string> {
+    this.#schedule();
+    const reasons = new Map<PlanPod, string>();
+    for (const pod of this.#run.inventory.pods) {
+      const reason = isPending(pod) || this.#pending.has(pod) ? undefined : this.#createEvictor()(pod);
+      if (reason !== undefined) reasons.set(pod, reason);
+    }
+    return reasons;
   }
 
   /** Runs a step, and records it unless it does nothing or an earlier one hangs. */

@@ -15,7 +15,7 @@ import { isGeneralWorker, parseShape, type Shape } from './shape-nodes.ts';
 
 type Warn = (line: string) => void;
 
-export interface Alternative extends Pick<PlanRow, 'name' | 'kind'> {
+export interface Alternative extends Pick<PlanRow, 'name' | 'kind' | 'cheapest'> {
   readonly inventory: Inventory;
   /** Its name is the text that selects it. */
   readonly policy: PolicySource;
@@ -36,8 +36,18 @@ export function createChanges(
   options: PlanOptions,
   warn: Warn,
 ): readonly Alternative[] {
-  const { shapes = [], drains = [], additions = [], addedNodes = [], replace, like, combine } = options;
-  if (replace !== undefined && shapes.length === 0) throw usageError('--replace requires --shape');
+  const {
+    shapes = [],
+    drains = [],
+    additions = [],
+    addedNodes = [],
+    replace,
+    like,
+    combine,
+    cheapest,
+  } = options;
+  if (replace !== undefined && shapes.length === 0 && !cheapest)
+    throw usageError('--replace requires --shape or --cheapest');
   if (like !== undefined && addedNodes.length === 0) throw usageError('--like requires --add-nodes');
   const parts = [
     ...partsOf('shape', shapes),
@@ -47,8 +57,42 @@ export function createChanges(
   ];
   if (combine && parts.length === 0)
     throw usageError('--combine requires --shape, --drain, --add or --add-nodes');
+  if (combine && cheapest) return [];
   const rows = combine ? [parts] : parts.map((part) => [part]);
   return rows.map((row) => createChange(present, row, options, warn));
+}
+
+/** What `--cheapest` can choose from. */
+export interface Offer {
+  readonly inventory: Inventory;
+  readonly nodes: readonly Node[];
+  /** Those of `nodes` that must stay. */
+  readonly fixed: readonly Node[];
+  readonly shapes: readonly Shape[];
+}
+
+/** @throws UserError (exit code 2) */
+export function createOffer(present: Alternative, options: PlanOptions, warn: Warn): Offer {
+  const { drains = [], additions = [] } = options.combine ? options : {};
+  const inventory = withAdditions(present.inventory, additions, warn);
+  const all = inventory.nodes;
+  const drained = drains.flatMap((text) => selectNodes('--drain', text, all));
+  const removable = options.replace === undefined ? all : selectNodes('--replace', options.replace, all);
+  const nodes = all.filter((node) => !drained.includes(node));
+  const shapes = parseShapes(options, all, warn);
+  return { inventory, nodes, shapes, fixed: nodes.filter((node) => !removable.includes(node)) };
+}
+
+function parseShapes(
+  { shapes = [], addedNodes = [], replace, like }: PlanOptions,
+  nodes: readonly Node[],
+  warn: Warn,
+): readonly Shape[] {
+  const names = new Set(nodes.map(nameOf));
+  return [
+    ...shapes.map((text) => parseShape(text, selectWorkers('--replace', replace, nodes), warn, names)),
+    ...addedNodes.map((text) => parseShape(text, selectWorkers('--like', like, nodes), warn, names)),
+  ];
 }
 
 function partsOf(kind: Part['kind'], texts: readonly string[]): readonly Part[] {
@@ -75,13 +119,11 @@ function createChange(
     ...textsOf('drain').flatMap((text) => selectNodes('--drain', text, nodes)),
     ...replaced,
   ]);
-  const names = new Set(nodes.map(nameOf));
-  const shapes = [
-    ...textsOf('shape').map((text) => parseShape(text, replaced, warn, names)),
-    ...textsOf('add-nodes').map((text) =>
-      parseShape(text, selectWorkers('--like', options.like, nodes), warn, names),
-    ),
-  ];
+  const shapes = parseShapes(
+    { ...options, shapes: textsOf('shape'), addedNodes: textsOf('add-nodes') },
+    nodes,
+    warn,
+  );
   warnOfSelectivePods(inventory, replaced, shapes, warn);
   const [searched = shapes[0], second] = shapes.filter(({ count }) => count === undefined);
   if (second !== undefined)

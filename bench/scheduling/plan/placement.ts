@@ -3,6 +3,7 @@ import type { Node } from '../../../src/api/types/node.ts';
 import { must } from '../../../src/base/assert.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { SchedulerCore, type Action, type ObjectInput } from '../../../src/scheduler/core.ts';
+import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
 import { unresolvable, type Plugin, type Profile } from '../../../src/scheduler/framework.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
@@ -37,17 +38,29 @@ const isHarmless = ({ unfit, preempted }: Scheduled): boolean => unfit.size + pr
 /** Nodes and their pods in a scheduler core, which decides every question of fit. */
 export class Placement {
   readonly #core: SchedulerCore;
-  readonly #policy: string;
+  readonly #profile: Profile;
+  /** Runs the filters on all nodes, without placing a pod. */
+  #dryRun: SchedulingCycle | undefined;
   readonly #nodes = new Map<string, Node>();
   readonly #byUid = new Map<string, PlanPod>();
   readonly #bound = new Map<PlanPod, PodView>();
   /** During a trial, the earlier binding of each pod that has changed. */
   #undo: Map<PlanPod, PodView | undefined> | undefined;
+  /** The target of the current `move`. */
+  #onlyNode: string | undefined;
   #nowMillis = 0;
 
   constructor(profile: Profile, seed: number, objects: readonly ObjectInput[]) {
-    const plugins = [{ plugin: lostNodes, weight: 0 }, ...profile.plugins];
-    this.#policy = profile.name;
+    const direction: Plugin = {
+      name: 'Direction',
+      preFilter: ({ nominatedNode }) => {
+        if (this.#onlyNode !== undefined) return { nodeNames: new Set([this.#onlyNode]) };
+        // Without any such filter, the cycle takes a shortcut that does not try the pod's target first.
+        return nominatedNode === undefined ? undefined : { filter: () => undefined };
+      },
+    };
+    const plugins = [...[lostNodes, direction].map((plugin) => ({ plugin, weight: 0 })), ...profile.plugins];
+    this.#profile = profile;
     this.#core = new SchedulerCore({
       profiles: new Map([['default-scheduler', { ...profile, plugins }]]),
       seed,
@@ -69,6 +82,28 @@ export class Placement {
 
   nodeOf(pod: PlanPod): string | undefined {
     return this.#bound.get(pod)?.nodeName;
+  }
+
+  /** Returns the nodes that accept a pod which is not placed. */
+  feasibleNodes(view: PodView): readonly Node[] {
+    return this.#filter(view, (cycle, pod) => cycle.feasible(pod, this.#core.snapshot()));
+  }
+
+  /** For a pod that fits no node, returns those that may accept it without some of their pods. */
+  resolvableNodes(view: PodView): readonly Node[] {
+    return this.#filter(view, (cycle, pod) => {
+      const decision = cycle.decide(pod, this.#core.snapshot());
+      return decision.type === 'unschedulable' ? decision.resolvable : [];
+    });
+  }
+
+  #filter(
+    view: PodView,
+    select: (cycle: SchedulingCycle, pod: PodView) => readonly NodeView[],
+  ): readonly Node[] {
+    this.#dryRun ??= new SchedulingCycle({ ...this.#profile, sampling: 'all' }, () => 0);
+    const selected = select(this.#dryRun, { ...view, nodeName: undefined, nominatedNode: undefined });
+    return selected.map(({ name }) => must(this.#nodes.get(name)));
   }
 
   /** Adds a node with pods that already run on it, whether or not they fit. */
@@ -95,11 +130,13 @@ export class Placement {
 
   /** Moves a pod if the scheduler accepts it on that node without preemption, and reports whether it did. */
   move(pod: PlanPod, nodeName: string): boolean {
-    const attempt = (): boolean => {
+    this.#onlyNode = nodeName;
+    const result = this.trial(() => {
       this.#unbind(pod);
-      return isHarmless(this.schedule([pod], new Map([[pod, nodeName]]))) && this.nodeOf(pod) === nodeName;
-    };
-    return this.trial(attempt, (hasMoved) => hasMoved);
+      return this.schedule([pod]);
+    }, isHarmless);
+    this.#onlyNode = undefined;
+    return isHarmless(result);
   }
 
   /** Removes a node if its pods fit the others without preemption, and reports whether it did. */
@@ -151,6 +188,8 @@ export class Placement {
     replacements: readonly PlanPod[],
     isKept?: typeof isHarmless,
   ): Scheduled {
+    // A search and its row try the losses in different orders, and must get the same results.
+    this.#core.restartChoices();
     return this.trial(() => {
       for (const node of nodes) {
         this.#setNode(withTaint(node, lostTaint));
@@ -179,6 +218,11 @@ export class Placement {
     const twins = groupedBy(pods, identityOf);
     for (const action of this.#actions(cyclesPerPodMax * (pods.length + 1))) {
       if (action.type === 'evict') {
+        // The order of a node's pods breaks ties among victims, so a trial must restore it.
+        for (const { uid } of action.victims) {
+          const node = must(this.#nodes.get(this.nodeOf(must(this.#byUid.get(uid)))!));
+          for (const pod of this.podsOn(node)) this.#remember(pod);
+        }
         for (const { uid } of action.victims) {
           const victim = must(this.#byUid.get(uid));
           this.#unbind(victim);
@@ -225,7 +269,7 @@ export class Placement {
       if (wakeMillis === undefined) return;
       this.#nowMillis = wakeMillis;
     }
-    throw new PolicyError(this.#policy, 'retries the same pods endlessly');
+    throw new PolicyError(this.#profile.name, 'retries the same pods endlessly');
   }
 
   /** The scheduler names only the first filter that rejects each node, which can hide this cause. */

@@ -25,6 +25,10 @@ export interface PlanOptions {
   readonly like?: string;
   /** Puts all of `shapes`, `drains`, `additions` and `addedNodes` into one row. */
   readonly combine?: boolean;
+  /** Adds a last row with the cheapest cluster of present nodes, `shapes` and `addedNodes` that is found to qualify. */
+  readonly cheapest?: boolean;
+  /** The loss that it must survive: `none`, `node`, `zone`, `LABEL` or `LABEL=VALUE`. Defaults to `node`. */
+  readonly survive?: string;
   /** Labels whose nodes fail together if they have the same value. `LABEL=VALUE` tries only that value. */
   readonly failureDomains?: readonly string[];
   /** The hourly prices of the present nodes, by name, instance type or `LABEL=VALUE`. `*` is for all others. */
@@ -47,7 +51,7 @@ export interface PlanResult {
 /** One alternative. Apart from `metrics`, it describes the outcome of its worst seed. */
 export interface PlanRow {
   readonly name: string;
-  readonly kind: 'present' | 'policy' | 'shape' | 'drain' | 'add' | 'add-nodes' | 'combined';
+  readonly kind: 'present' | 'policy' | 'shape' | 'drain' | 'add' | 'add-nodes' | 'combined' | 'cheapest';
   /** The range of each figure over all seeds. A figure that is unknown, such as a cost without prices, is absent. */
   readonly metrics: { readonly [M in PlanMetric]?: { readonly min: number; readonly max: number } };
   readonly seed: number;
@@ -76,6 +80,25 @@ export interface PlanRow {
   /** The losses for each of `failureDomains`. */
   readonly labelLosses: Readonly<Record<string, LossRisk>>;
   readonly newRisks: readonly NewRisk[];
+  /** Only in the row of that kind. */
+  readonly cheapest?: {
+    readonly survive: string;
+    /** No cluster of the offered nodes that includes `keptNodes` and qualifies costs less per hour. */
+    readonly lowerBound: number;
+    /** Empty if the row qualifies. Otherwise no cluster was found that does, and the row qualifies apart from these. */
+    readonly obstacles: readonly Obstacle[];
+    /** The nodes that the search may not remove. */
+    readonly keptNodes: readonly { readonly node: string; readonly reason: string }[];
+  };
+}
+
+export interface Obstacle {
+  /** `down` and `no-room` occur in the loss of `domain`, and the others in the steps. */
+  readonly kind: 'blocked' | 'pending' | 'stopped' | 'down' | 'no-room';
+  readonly application: string;
+  readonly pod?: string;
+  readonly domain?: string;
+  readonly reason: string;
 }
 
 export interface PlanStep {

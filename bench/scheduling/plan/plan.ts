@@ -2,24 +2,25 @@
 
 import type { Node } from '../../../src/api/types/node.ts';
 import { usageError } from '../../../src/host/options.ts';
-import type { Profile } from '../../../src/scheduler/framework.ts';
-import { expecting } from '../../../src/scheduler/policies/policy.ts';
-import { typicalPodsOf } from '../../../src/scheduler/policies/typical-pods.ts';
 import { createAlternatives } from './alternatives.ts';
+import { withRun } from './arrange.ts';
 import { listUntested, nodeWarnings } from './caveats.ts';
 import type { Alternative } from './changes.ts';
+import { createOffer } from './changes.ts';
+import { findCheapest } from './cheapest/cheapest-row.ts';
 import type { PlanPod } from './inventory.ts';
 import { missingKindWarnings } from './missing-kinds.ts';
 import { findNewRisks } from './new-risks.ts';
-import type { PlanOptions, PlanResult } from './plan-types.ts';
+import type { PlanOptions, PlanResult, PlanRow } from './plan-types.ts';
 import { readCluster } from './read-cluster.ts';
 import { domainsOf } from './risk.ts';
-import { measure, rangesOf, worstOutcome, type Outcome, type RiskOptions } from './row.ts';
+import { measure, rangesOf, worstOutcome, type Outcome } from './row.ts';
 
 export const seedsMax = 100;
 export const nodeLossesDefault = 100;
 /** A cluster with more pods gets one seed by default, because its ranges are narrow and each seed is slow. */
 export const smallClusterPodsMax = 2000;
+const standardLevels = ['none', 'node', 'zone'];
 
 export interface Plan {
   readonly result: PlanResult;
@@ -28,6 +29,8 @@ export interface Plan {
     readonly nodes: readonly Node[];
     nodeOf(pod: PlanPod): string | undefined;
   })[];
+  /** With `cheapest`, returns a row for each level of loss. Each further level takes a search of its own. */
+  readonly compareLevels: () => readonly PlanRow[];
 }
 
 /** Checks the options of a caller that may have no type checker. @throws UserError */
@@ -44,6 +47,8 @@ export function checkPlanOptions(options: PlanOptions): void {
     'nodeLosses',
     'like',
     'combine',
+    'cheapest',
+    'survive',
   ];
   for (const [name, value] of Object.entries(options).filter(([, given]) => given !== undefined)) {
     if (!names.includes(name)) throw usageError(`unknown option "${name}": expected ${names.join(', ')}`);
@@ -55,64 +60,71 @@ export function checkPlanOptions(options: PlanOptions): void {
 
 /** @throws UserError, with exit code 2 for an invalid input */
 export async function computePlan(options: PlanOptions): Promise<Plan> {
-  const { nodeLosses = nodeLossesDefault } = options;
+  const { nodeLosses = nodeLossesDefault, survive = 'node' } = options;
+  if (options.survive !== undefined && !options.cheapest) throw usageError('--survive requires --cheapest');
   if (!(nodeLosses >= 1)) throw usageError(`invalid nodeLosses ${nodeLosses}: expected a positive number`);
   const dump = await readCluster(options);
   const { seeds = dump.pods.length > smallClusterPodsMax ? [1] : [1, 2, 3, 4, 5] } = options;
   if (seeds.length === 0 || seeds.length > seedsMax || !seeds.every(Number.isSafeInteger))
     throw usageError(`invalid seeds: expected 1 to ${seedsMax} integers`);
   const warnings = new Set([...dump.notices, ...missingKindWarnings(dump)]);
-  const alternatives = await createAlternatives(dump, options, (line) => warnings.add(line));
+  const warn = (line: string): void => void warnings.add(line);
+  const alternatives = [...(await createAlternatives(dump, options, warn))];
+  const offer = options.cheapest ? createOffer(alternatives[0]!, options, warn) : undefined;
+  if (offer) alternatives.push(findCheapest(alternatives[0]!, offer, survive, seeds));
   // The losses of nodes and zones are in every row.
-  const failureDomains = (options.failureDomains ?? []).filter((level) => !['node', 'zone'].includes(level));
-  const outcomes = alternatives.map((each) =>
-    seeds.map((seed) => runSeed(each, seed, { nodeLosses, failureDomains })),
+  const failureDomains = [...new Set([...(options.failureDomains ?? []), survive])].filter(
+    (level) => !standardLevels.includes(level),
   );
-  const present = outcomes[0]!.map(({ details }) => details);
-  const computed = alternatives.map((alternative, i) => {
-    const { name, kind, inherited = [] } = alternative;
-    const { details, nodes, moves } = worstOutcome(outcomes[i]!);
+  const runSeeds = (alternative: Alternative): readonly Outcome[] =>
+    seeds.map((seed) =>
+      withRun(alternative, seed, (run) =>
+        measure(run, alternative.arrange(run), { nodeLosses, failureDomains }),
+      ),
+    );
+  const presentOutcomes = runSeeds(alternatives[0]!);
+  const present = presentOutcomes.map(({ details }) => details);
+  const compute = (alternative: Alternative): { row: PlanRow; source: Plan['sources'][number] } => {
+    const { name, kind, inherited = [], cheapest } = alternative;
+    const outcomes = kind === 'present' ? presentOutcomes : runSeeds(alternative);
+    const { details, nodes, moves } = worstOutcome(outcomes);
     const nodeOf = (pod: PlanPod): string | undefined =>
       moves.has(pod) ? moves.get(pod) : pod.view.nodeName;
     return {
       row: {
         name,
         kind,
-        metrics: rangesOf(outcomes[i]!),
+        metrics: rangesOf(outcomes),
         ...details,
         inherited,
+        ...(cheapest && { cheapest }),
         newRisks: findNewRisks(details, present),
       },
       source: { ...alternative, nodes, nodeOf },
     };
-  });
+  };
+  const computed = alternatives.map(compute);
   const rows = computed.map(({ row }) => row);
   const sources = computed.map(({ source }) => source);
   // Only the new nodes of a row may have the label.
-  const unknown = failureDomains.find((level) =>
-    sources.every(({ nodes }) => domainsOf(nodes, level).size === 0),
+  const unknown = failureDomains.find(
+    (level) => level !== survive && sources.every(({ nodes }) => domainsOf(nodes, level).size === 0),
   );
   if (unknown !== undefined)
     throw usageError(
       `invalid --failure-domain ${JSON.stringify(unknown)}: no node matches; expected LABEL or LABEL=VALUE`,
     );
   for (const line of nodeWarnings(sources.map(({ nodes }) => nodes))) warnings.add(line);
-  return { result: { seeds, rows, warnings: [...warnings], notTested: listUntested(rows, seeds) }, sources };
-}
-
-function runSeed(alternative: Alternative, seed: number, riskOptions: RiskOptions): Outcome {
-  const { inventory, policy } = alternative;
-  const typicalPods = typicalPodsOf(inventory.pods.map(({ view }) => view.shape));
-  const profiles: Profile[] = [];
-  const createProfile = (): Profile => {
-    const profile = policy.create();
-    profiles.push(profile);
-    return expecting(profile, typicalPods);
+  const compareLevels = (): readonly PlanRow[] =>
+    [...new Set([...standardLevels, survive])].flatMap((level) => {
+      if (offer === undefined) return [];
+      if (level === survive) return rows.at(-1)!;
+      if (level === 'zone' && rows.at(-1)!.zoneLoss === null) return [];
+      return compute(findCheapest(alternatives[0]!, offer, level, seeds)).row;
+    });
+  return {
+    result: { seeds, rows, warnings: [...warnings], notTested: listUntested(rows, seeds) },
+    sources,
+    compareLevels,
   };
-  try {
-    const run = { inventory, seed, createProfile };
-    return measure(run, alternative.arrange(run), riskOptions);
-  } finally {
-    for (const profile of profiles) profile.dispose?.();
-  }
 }

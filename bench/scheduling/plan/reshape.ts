@@ -9,7 +9,7 @@ import { nameOf, zoneOf } from './nodes.ts';
 import type { Shape } from './shape-nodes.ts';
 
 /** Kubernetes supports no more. */
-const nodesMax = 5000;
+export const nodesMax = 5000;
 
 /**
  * Changes to `kept` and new nodes. The steps can need more nodes than their result, as when a spread constraint
@@ -113,7 +113,10 @@ function withoutSurplus({ inventory }: Run, arrangement: Arrangement, nodes: rea
 }
 
 /** Returns a function that expresses the requests of pods in nodes. It only guides the order and the search. */
-function createEstimator({ inventory }: Run, node: Node): (pods: readonly PlanPod[]) => number {
+export function createEstimator(
+  { inventory }: Pick<Run, 'inventory'>,
+  node: Node,
+): (pods: readonly PlanPod[]) => number {
   const total = (pods: readonly PlanPod[], resource: keyof CpuAndMemory): number =>
     pods.reduce((sum, { view }) => sum + view.shape.requests[resource], 0);
   const size = listedAmounts(node.status?.allocatable ?? {});

@@ -148,7 +148,7 @@ function createLossCounter(
 }
 
 /** A DaemonSet serves only its own nodes, unless a Service selects it. Headless ones mostly exist for metrics. */
-function canBeDown(
+export function canBeDown(
   { dump }: Inventory,
   { application, belongsToNode, isPlaceholder, object }: PlanPod,
 ): boolean {

@@ -8,6 +8,8 @@ export interface Figure {
   readonly caption: string;
   readonly svg: string;
   readonly rows: readonly Row[];
+  /** Whether a page limits its height, because it can be very tall. */
+  readonly scrolls?: boolean;
 }
 
 /** Axis titles for the metrics whose names are abbreviations. */

@@ -21,10 +21,22 @@ export interface Section {
   /** `groups` has a heading for each column. Neighbouring columns with the same one share it. */
   readonly table?: Table & { readonly groups?: readonly string[] };
   readonly notes?: readonly string[];
+  readonly details?: readonly Detail[];
   readonly figures?: readonly Figure[];
   /** The path of a page with details, relative to this one. */
   readonly link?: string | undefined;
 }
+
+/** It reads as `text items: reason`. Its lists are complete, and the terminal shortens them. */
+export interface Detail {
+  readonly text: string;
+  readonly items?: readonly string[];
+  readonly reason?: string;
+  readonly children?: readonly Detail[];
+}
+
+/** A longer list is folded at first. */
+const openItemsMax = 8;
 
 const style = `
   body { font: 15px/1.5 system-ui, sans-serif; max-width: 64rem; margin: 2rem auto; padding: 0 1rem;
@@ -36,7 +48,8 @@ const style = `
   thead { border-bottom: 1px solid } tbody tr:nth-child(even) { background: #f5f5f5 }
   th, td { padding: .2rem .6rem; line-height: 1.25; text-align: right; vertical-align: baseline } td span, td small, tbody th { white-space: nowrap } small { display: block; color: #555 }
   th[colspan]:not(:empty) { text-align: center; border-inline: 1px solid #ccc; background: #f5f5f5 }
-  .indented { margin-left: 1.5rem }
+  ul { margin: .2rem 0; padding-left: 1.5rem; list-style: none; overflow-wrap: anywhere } summary { cursor: pointer }
+  .scrolls { max-height: 32rem; overflow-y: auto }
   tbody th { text-align: left; font-weight: normal }
   .figures { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 24rem), 1fr)); gap: 1.5rem 3rem }
   figure { margin: 0; max-width: 30rem; break-inside: avoid } svg { width: 100%; height: auto }
@@ -77,10 +90,11 @@ ${sections.map(renderSection).join('')}
 `;
 }
 
-function renderSection({ title, table, notes = [], figures = [], link }: Section): string {
+function renderSection({ title, table, notes = [], details = [], figures = [], link }: Section): string {
   const body = [
     table === undefined ? '' : renderTable(table),
     renderNotes(notes),
+    ...details.map(renderDetail),
     link === undefined
       ? ''
       : `<p><a href="${escapeHtml(link)}">Distributions, breakdowns and schedules</a></p>`,
@@ -90,9 +104,16 @@ function renderSection({ title, table, notes = [], figures = [], link }: Section
 }
 
 function renderNotes(notes: readonly string[]): string {
-  return notes
-    .map((note) => `<p${note.startsWith(' ') ? ' class="indented"' : ''}>${escapeHtml(note)}</p>`)
-    .join('\n');
+  return notes.map((note) => `<p>${escapeHtml(note)}</p>`).join('\n');
+}
+
+function renderDetail({ text, items = [], reason, children = [] }: Detail): string {
+  const cause = reason === undefined ? '' : `<small>${escapeHtml(reason)}</small>`;
+  if (children.length === 0 && items.length <= 1)
+    return `<p>${escapeHtml([text, ...items].join(' '))}${cause}</p>`;
+  const entries = [...items.map(escapeHtml), ...children.map(renderDetail)].map((html) => `<li>${html}</li>`);
+  const [open, count] = entries.length > openItemsMax ? ['', ` ${entries.length} in all`] : [' open', ''];
+  return `<details${open}><summary>${escapeHtml(text)}${count}${cause}</summary><ul>${entries.join('')}</ul></details>`;
 }
 
 function renderTable({ head, rows, groups }: NonNullable<Section['table']>): string {
@@ -117,9 +138,9 @@ function renderCell(text: string): string {
   return `<td><span>${value!}</span>${others.map((part) => ` <small>${part}</small>`).join('')}</td>`;
 }
 
-function renderFigure({ name, caption, svg }: Figure): string {
+function renderFigure({ name, caption, svg, scrolls }: Figure): string {
   const links = ['svg', 'csv'].map(
     (type) => `<a class="file" href="figures/${escapeHtml(name)}.${type}">${type.toUpperCase()}</a>`,
   );
-  return `<figure>${svg}<figcaption>${escapeHtml(caption)} ${links.join(' ')}</figcaption></figure>`;
+  return `<figure>${scrolls ? `<div class="scrolls">${svg}</div>` : svg}<figcaption>${escapeHtml(caption)} ${links.join(' ')}</figcaption></figure>`;
 }

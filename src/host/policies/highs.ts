@@ -4,6 +4,8 @@ import type { LinearSolver } from '../../scheduler/jobs/queue-policy.ts';
 import { BlockingWorker } from './blocking-worker.ts';
 
 const solveMillisMax = 60_000;
+/** Bounds the search for an integer solution, with the same outcome on every machine. */
+const branchesMax = 2000;
 
 /** HiGHS loads asynchronously and policies are created synchronously, so it runs in a thread of its own. */
 const script = `
@@ -12,7 +14,7 @@ let highs;
 port.on('message', async (program) => {
   try {
     highs ??= await require(path)();
-    const { Status, Columns, Rows } = highs.solve(program, { output_flag: false, presolve: 'off' });
+    const { Status, Columns, Rows } = highs.solve(program, { output_flag: false, presolve: 'off', mip_max_nodes: ${branchesMax} });
     if (Status !== 'Optimal') throw new Error('its status is ' + Status);
     const values = Object.fromEntries(Object.entries(Columns).map(([name, { Primal }]) => [name, Primal]));
     port.postMessage({ values, duals: Rows.map(({ Dual }) => Dual) });

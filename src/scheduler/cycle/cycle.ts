@@ -168,6 +168,10 @@ export class SchedulingCycle implements QueueRules {
       this.#scorers.every(({ plugin }) => plugin.normalize === undefined);
   }
 
+  restartSampling(): void {
+    this.#nextNode = 0;
+  }
+
   /** Selects a node for `pod`. The result is deterministic given the arguments and the earlier calls. */
   decide(
     pod: PodView,

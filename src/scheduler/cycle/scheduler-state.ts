@@ -14,6 +14,7 @@ export class SchedulerState {
   /** This scheduler's unbound pods by uid, as last observed in the API. */
   readonly pending = new Map<string, PodView>();
   readonly queue: PodQueue;
+  #random = seededIntegers(0);
   #cycles: ReadonlyMap<string, SchedulingCycle> = new Map();
 
   constructor(queue: PodQueue) {
@@ -22,8 +23,14 @@ export class SchedulerState {
 
   /** Creates one cycle per schedulerName. They share one random stream. */
   useProfiles(profiles: ReadonlyMap<string, Profile>, seed: number): void {
-    const random = seededIntegers(seed);
+    this.#random = seededIntegers(seed);
+    const random = (bound: number): number => this.#random(bound);
     this.#cycles = new Map([...profiles].map(([name, each]) => [name, new SchedulingCycle(each, random)]));
+  }
+
+  restartChoices(seed: number): void {
+    this.#random = seededIntegers(seed);
+    for (const cycle of this.#cycles.values()) cycle.restartSampling();
   }
 
   hasProfile(schedulerName: string): boolean {

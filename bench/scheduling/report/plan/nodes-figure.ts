@@ -1,77 +1,64 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
 import type { PlanNode, PlanRow } from '../../plan/plan-types.ts';
-import { escapeHtml } from '../escape-html.ts';
 import type { Figure } from '../figure.ts';
-import { figureWidth, renderLegend, svgDocument, topMargin } from '../svg/frame.ts';
+import { figureWidth, svgDocument, topMargin } from '../svg/frame.ts';
 import { colorOf } from '../svg/series-style.ts';
 import { lineHeight, round, textElement, wrapText } from '../svg/text.ts';
 import { counted } from '../tables.ts';
 import { rowTitle } from './plan-table.ts';
 
 const margin = 4;
-const width = figureWidth - 2 * margin;
-const columnsMin = 12;
-const styles = {
-  CPU: `fill="${colorOf(0)}"`,
-  Memory: `fill="${colorOf(5)}"`,
-  'Harm if lost': `fill="none" stroke="${colorOf(1)}" stroke-width="1.2"`,
-};
+const nameWidth = 176;
+const barWidth = 50;
+const podsRight = figureWidth - margin;
+const bars = [
+  { resource: 'cpu', title: 'CPU', left: 194, color: colorOf(0) },
+  { resource: 'memory', title: 'Memory', left: 248, color: colorOf(2) },
+] as const;
 
-/** Draws each node of a row as a box that its requests fill, grouped by zone. */
+/** Lists the nodes of a row by zone, each with bars that its requests fill. */
 export function nodesFigure(row: PlanRow, index: number): Figure {
   const title = rowTitle(row, index);
   const harmful = new Set(row.nodeLoss.losses.map(({ domain }) => domain));
-  const columns = Math.max(columnsMin, Math.ceil(1.3 * Math.sqrt(row.nodes.length)));
-  const pitch = width / columns;
-  const titleLines = wrapText(title, width, 2);
-  let top = topMargin + titleLines.length * lineHeight;
-  const elements = [`<g font-weight="bold">${textElement(titleLines, margin, top / 2, 'start')}</g>`];
+  const elements: string[] = [];
+  let bottom = topMargin;
+  /** Appends text at the left, and returns its vertical centre. */
+  const addLabel = (text: string, width: number, weight: 'bold' | 'normal'): number => {
+    const lines = wrapText(text, width, 3);
+    const y = bottom + (lines.length * lineHeight) / 2;
+    elements.push(`<g font-weight="${weight}">${textElement(lines, margin, y, 'start')}</g>`);
+    bottom += lines.length * lineHeight + 3;
+    return y;
+  };
+  addLabel(title, 0.85 * figureWidth, 'bold');
   for (const [zone, nodes] of groupedBy(row.nodes, (node) => node.zone)) {
     const label = `${zone === null ? 'No zone' : `Zone ${zone}`}: ${counted(nodes.length, 'node')}`;
-    elements.push(textElement(label, margin, top + lineHeight / 2, 'start'));
-    top += lineHeight + 2;
-    for (const [i, node] of nodes.entries()) {
-      const [x, y] = [margin + (i % columns) * pitch, top + Math.floor(i / columns) * pitch];
-      elements.push(nodeElement(node, x, y, 0.82 * pitch, harmful.has(node.name)));
+    const y = addLabel(label, nameWidth, 'bold');
+    elements.push(...bars.map((bar) => textElement(bar.title, bar.left + barWidth / 2, y, 'middle')));
+    elements.push(textElement('Pods', podsRight, y, 'end'));
+    for (const node of nodes) {
+      const name = `${node.name}${harmful.has(node.name) ? ' *' : ''}`;
+      elements.push(...numberElements(node, addLabel(name, nameWidth, 'normal')));
     }
-    top += Math.ceil(nodes.length / columns) * pitch;
   }
-  const legend = renderLegend(
-    Object.entries(styles).map(([label, style]) => ({
-      label,
-      swatch: (_, right, y) => rectangle(right - 9, y - 4.5, 9, 9, style),
-    })),
-    top,
-  );
   return {
     name: `nodes-${index + 1}`,
-    caption: 'Each box is a node, filled by the requests of its pods. Point at one for its name.',
-    svg: svgDocument(title, { elements: [...elements, ...legend.elements], bottom: legend.bottom }),
+    caption: `The requests on each of ${counted(row.nodes.length, 'node')}. An asterisk marks a node whose loss does harm.`,
+    svg: svgDocument(title, { elements, bottom }),
     rows: row.nodes.map((node) => ({ ...node })),
+    scrolls: true,
   };
 }
 
-function nodeElement(
-  { name, pods, cpu, memory }: PlanNode,
-  x: number,
-  y: number,
-  size: number,
-  isHarmful: boolean,
-): string {
-  const bar = (left: number, percent: number, style: string): string => {
-    const height = (size * Math.min(100, percent)) / 100;
-    return rectangle(left, y + size - height, size / 2, height, style);
-  };
+function numberElements(node: PlanNode, y: number): readonly string[] {
+  const bar = (left: number, percent: number, color: string): string =>
+    `<rect x="${left}" y="${round(y - lineHeight / 2)}" width="${round((barWidth * Math.min(100, percent)) / 100)}" height="${lineHeight}" fill="${color}" fill-opacity="0.4"/>`;
   return [
-    `<g><title>${escapeHtml(name)}: ${counted(pods, 'pod')}, ${cpu}% of CPU, ${memory}% of memory</title>`,
-    rectangle(x, y, size, size, 'fill="#e8e8e8"'),
-    bar(x, cpu, styles.CPU),
-    bar(x + size / 2, memory, styles.Memory),
-    isHarmful ? rectangle(x, y, size, size, styles['Harm if lost']) : '',
-    '</g>',
-  ].join('');
-}
-
-function rectangle(x: number, y: number, across: number, down: number, style: string): string {
-  return `<rect x="${round(x)}" y="${round(y)}" width="${round(across)}" height="${round(down)}" ${style}/>`;
+    ...bars.flatMap(({ resource, left, color }) => [
+      bar(left, 100, '#ddd'),
+      bar(left, node[resource], color),
+      textElement(`${Math.round(node[resource])}%`, left + barWidth - 2, y, 'end'),
+    ]),
+    textElement(`${node.pods}`, podsRight, y, 'end'),
+  ];
 }

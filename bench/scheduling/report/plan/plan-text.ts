@@ -1,8 +1,9 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
 import { listOf } from '../../../../src/base/text.ts';
 import type { PlanResult } from '../../plan/plan-types.ts';
+import type { Detail } from '../page.ts';
 import { planColumns, planLegend, rowTitle } from './plan-table.ts';
-import { detailsOf, type Detail } from './row-details.ts';
+import { detailsOf } from './row-details.ts';
 import { verdictOf } from './verdict.ts';
 
 const childrenMax = 12;
@@ -24,7 +25,7 @@ export function renderPlanText(result: PlanResult): string {
   return `${paragraphs.map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }
 
-export function renderDetail({ text, items, reason, children = [] }: Detail): readonly string[] {
+function renderDetail({ text, items, reason, children = [] }: Detail): readonly string[] {
   const omitted = children.length - childrenMax;
   const nested = [
     ...children.slice(0, childrenMax).flatMap(renderDetail),

@@ -13,15 +13,9 @@ import type {
   PodProblem,
 } from '../../plan/plan-types.ts';
 import { harmCounts } from '../../plan/risk.ts';
+import type { Detail } from '../page.ts';
 import { counted } from '../tables.ts';
-
-/** It reads as `text items: reason`. Its lists are complete, and the terminal shortens them. */
-export interface Detail {
-  readonly text: string;
-  readonly items?: readonly string[];
-  readonly reason?: string;
-  readonly children?: readonly Detail[];
-}
+import { cheapestDetails } from './cheapest-text.ts';
 
 const reasonsMax = 3;
 
@@ -55,6 +49,7 @@ export function detailsOf(row: PlanRow): readonly Detail[] {
   const concentrated = exposed.filter(({ replicas }) => replicas > 1);
   const single = row.kind === 'present' ? exposed.filter(({ replicas }) => replicas === 1) : [];
   return [
+    ...cheapestDetails(row),
     ...row.added.map((each) => ({ text: describeAdded(each) })),
     ...(row.inherited.length > 0 ? [{ text: `New nodes inherit: ${row.inherited.join('; ')}.` }] : []),
     ...nested(

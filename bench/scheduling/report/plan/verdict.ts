@@ -3,6 +3,7 @@
 import { listOf } from '../../../../src/base/text.ts';
 import type { PlanRow } from '../../plan/plan-types.ts';
 import { counted } from '../tables.ts';
+import { withCheapestVerdict } from './cheapest-text.ts';
 import { formatMetric } from './plan-table.ts';
 
 const namesMax = 3;
@@ -13,7 +14,7 @@ export function verdictOf(row: PlanRow, present: PlanRow): string {
   const placed = new Set(row.steps.flatMap(({ pods }) => pods.map(({ pod }) => pod)));
   for (const { pod } of row.unfit) placed.delete(pod);
   return [
-    answerOf(row, present),
+    withCheapestVerdict(row, answerOf(row, present)),
     ...(row.metrics.unfit!.min < row.unfit.length ? ['More pods fit in another order.'] : []),
     ...(row.metrics.blocked!.min < row.blocked.length ? ['Fewer pods are blocked in another order.'] : []),
     ...(row.steps.some(({ action }) => action === 'move' || action === 'swap')

@@ -28,7 +28,15 @@ import { withOutDirectory } from './run-options.ts';
 
 interface PlanFlags extends Pick<
   PlanOptions,
-  'kubeconfig' | 'context' | 'scheduler' | 'replace' | 'policies' | 'like' | 'combine'
+  | 'kubeconfig'
+  | 'context'
+  | 'scheduler'
+  | 'replace'
+  | 'policies'
+  | 'like'
+  | 'combine'
+  | 'cheapest'
+  | 'survive'
 > {
   readonly shape?: readonly string[];
   readonly drain?: readonly string[];
@@ -67,7 +75,7 @@ export function addPlanCommand(bench: Command): void {
     )
     .option(
       '--replace <nodes>',
-      'nodes that --shape replaces, as for --drain (default: all but control-plane and tainted nodes)',
+      'nodes that --shape replaces and --cheapest may remove, as for --drain (default for --shape: all but control-plane and tainted nodes)',
     )
     .option(
       '--drain <nodes>',
@@ -84,7 +92,15 @@ export function addPlanCommand(bench: Command): void {
       '--like <nodes>',
       'nodes from which --add-nodes inherits zones, labels and taints (default: as for --replace)',
     )
-    .option('--combine', 'make one row of all --shape, --drain, --add and --add-nodes')
+    .option('--combine', 'make one row of all --shape, --drain, --add, --add-nodes and --cheapest')
+    .option(
+      '--cheapest',
+      'find the cheapest cluster of present nodes and given shapes in which every pod runs',
+    )
+    .option(
+      '--survive <loss>',
+      'loss after which --cheapest must still have room: none, node, zone or LABEL[=VALUE] (default: node)',
+    )
     .option(
       '--failure-domain <label>',
       'also test the loss of all nodes with the same value of LABEL, or with LABEL=VALUE (repeatable)',
@@ -123,7 +139,8 @@ Examples:
   ${dumpCommand()} > cluster.json
   drydock bench plan cluster.json --prices 0.38 --policies most-allocated --shape 16c64g,price=0.77
   drydock bench plan --kubeconfig ~/.kube/config --drain node-3,node-4 --add manifests/
-  drydock bench plan cluster.json --combine --add manifests/ --add-nodes 8c32g`,
+  drydock bench plan cluster.json --combine --add manifests/ --add-nodes 8c32g
+  drydock bench plan cluster.json --prices 0.38 --cheapest --survive zone`,
     )
     .action(runPlanCommand);
 }
@@ -139,13 +156,15 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   } = flags;
   const policies = (flags.policies ?? []).flatMap((text) => splitPolicies(text));
   const rowCount =
-    1 + policies.length + (flags.combine ? 1 : [shapes, drains, additions, addedNodes].flat().length);
+    1 +
+    policies.length +
+    (flags.combine ? 1 : [shapes, drains, additions, addedNodes].flat().length + (flags.cheapest ? 1 : 0));
   if (flags.row !== undefined && save === undefined) throw usageError('--row requires --save');
   if (save !== undefined && [...dump, ...additions].some((path) => resolve(path) === resolve(save)))
     throw usageError(`--save ${save} is an input, which would be overwritten: choose another file`);
   const savedRow = integerOption('--row', flags.row ?? `${rowCount}`, 1, rowCount);
   const { seeds, ...others } = flags;
-  const { result, sources } = await computePlan({
+  const { result, sources, compareLevels } = await computePlan({
     ...others,
     dump,
     policies,
@@ -163,7 +182,7 @@ async function runPlanCommand(dump: readonly string[], flags: PlanFlags): Promis
   if (out !== undefined) {
     await withOutDirectory(out, async () => {
       writeFileSync(join(out, 'plan.json'), `${JSON.stringify(result, null, 2)}\n`);
-      writePage(out, planPage(result, provenance().command));
+      writePage(out, planPage(result, compareLevels(), provenance().command));
     });
     process.stderr.write(`The report is ${join(out, 'report.html')}\n`);
   }

@@ -1,0 +1,61 @@
+/** The sentences that only the row of `--cheapest` has. */
+
+import { groupedBy } from '../../../../src/base/lists.ts';
+import { listOf } from '../../../../src/base/text.ts';
+import type { Obstacle, PlanRow } from '../../plan/plan-types.ts';
+import type { Detail } from '../page.ts';
+
+const obstacleLabels: Readonly<Record<Obstacle['kind'], string>> = {
+  blocked: 'Cannot evict',
+  pending: 'No room for',
+  stopped: 'It stops',
+  down: 'A loss takes down',
+  'no-room': 'No room after a loss for',
+};
+
+const subjectOf = ({ pod, application }: Obstacle): string => pod ?? application;
+
+/** `answer` describes the change. It is returned as it is for other rows. */
+export function withCheapestVerdict({ cheapest, metrics }: PlanRow, answer: string): string {
+  if (cheapest === undefined) return answer;
+  const { survive, lowerBound, obstacles } = cheapest;
+  const cost = metrics.cost!.max;
+  const above =
+    lowerBound > 0 ? `within ${Math.ceil((100 * (cost - lowerBound)) / lowerBound - 1e-9)}% of` : 'above';
+  const bound = `${cost > lowerBound ? above : 'at'} the lower bound of ${lowerBound.toFixed(2)}`;
+  const loss = survive.includes('=') ? survive : `any one ${survive}`;
+  if (obstacles.length === 0)
+    return `${answer} Every pod has room${survive === 'none' ? '' : `, even after the loss of ${loss}`}. The cost is ${bound}.`;
+  const names = listOf([...new Set(obstacles.map(subjectOf))], 3);
+  return `No cluster was found that qualifies, because of ${names}. This is the cheapest that otherwise does, ${bound}. ${answer}`;
+}
+
+export function cheapestDetails({ cheapest }: PlanRow): readonly Detail[] {
+  const { obstacles = [], keptNodes = [] } = cheapest ?? {};
+  const causes = groupedBy(obstacles, ({ kind, reason }) => kind + reason.replaceAll(/\d+/g, ''));
+  const describe = (text: string, items: readonly string[], reason: string): Detail => ({
+    text,
+    items,
+    reason: reason.replace(/\.$/, ''),
+  });
+  return [
+    {
+      text: 'What prevents it, even with all offered nodes:',
+      children: Array.from(causes.values(), (group) =>
+        describe(obstacleLabels[group[0]!.kind], group.map(subjectOf), group[0]!.reason),
+      ),
+    },
+    {
+      text: 'Nodes that the search may not remove:',
+      children: Array.from(
+        groupedBy(keptNodes, ({ reason }) => reason),
+        ([reason, group]) =>
+          describe(
+            'Keep',
+            group.map(({ node }) => node),
+            reason,
+          ),
+      ),
+    },
+  ].filter(({ children }) => children.length > 0);
+}
