@@ -3,9 +3,10 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
 import { workloadsOf } from '../../sim/cluster/manifests/workloads.ts';
+import { matchesGlob } from '../../sim/runner/repository/checkout.ts';
 import { substitute } from '../../sim/runner/repository/substitute.ts';
 import { blockedWaves } from '../../sim/search/application/input-checks/sync-waves.ts';
-import { satisfies } from '../../sim/runner/repository/version-range.ts';
+import { satisfies } from '../../sim/runner/repository/chart-store.ts';
 import { application, loadFrom, object, podSpec, repository, repoURL, settings } from './repository-files.ts';
 
 const load = (...objects) => loadFrom(repository({ 'cluster/all.yaml': objects }));
@@ -188,7 +189,18 @@ it.each([
   ['>= 1.2, <2', '1.2.0', '2.0.0'],
   ['~1.2.3', '1.2.9', '1.3.0'],
   ['^0.2.3', '0.2.9', '0.3.0'],
+  ['>=1.0.0-0', '1.2.0-rc.1', '0.9.0'],
+  ['1.x, != 1.2.3', '1.2', '1.2.3'],
   ['1 - 2 || 4', '2.5.0', '3.0.0'],
 ])('the range "%s" has %s, but not %s', (range, inside, outside) => {
   expect([satisfies(inside, range), satisfies(outside, range)]).toEqual([true, false]);
+});
+
+it.each([
+  ['*.yaml', 'a/.b/c.yaml', 'c.json'],
+  ['{*.yml,env/*}', 'env/a/b.yaml', 'a.yaml'],
+  ['{config.yaml}', 'config.yaml', 'a.yaml'],
+  ['app-[a-c]?', 'app-b1', 'app-d1'],
+])('the pattern %s matches %s, but not %s', (glob, inside, outside) => {
+  expect([matchesGlob(inside, glob), matchesGlob(outside, glob)]).toEqual([true, false]);
 });

@@ -1,10 +1,11 @@
 /** Reads and removes nested fields of objects that may not have been validated. */
 
-import { isMap, mapOf } from '../../../src/api/formats/json.ts';
+import { isMap, listOf, mapOf } from '../../../src/api/formats/json.ts';
 
 /** Returns undefined for a field that is missing or null. */
-export function fieldAt(value: unknown, ...path: readonly string[]): unknown {
-  return path.reduce((parent, field) => mapOf(parent)[field], value) ?? undefined;
+export function fieldAt(value: unknown, ...path: readonly (string | number)[]): unknown {
+  for (const step of path) value = typeof step === 'number' ? listOf(value)[step] : mapOf(value)[step];
+  return value ?? undefined;
 }
 
 /** Returns a copy without the fields, or the value itself if it has none of them. */

@@ -1,9 +1,11 @@
 /** The output of Helm and kustomize, in which each object can be traced back to the file that the user wrote. */
 
-import { equalJson, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { equalJson, listOf, mapOf, textOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { parseLocatedManifests, type LocatedObject } from '../../../src/api/manifests/manifest.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
-import type { YamlPath } from '../../../src/api/yaml/node.ts';
+import { readDocument } from '../../../src/api/yaml/document.ts';
+import { lineOf, type YamlPath } from '../../../src/api/yaml/node.ts';
+import { fieldAt } from './fields.ts';
 import type { Manifest, Unsimulated } from './manifest.ts';
 import type { ObjectNote } from './notices.ts';
 import { templateLocation, type Sources } from './template-location.ts';
@@ -71,12 +73,12 @@ export class Locator {
 
   /** Returns the file and line of a field: in the patch that sets it, or else in the resource or template. */
   locate({ object, file, patches = [], location, renderedBy }: Document, path: YamlPath): string {
-    const value = path.length === 0 ? undefined : valueAt(object, path);
+    const value = path.length === 0 ? undefined : fieldAt(object, ...path);
     for (const name of value === undefined ? [] : patches) {
       const patch = this.#find(name, object);
-      if (patch !== undefined && equalJson(valueAt(patch.object, path), value)) return patch.locate(path);
+      if (patch !== undefined && equalJson(fieldAt(patch.object, ...path), value)) return patch.locate(path);
       const line = operationLine(this.#sources[name] ?? '', object, path);
-      if (line > 0) return `${name}:${line}`;
+      if (line !== undefined) return `${name}:${line}`;
     }
     if (location !== undefined) return location;
     const resource = renderedBy === 'helm' ? undefined : this.#find(file, object);
@@ -101,24 +103,26 @@ export class Locator {
   }
 }
 
-/** Returns the line of the JSON patch operation that sets a field after a `target` with the object's name, or 0. */
-function operationLine(text: string, object: NewObject<ApiObject>, path: YamlPath): number {
-  const lines = text.split('\n').map((line) => line.replaceAll(/["']|#.*/g, '').trim());
-  return (
-    1 +
-    lines.findLastIndex(
-      (line, i) =>
-        line === `path: /${path.join('/')}` &&
-        lines.slice(0, i).findLast((one) => one.startsWith('name:')) === `name: ${object.metadata.name}`,
-    )
-  );
-}
-
-function valueAt(object: unknown, path: YamlPath): unknown {
-  return path.reduce(
-    (value, step) => (typeof step === 'number' ? listOf(value)[step] : mapOf(value)[step]),
-    object,
-  );
+/** Returns the line of the last JSON patch operation in a kustomization that sets a field of the object. */
+function operationLine(
+  text: string,
+  { kind, metadata }: NewObject<ApiObject>,
+  path: YamlPath,
+): number | undefined {
+  const file = readDocument(text, 'core');
+  if (!file.ok) return undefined;
+  const lines = listOf(fieldAt(file.value.value, 'patches')).flatMap((entry, i) => {
+    const { kind: targetKind = kind, name } = mapOf(fieldAt(entry, 'target'));
+    const patch = textOf(fieldAt(entry, 'patch'));
+    const operations = readDocument(patch, 'core');
+    if (targetKind !== kind || name !== metadata.name || !operations.ok) return [];
+    const { root, value } = operations.value;
+    const index = listOf(value).findLastIndex((one) => fieldAt(one, 'path') === `/${path.join('/')}`);
+    // The text of a block scalar starts on the line after its key.
+    const offset = patch.includes('\n') ? lineOf(root, [index], 'path') : 0;
+    return index < 0 ? [] : lineOf(file.value.root, ['patches', i], 'patch') + offset;
+  });
+  return lines.at(-1);
 }
 
 function nameOf({ object }: LocatedObject): string {

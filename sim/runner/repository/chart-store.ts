@@ -3,11 +3,12 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 
+import semver from 'semver';
+
 import { quoteArgument } from '../../../src/host/command-line.ts';
 import { unpack } from '../chart-sources.ts';
 import { entriesBelow, urlKey } from './checkout.ts';
 import { run, SetupError } from './tools.ts';
-import { compareVersions, satisfies } from './version-range.ts';
 
 export interface RemoteChart {
   readonly name: string;
@@ -71,7 +72,7 @@ export class ChartStore {
       .filter(
         ({ path }) => basename(dirname(path)) === own || !basename(dirname(path)).startsWith(pulledPrefix),
       )
-      .toSorted((a, b) => compareVersions(b.version, a.version));
+      .toSorted((a, b) => semver.compare(versionOf(b.version), versionOf(a.version)));
     const found = named.find((one) => satisfies(one.version, version));
     if (found !== undefined) return found;
     const source = url.startsWith('oci://') ? [`${url.replace(/\/$/, '')}/${name}`] : [name, '--repo', url];
@@ -108,4 +109,22 @@ function pull(words: readonly string[], directory: string): string {
     if (error instanceof SetupError) throw error;
     return (error as Error).message;
   }
+}
+
+/** Helm also accepts versions such as `1.2` and `2024.01.5`. */
+function versionOf(text: string): string {
+  return semver.valid(text, true) ?? semver.coerce(text, { loose: true })?.version ?? '0.0.0';
+}
+
+/** Unlike npm's ranges, Helm's have commas and `!=`, and one that names a prerelease admits all prereleases. */
+export function satisfies(version: string, range: string): boolean {
+  return range.split('||').some((all) => {
+    const options = { loose: true, includePrerelease: /\w-\w/.test(all) };
+    const holds = (part: string): boolean => semver.satisfies(versionOf(version), part, options);
+    // The excluded versions are at the odd positions.
+    return all
+      .replaceAll(',', ' ')
+      .split(/!=\s*(\S+)/)
+      .every((part, i) => holds(part) === (i % 2 === 0));
+  });
 }

@@ -8,11 +8,10 @@ import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 import { repeatedKey } from '../../cluster/manifests/notices.ts';
 import type { Document } from '../../cluster/manifests/rendering.ts';
 import { chartSources, unpack } from '../chart-sources.ts';
-import { chartsBelow, type RemoteChart } from './chart-store.ts';
+import { satisfies, chartsBelow, type RemoteChart } from './chart-store.ts';
 import { entriesBelow } from './checkout.ts';
 import { helmTemplate, type TemplateOptions } from './helm-template.ts';
 import type { Files } from './tools.ts';
-import { satisfies } from './version-range.ts';
 import { parseMaps, type Workspace } from './workspace.ts';
 
 const dependenciesMax = 100;

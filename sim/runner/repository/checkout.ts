@@ -4,6 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, join, relative, resolve } from 'node:path';
 
+import picomatch from 'picomatch';
+
 import { compareStrings } from '../../../src/base/order.ts';
 import { isDirectory } from '../../../src/host/files/manifest-directory.ts';
 
@@ -131,10 +133,10 @@ export function urlKey(url: string): string {
 export function matchesGlob(name: string, glob: string): boolean {
   if (glob.split(/\*+/).length > wildcardsMax + 1)
     throw new Error(`the pattern ${glob} has more than ${wildcardsMax} wildcards`);
-  const pattern = glob
-    .replaceAll(/[.+$()|\\]/g, '\\$&')
-    .replaceAll('?', '.')
-    .replaceAll(/\*+/g, '.*')
-    .replaceAll(/\{(.*?)\}/g, (_, choices: string) => `(${choices.replaceAll(',', '|')})`);
-  return new RegExp(`^${pattern}$`).test(name);
+  // Unlike a shell, Argo CD also expands braces that have a single choice.
+  const pattern = glob.replaceAll(/\{([^{},]*)\}/g, '$1');
+  return (
+    pattern !== '' &&
+    picomatch.isMatch(name, pattern, { bash: true, dot: true, nonegate: true, noextglob: true })
+  );
 }

@@ -118,7 +118,7 @@ function isReloadedBy(
 }
 
 function dataOf({ object }: Manifest): unknown {
-  return { ...mapOf(mapOf(object)['data']), ...mapOf(mapOf(object)['stringData']) };
+  return { ...mapOf(fieldAt(object, 'data')), ...mapOf(fieldAt(object, 'stringData')) };
 }
 
 /** A mounted file is updated in place, and the application may reload it. */

@@ -10,6 +10,7 @@ import { backendsOf } from '../../../checks/availability/ingress-backends.ts';
 import { isChaosObject } from '../../../cluster/chaos/experiment.ts';
 import { isPodIdentity } from '../../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../../cluster/manifests/adapt.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { identityOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import { stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
@@ -105,9 +106,9 @@ class LinkFinder {
 
   /** An experiment can list its pods under the names of their namespaces. */
   #namespacesOfPods(experiment: object): readonly string[] {
-    const spec = mapOf(mapOf(experiment)['spec']);
+    const spec = mapOf(fieldAt(experiment, 'spec'));
     return [spec, mapOf(spec['target'])].flatMap(({ selector }) =>
-      Object.keys(mapOf(mapOf(selector)['pods'])),
+      Object.keys(mapOf(fieldAt(selector, 'pods'))),
     );
   }
 
@@ -183,7 +184,7 @@ class LinkFinder {
   #linkVolume(part: Part, volume: JsonMap): void {
     const users = (matches: (claim: JsonMap) => boolean) =>
       this.#parts.filter((one) => claimsOf(one).some(matches));
-    const volumeOf = ({ spec }: JsonMap): string => textOf(mapOf(spec)['volumeName']);
+    const volumeOf = ({ spec }: JsonMap): string => textOf(fieldAt(spec, 'volumeName'));
     const bound = users((claim) => volumeOf(claim) === part.name);
     const mayBind = (claim: JsonMap) =>
       volumeOf(claim) === '' && storageClassOf(claim) === storageClassOf(volume);
@@ -191,7 +192,7 @@ class LinkFinder {
   }
 
   #linkWebhook(part: Part, { clientConfig, rules, failurePolicy, namespaceSelector }: JsonMap): void {
-    const { name, namespace } = mapOf(mapOf(clientConfig)['service']);
+    const { name, namespace } = mapOf(fieldAt(clientConfig, 'service'));
     this.#add(part, 'joins', this.#named('Service', name, namespace));
     // A modelled webhook changes nothing, so it matters only if its outage rejects requests.
     if (failurePolicy === 'Ignore') return;
@@ -330,5 +331,5 @@ function claimsOf({ kind, objects }: Part): readonly JsonMap[] {
   const all = objects.map(mapOf);
   return kind === 'PersistentVolumeClaim'
     ? all
-    : all.flatMap(({ spec }) => listOf(mapOf(spec)['volumeClaimTemplates']).map(mapOf));
+    : all.flatMap(({ spec }) => listOf(fieldAt(spec, 'volumeClaimTemplates')).map(mapOf));
 }

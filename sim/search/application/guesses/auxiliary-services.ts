@@ -5,6 +5,7 @@ import type { Service } from '../../../../src/api/types/service.ts';
 import { targetLabel, type ServiceTarget } from '../../../checks/availability/service-workload.ts';
 import { selects } from '../../../cluster/containers/pod-ports.ts';
 import { webhooksOf } from '../../../cluster/manifests/adapt.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import type { Manifest } from '../../../cluster/manifests/manifest.ts';
 import { serviceKey } from '../../../cluster/traffic/endpoint-index.ts';
 import type { Assumption } from '../assumptions.ts';
@@ -41,7 +42,7 @@ function whyAuxiliary(service: Service, context: Context): string | undefined {
   const webhooks = context.manifests
     .flatMap(({ object, original = object }) => webhooksOf(original))
     .filter(({ clientConfig }) => {
-      const { name, namespace } = mapOf(mapOf(clientConfig)['service']);
+      const { name, namespace } = mapOf(fieldAt(clientConfig, 'service'));
       return name === metadata.name && namespace === metadata.namespace;
     });
   if (webhooks.some(({ failurePolicy }) => failurePolicy !== 'Ignore')) return undefined;

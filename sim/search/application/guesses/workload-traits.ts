@@ -6,6 +6,7 @@ import { matchesLabelSelector } from '../../../../src/api/meta/selector.ts';
 import type { PodDisruptionBudget } from '../../../../src/api/types/policy.ts';
 import { matchesImage, workloadKeys } from '../../../cluster/containers/behaviour.ts';
 import { selects } from '../../../cluster/containers/pod-ports.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { namespaceOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import { roleAllows } from '../../../cluster/manifests/placeholders.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
@@ -166,8 +167,8 @@ export function whyDataStore({ spec }: Workload, container = spec.containers[0])
 function roleNamesOf({ spec }: Workload, manifests: readonly Manifest[]): readonly unknown[] {
   const isOwn = ({ kind, name }: JsonMap) => kind === 'ServiceAccount' && name === spec.serviceAccountName;
   return manifests
-    .filter(({ object }) => listOf(mapOf(object)['subjects']).map(mapOf).some(isOwn))
-    .map(({ object }) => mapOf(mapOf(object)['roleRef'])['name']);
+    .filter(({ object }) => listOf(fieldAt(object, 'subjects')).map(mapOf).some(isOwn))
+    .map(({ object }) => fieldAt(object, 'roleRef', 'name'));
 }
 
 function isUnelectedController(workload: Workload, manifests: readonly Manifest[]): boolean {
@@ -177,7 +178,7 @@ function isUnelectedController(workload: Workload, manifests: readonly Manifest[
   const defined = manifests.flatMap((one) => textOf(mapOf(specOf(one)['names'])['plural']) || []);
   // The definitions may be outside the input, but no built-in group has a domain other than k8s.io.
   const named = roles
-    .flatMap(({ object }) => listOf(mapOf(object)['rules']).map(mapOf))
+    .flatMap(({ object }) => listOf(fieldAt(object, 'rules')).map(mapOf))
     .filter(({ apiGroups }) => listOf(apiGroups).some((group) => /\..*(?<!\.k8s\.io)$/.test(textOf(group))))
     .flatMap(({ resources }) => listOf(resources).map((one) => textOf(one).replace('/status', '')));
   return (

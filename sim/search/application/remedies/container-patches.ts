@@ -2,7 +2,8 @@
 
 import { mapOf } from '../../../../src/api/formats/json.ts';
 import type { DetailKey } from '../../../cluster/causes/details.ts';
-import { append, itemsAt, open, valueAt, type Fields } from './draft.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
+import { append, itemsAt, open, type Fields } from './draft.ts';
 import { onlyIf, podPatch, type Patch, type Patches, type PodTarget } from './patch.ts';
 
 const graceSecondsDefault = 30;
@@ -33,7 +34,7 @@ function extendGrace(pod: Fields, busySeconds: number): number {
 
 /** A hook that does more than sleep must not be replaced. */
 function onlySleeps(container: Fields): boolean {
-  const hook = valueAt(container, 'lifecycle', 'preStop');
+  const hook = fieldAt(container, 'lifecycle', 'preStop');
   return (
     hook === undefined ||
     'sleep' in mapOf(hook) ||
@@ -49,11 +50,11 @@ const delayStop = containerPatch<'seconds'>((named, { pod, finding }) => {
       one === named ||
       (portOf(one) !== undefined &&
         onlySleeps(one) &&
-        valueAt(one, 'lifecycle', 'preStop', 'exec') === undefined),
+        fieldAt(one, 'lifecycle', 'preStop', 'exec') === undefined),
   );
   const seconds = Math.max(
     finding.details.seconds,
-    ...serving.map((one) => Number(valueAt(one, 'lifecycle', 'preStop', 'sleep', 'seconds') ?? 0)),
+    ...serving.map((one) => Number(fieldAt(one, 'lifecycle', 'preStop', 'sleep', 'seconds') ?? 0)),
   );
   for (const container of serving) open(container, 'lifecycle')['preStop'] = { sleep: { seconds } };
   extendGrace(pod, seconds);
@@ -79,12 +80,12 @@ function partOf(probe: unknown, part: 'handler' | 'timing'): Fields {
 const probeReadiness = podPatch(({ pod }) => {
   const unprobed = itemsAt(pod, 'containers').filter(
     (one) =>
-      valueAt(one, 'readinessProbe') === undefined && (one['livenessProbe'] ?? portOf(one)) !== undefined,
+      fieldAt(one, 'readinessProbe') === undefined && (one['livenessProbe'] ?? portOf(one)) !== undefined,
   );
   for (const container of unprobed) {
     const probe = container['livenessProbe'] ?? { tcpSocket: { port: portOf(container) } };
     // An equal HTTP request would make the liveness probe fail whenever readiness does.
-    const port = valueAt(probe, 'httpGet', 'port');
+    const port = fieldAt(probe, 'httpGet', 'port');
     container['readinessProbe'] = {
       ...(port === undefined ? partOf(probe, 'handler') : { tcpSocket: { port } }),
       periodSeconds: 5,
@@ -102,8 +103,8 @@ const allowStart = containerPatch<'startMillis'>((container, { finding }) => {
 });
 
 const isolateLiveness = containerPatch((container) => {
-  const port = valueAt(container, 'livenessProbe', 'httpGet', 'port') ?? portOf(container);
-  if (port === undefined || valueAt(container, 'livenessProbe') === undefined) return undefined;
+  const port = fieldAt(container, 'livenessProbe', 'httpGet', 'port') ?? portOf(container);
+  if (port === undefined || fieldAt(container, 'livenessProbe') === undefined) return undefined;
   container['livenessProbe'] = { ...partOf(container['livenessProbe'], 'timing'), tcpSocket: { port } };
   return 'let the livenessProbe only connect, so that it does not check dependencies';
 });

@@ -1,6 +1,7 @@
 /** sim/search/application/remedies patches a copy of the user's objects, and tests the copy. */
 
 import { equalJson, isMap, listOf, mapOf, type JsonMap } from '../../../../src/api/formats/json.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import type { RawObject } from '../../../cluster/manifests/object-catalog.ts';
 import type { Culprit } from '../../../cluster/service-report.ts';
 
@@ -83,12 +84,8 @@ export function open(fields: Fields, ...path: readonly string[]): Fields {
   return path.reduce((parent, key) => (parent[key] ??= {}) as Fields, fields);
 }
 
-export function valueAt(fields: unknown, ...path: readonly string[]): unknown {
-  return path.reduce((parent, key) => mapOf(parent)[key] ?? undefined, fields);
-}
-
 export function itemsAt(fields: unknown, ...path: readonly string[]): readonly Fields[] {
-  return listOf(valueAt(fields, ...path)) as readonly Fields[];
+  return listOf(fieldAt(fields, ...path)) as readonly Fields[];
 }
 
 export function append(fields: Fields, key: string, item: Fields): void {

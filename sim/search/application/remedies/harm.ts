@@ -1,12 +1,12 @@
 /** Decides which remedies must not be offered, as patches or as advice, because no run would show their harm. */
 
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { namespaceOf, titleOf } from '../../../cluster/manifests/manifest.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
 import { blamedWorkload } from '../findings/classify.ts';
 import type { Finding } from '../findings/finding.ts';
 import { singletonOf } from '../guesses/trait.ts';
 import type { TestPlan } from '../plan-application.ts';
-import { valueAt } from './draft.ts';
 import { nameOf, type ConditionalPatch } from './patch.ts';
 
 /** If a patch must not be offered for the finding, this returns the advice that replaces it. */
@@ -23,7 +23,7 @@ export function objectionTo(
   const scaler = plan.scalers.find(
     (one) =>
       (one.metadata.namespace ?? workload.namespace) === workload.namespace &&
-      valueAt(one, 'spec', 'scaleTargetRef', 'name') === nameOf(workload),
+      fieldAt(one, 'spec', 'scaleTargetRef', 'name') === nameOf(workload),
   );
   if (reason === undefined && scaler !== undefined && finding.cause === 'single-replica')
     return `if two pods may run at once, raise the minimum of ${titleOf(scaler)} to 2; do not set replicas, which each deployment would reset`;
@@ -43,7 +43,7 @@ function whyNoSecondPod(workload: Workload, { traits, manifests }: TestPlan): st
   const isCapped = manifests.some(
     (one) =>
       namespaceOf(one) === namespace &&
-      valueAt(specOf(one), 'scaleTargetRef', 'name') === nameOf(workload) &&
+      fieldAt(specOf(one), 'scaleTargetRef', 'name') === nameOf(workload) &&
       (specOf(one)['maxReplicas'] ?? specOf(one)['maxReplicaCount']) === 1,
   );
   return isCapped ? 'its autoscaler allows only one' : singletonOf(workload, traits)?.evidence;

@@ -2,9 +2,10 @@
 
 import { equalJson, isMap, mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { formatYaml } from '../../../../src/api/yaml/format.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { releaseAnnotation } from '../../../cluster/manifests/manifest.ts';
 import type { Finding } from '../findings/finding.ts';
-import { valueAt, type Change } from './draft.ts';
+import type { Change } from './draft.ts';
 
 export const patchHeader = '# Written by `drydock sim test --patch`.';
 
@@ -45,8 +46,8 @@ export function patchFiles(
 }
 
 function releaseLines({ after }: Change): readonly string[] {
-  const release = textOf(valueAt(after, 'metadata', 'annotations', releaseAnnotation));
-  const line = `# Put the change of ${textOf(after['kind'])} ${textOf(valueAt(after, 'metadata', 'name'))} into the values or patches of ${release} instead.`;
+  const release = textOf(fieldAt(after, 'metadata', 'annotations', releaseAnnotation));
+  const line = `# Put the change of ${textOf(after['kind'])} ${textOf(fieldAt(after, 'metadata', 'name'))} into the values or patches of ${release} instead.`;
   return release === '' ? [] : [line.replaceAll(/[\s\u0085]/g, ' ')];
 }
 

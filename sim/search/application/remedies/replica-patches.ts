@@ -4,12 +4,13 @@ import { mapOf } from '../../../../src/api/formats/json.ts';
 import { addQuantities, formatQuantity, mustParseQuantity } from '../../../../src/api/formats/quantity.ts';
 import { matchesLabelSelector } from '../../../../src/api/meta/selector.ts';
 import { isSpot, spotLabels } from '../../../cluster/cloud/spot.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { zoneLabel } from '../../../cluster/node-groups.ts';
 import { zonesOf } from '../application-scenario.ts';
 import { hasClaims } from '../assumptions.ts';
 import { hasExclusiveClaim } from '../exposure.ts';
 import { whyDataStore } from '../guesses/workload-traits.ts';
-import { copyOf, itemsAt, open, valueAt, type Fields } from './draft.ts';
+import { copyOf, itemsAt, open, type Fields } from './draft.ts';
 import { nameOf, onlyIf, podPatch, type Patch, type Patches, type PodTarget } from './patch.ts';
 
 const required = 'requiredDuringSchedulingIgnoredDuringExecution';
@@ -31,7 +32,7 @@ const replicate = podPatch((target) => {
   const autoscaler = draft
     .list('HorizontalPodAutoscaler', workload.namespace)
     .map((one) => open(one, 'spec'))
-    .find((spec) => valueAt(spec, 'scaleTargetRef', 'name') === nameOf(workload));
+    .find((spec) => fieldAt(spec, 'scaleTargetRef', 'name') === nameOf(workload));
   if (autoscaler === undefined) open(object, 'spec')['replicas'] = 2;
   else {
     Object.assign(autoscaler, {
@@ -46,7 +47,7 @@ const replicate = podPatch((target) => {
 
 function budgetsOf({ draft, workload }: PodTarget): readonly Fields[] {
   return draft.list('PodDisruptionBudget', workload.namespace).filter((budget) => {
-    const selector = valueAt(budget, 'spec', 'selector');
+    const selector = fieldAt(budget, 'spec', 'selector');
     return selector !== undefined && matchesLabelSelector(mapOf(selector), workload.labels);
   });
 }
@@ -56,8 +57,8 @@ function limitEvictions(target: PodTarget): string | undefined {
   const [budget] = budgetsOf(target);
   if (budget !== undefined) return allowOneEviction(budget);
   const [selector, namespace] = [
-    valueAt(object, 'spec', 'selector'),
-    valueAt(object, 'metadata', 'namespace'),
+    fieldAt(object, 'spec', 'selector'),
+    fieldAt(object, 'metadata', 'namespace'),
   ];
   if (selector === undefined) return undefined;
   const kind = 'PodDisruptionBudget';
@@ -97,7 +98,7 @@ function spreadOver(topologyKey: string, { pod, object, workload }: PodTarget): 
       whenUnsatisfiable: 'DoNotSchedule',
       // Without this, a lost zone would still count, and keep the replacements of its pods pending.
       nodeTaintsPolicy: 'Honor',
-      labelSelector: copyOf(valueAt(object, 'spec', 'selector')),
+      labelSelector: copyOf(fieldAt(object, 'spec', 'selector')),
       ...(workload.kind === 'Deployment' && { matchLabelKeys: ['pod-template-hash'] }),
     },
   ];
@@ -105,7 +106,7 @@ function spreadOver(topologyKey: string, { pod, object, workload }: PodTarget): 
 
 /** Removes the pod's requirements for a node label, and reports whether it had any. */
 function unpin(key: string, pod: Fields): boolean {
-  const isSelected = valueAt(pod, 'nodeSelector', key) !== undefined;
+  const isSelected = fieldAt(pod, 'nodeSelector', key) !== undefined;
   if (isSelected) {
     delete open(pod, 'nodeSelector')[key];
     if (Object.keys(open(pod, 'nodeSelector')).length === 0) delete pod['nodeSelector'];
@@ -176,7 +177,7 @@ const preferSeparation = podPatch(({ pod, finding }) => {
 const prioritize = podPatch(({ pod, draft, plan }) => {
   const [kind, name] = ['PriorityClass', 'serving-first'];
   const values = plan.manifests.flatMap(({ object }) =>
-    object.kind === kind ? Number(valueAt(object, 'value') ?? 0) : [],
+    object.kind === kind ? Number(fieldAt(object, 'value') ?? 0) : [],
   );
   if (draft.find({ kind, name }) === undefined)
     draft.add({

@@ -2,17 +2,18 @@
 
 import { mapOf, textOf, type JsonMap } from '../../../../src/api/formats/json.ts';
 import { selects } from '../../../cluster/containers/pod-ports.ts';
+import { fieldAt } from '../../../cluster/manifests/fields.ts';
 import { specOf, type Workload } from '../../../cluster/manifests/workloads.ts';
 import { servicesIn } from '../container-facts.ts';
 import { portNumber } from '../guesses/trait.ts';
 import type { TestPlan } from '../plan-application.ts';
-import { append, itemsAt, open, valueAt } from './draft.ts';
+import { append, itemsAt, open } from './draft.ts';
 import { nameOf, onlyIf, podPatch, workloadNamed, type Patch, type Patches } from './patch.ts';
 
 const namespaceLabel = 'kubernetes.io/metadata.name';
 
 function selectorOf({ manifest, labels }: Workload): JsonMap {
-  return mapOf(valueAt(specOf(manifest), 'selector', 'matchLabels') ?? labels);
+  return mapOf(fieldAt(specOf(manifest), 'selector', 'matchLabels') ?? labels);
 }
 
 function setSpec(kind: string, field: string, value: string | boolean): Patch {
@@ -51,8 +52,8 @@ const correctBackend: Patch = ({ object, finding: { details } }) => {
   const number = onlyPort(details.ports);
   if (number === undefined) return undefined;
   const paths = itemsAt(object, 'spec', 'rules').flatMap((rule) => itemsAt(rule, 'http', 'paths'));
-  for (const backend of [valueAt(object, 'spec', 'defaultBackend'), ...paths.map((path) => path['backend'])])
-    if (valueAt(backend, 'service', 'name') === details.service)
+  for (const backend of [fieldAt(object, 'spec', 'defaultBackend'), ...paths.map((path) => path['backend'])])
+    if (fieldAt(backend, 'service', 'name') === details.service)
       open(mapOf(backend), 'service')['port'] = { number };
   for (const ref of itemsAt(object, 'spec', 'rules').flatMap((rule) => itemsAt(rule, 'backendRefs')))
     if (ref['name'] === details.service) ref['port'] = number;
@@ -117,7 +118,7 @@ const qualifyName = podPatch<'service' | 'host'>(({ pod, finding: { details } })
 
 const exemptOwnPods: Patch = ({ object, plan }) => {
   const exempted = itemsAt(object, 'webhooks').filter((webhook) => {
-    const { name, namespace } = mapOf(valueAt(webhook, 'clientConfig', 'service'));
+    const { name, namespace } = mapOf(fieldAt(webhook, 'clientConfig', 'service'));
     const service = servicesIn(plan.manifests).find(
       ({ metadata }) => metadata.name === name && metadata.namespace === namespace,
     );
