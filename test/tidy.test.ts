@@ -124,10 +124,15 @@ const readsUserObjects =
 const search = String.raw`\s*\.(?:includes|indexOf|match|matchAll|search)\(`;
 const textSearches = [
   String.raw`JSON\.stringify\((?:[^()]|\([^()]*\))*\)${search}`,
-  String.raw`\.(?:test|exec|includes)\(\s*JSON\.stringify\(`,
+  String.raw`\.(?:test|exec|includes)\([\s\w+]*JSON\.stringify\(`,
   String.raw`const (\w+) = JSON\.stringify\([^]*(?:\b\1${search}|\.(?:test|exec)\(\1\))`,
   String.raw`\b(?:finding\.message|diagnosis\.cause)${search}`,
 ].map((pattern) => new RegExp(pattern));
+/** The code that decides findings. It may quote a message, but another wording must not change the result. */
+const decidesFindings =
+  /^sim\/(?:search\/application\/(?!test-text)|checks\/(?:availability|operations)\/|cluster\/traffic\/)/;
+const messageSearch =
+  /\bmessage\)?[?!]?\s*\.(?:includes|indexOf|match|matchAll|search|split|startsWith|endsWith)\(|\.(?:test|exec)\([^)]*\bmessage\b/;
 
 function sourcesBelow(directory: string): [string, string][] {
   return readdirSync(join(root, directory), { recursive: true, encoding: 'utf8' })
@@ -172,6 +177,8 @@ function findViolations(file: string, text: string): string[] {
     return [...violations, `${file} imports a YAML package: use src/api/yaml, so that all readers agree`];
   if (readsUserObjects.test(file) && textSearches.some((pattern) => pattern.test(withoutComments(text))))
     violations.push(`${file} searches a serialized object or the message of a finding: read typed fields`);
+  else if (decidesFindings.test(file) && messageSearch.test(withoutComments(text)))
+    violations.push(`${file} searches the message of a component: read objects, reasons or filter results`);
   if (nondeterministicLayers.has(layer)) return violations;
   for (const module of modules) {
     if (module.startsWith('node:')) {
@@ -233,6 +240,9 @@ describe('the checks', () => {
     ['sim/search/application/a.ts', '/zone/.test(\nJSON.stringify(pod));'],
     ['sim/search/application/a.ts', "finding.message.includes('cpu=');"],
     ['sim/cluster/manifests/a.ts', "const text = JSON.stringify(pod);\ntext.includes('zone');"],
+    ['sim/checks/availability/a.ts', '/quota: (.+)/.exec(warning.message);'],
+    ['sim/checks/availability/a.ts', "message.split('preemption:');"],
+    ['sim/cluster/traffic/a.ts', 'names.test(text + JSON.stringify(selector));'],
     ['sim/unknown/a.ts', ''],
     ['sim/engine/a.ts', "import { Relay } from '../live/relay.ts';"],
     ['src/unknown/a.ts', ''],

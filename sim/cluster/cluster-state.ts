@@ -1,5 +1,8 @@
+import { matchesLabelSelector } from '../../src/api/meta/selector.ts';
 import type { ApiObject } from '../../src/api/types/meta.ts';
+import type { InspectedRejection } from '../../src/apiserver/admission/admission.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
+import { statefulSets } from '../../src/client/resources.ts';
 import { ContactLog } from './contacts.ts';
 import { Exemptions } from './exemptions.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
@@ -58,6 +61,8 @@ export class ClusterState {
   readonly rejectedAtMillis = new Map<string, number>();
   /** By attachment name, the last request to create it that failed and may still take effect. */
   readonly unknownAttachments = new Map<string, { readonly node: string; readonly atMillis: number }>();
+  /** By the UID of an existing controller, why admission last rejected one of its objects. */
+  readonly rejections = new Map<string, InspectedRejection['cause']>();
   readonly podNetwork = new PodNetworkFaults();
   /** Called with each change of an object, for a step that reacts to them. */
   onObjectChanged: ((object: ApiObject, isDeleted: boolean, revision: number) => void) | undefined;
@@ -118,6 +123,7 @@ export class ClusterState {
       this.#byUid.delete(uid);
       this.#createRevisions.delete(uid);
       this.#warnings.delete(uid);
+      this.rejections.delete(uid);
     } else {
       objects.set(key, object);
       this.#byUid.set(uid, object);
@@ -131,6 +137,18 @@ export class ClusterState {
     if (status < 400 || status === 404 || status === 409) return;
     const key = /\/namespaces\/([^/]+\/[^/?]+)/.exec(path)?.[1];
     if (key !== undefined) this.rejectedAtMillis.set(key, atMillis);
+  }
+
+  applyRejection({ object: { metadata }, cause }: InspectedRejection): void {
+    // The claims of a StatefulSet have no owner, but the labels of its selector.
+    const owner =
+      metadata.ownerReferences?.[0] ??
+      this.list(statefulSets).find(
+        (set) =>
+          set.metadata.namespace === metadata.namespace &&
+          matchesLabelSelector(set.spec.selector, metadata.labels),
+      )?.metadata;
+    if (owner !== undefined && this.#byUid.has(owner.uid)) this.rejections.set(owner.uid, cause);
   }
 
   applyWarning(uid: string, warning: ObjectWarning): void {

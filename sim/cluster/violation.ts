@@ -8,6 +8,8 @@ export interface Violation {
   readonly where?: string;
   readonly atMillis: number;
   readonly message: string;
+  /** Set if a step waited in vain for a condition. */
+  readonly isTimeout?: boolean;
   /** The API objects involved, as `objectLabel` names them. */
   readonly objects?: readonly string[];
   /** Set if the application's manifests caused the violation, and not the cluster. */

@@ -1,3 +1,4 @@
+import type { InspectedRejection } from '../../src/apiserver/admission/admission.ts';
 import type { PolicySource } from '../../src/scheduler/framework.ts';
 import { controllerTestTiming, isControllerTest } from './controller-run/test-controller.ts';
 import { observeApiClient, observeStoreClient } from '../cluster/cluster-observations.ts';
@@ -54,7 +55,10 @@ export function createObservedCluster(
     ...(onDecision !== undefined && { onDecision }),
   });
   for (const host of [...cluster.store.all, ...cluster.agents])
-    host.inspect = (cache, incarnation) =>
-      bus.emit({ type: 'cache-created', host: host.name, cache, isAlive: () => incarnation.alive });
+    host.inspect = (cache, incarnation) => {
+      const rejection = cache as InspectedRejection;
+      if (rejection.type === 'rejection') bus.state.applyRejection(rejection);
+      else bus.emit({ type: 'cache-created', host: host.name, cache, isAlive: () => incarnation.alive });
+    };
   return cluster;
 }

@@ -1,7 +1,7 @@
 import { AssertionError } from '../../src/base/assert.ts';
 import { PolicyError } from '../../src/scheduler/policies/policy-error.ts';
 import type { ApplicationReport } from '../cluster/service-report.ts';
-import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { ConditionTimeout, ScenarioError } from '../cluster/input/scenario-error.ts';
 import type { Checker, Violation } from '../cluster/observations.ts';
 import type { PodProblem } from '../cluster/pod-problems.ts';
 import type { RunFailure } from '../engine/core/event-loop.ts';
@@ -70,7 +70,13 @@ export function violationOfFailure({ host, atMillis, error }: RunFailure): Viola
   if (error instanceof ExtensionError) return { checker: 'extension', ...at, message: error.message };
   if (error instanceof GuestError) return { checker: error.checker, ...at, message: error.message };
   if (error instanceof PolicyError) return { checker: 'policy', ...at, message: error.message };
-  if (error instanceof ScenarioError) return { checker: 'scenario', ...at, message: error.message };
+  if (error instanceof ScenarioError)
+    return {
+      checker: 'scenario',
+      ...at,
+      message: error.message,
+      ...(error.cause instanceof ConditionTimeout && { isTimeout: true }),
+    };
   const message = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return { checker: 'crash', ...at, message };
 }

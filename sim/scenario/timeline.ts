@@ -3,7 +3,7 @@ import { must } from '../../src/base/assert.ts';
 import type { ApiClient } from '../../src/client/api-client.ts';
 import type { Platform } from '../../src/platform/platform.ts';
 import type { TargetContext } from './actions/action.ts';
-import { ScenarioError } from '../cluster/input/scenario-error.ts';
+import { ConditionTimeout, ScenarioError } from '../cluster/input/scenario-error.ts';
 import { roleText, type HostSelector, type Role, leaseRoles } from '../cluster/roles.ts';
 import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import { stepRandom } from '../cluster/input/ranges.ts';
@@ -23,9 +23,6 @@ const pollMillis = 20;
 const installMillisMax = 600_000;
 /** How long the objects wait for the nodes. */
 const nodesMillisMax = 30_000;
-
-/** A step's `when` did not become true. */
-class ConditionTimeout extends ScenarioError {}
 
 /** The current roles of a cluster's hosts. */
 export interface Roles<H> {

@@ -50,6 +50,6 @@ export interface Platform {
   readonly lastingErrors?: LastingErrors | undefined;
   /** The simulator's fault injection hooks. They do nothing in production. */
   readonly faults: FaultPoints;
-  /** Gives the simulator read access to a cache, so that it can compare the cache with its source. */
-  readonly inspect?: <T extends { readonly type: string }>(cache: T) => void;
+  /** Gives the simulator read access to internal state, such as a cache that it compares with its source. */
+  readonly inspect?: <T extends { readonly type: string }>(state: T) => void;
 }

@@ -17,7 +17,9 @@ async function run(objects, flags, baseline = []) {
   writeFileSync(file, objects.map((object) => JSON.stringify(object, null, 1)).join('\n---\n'));
   const input = new ApplicationInput();
   await input.add(file);
-  const { report } = await runApplicationTest(loadGroups(input, new ApplicationInput(), flags), {
+  // A stated capacity puts all workloads into one group. A cluster for each would cost several times as much.
+  const test = loadGroups(input, new ApplicationInput(), { nodeCapacity: 'cpu=2', ...flags });
+  const { report } = await runApplicationTest(test, {
     seeds: [1],
     failOn: 'error',
     baseline,
@@ -325,7 +327,6 @@ describe('sim test', () => {
     const { report } = await run([workload('web'), service('web'), stuck], {
       faults: 'drain',
       wait: '30s',
-      nodeCapacity: 'cpu=2',
     });
     expect(report.services).toMatchObject([{ verdict: 'not-tested', requests: 0 }]);
   });

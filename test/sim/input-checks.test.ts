@@ -54,6 +54,25 @@ describe('an object that the input lacks', () => {
     ['ingress-backend', [web(), service('web'), ingress('login')]],
     ['autoscaler', [web(), autoscaler('Deployment', 'login')]],
     ['no-pods', [web(), service('login')]],
+    ['unschedulable', [web({}, { nodeName: 'nas' })]],
+    ['unschedulable', [web({}, { schedulerName: 'batch' })]],
+    [
+      'unschedulable',
+      [
+        web(
+          {},
+          {
+            affinity: {
+              podAffinity: {
+                requiredDuringSchedulingIgnoredDuringExecution: [
+                  { topologyKey: 'zone', labelSelector: { matchLabels: { app: 'cache' } } },
+                ],
+              },
+            },
+          },
+        ),
+      ],
+    ],
   ])('is assumed, or is the error %s in a complete input (%#)', async (cause, objects) => {
     const { doubts, manifests } = await planOf(objects);
     expect(summary(doubts)).toBe('assumed-object warning');

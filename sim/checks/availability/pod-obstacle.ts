@@ -13,20 +13,12 @@ import {
 import { minTolerationMillis } from '../../../src/controllers/nodes/tolerations.ts';
 import { containerSecurityOf } from '../../../src/kubelet/container/security.ts';
 import { isKind, objectLabel } from '../../cluster/cluster-state.ts';
+import { fieldAt } from '../../cluster/manifests/fields.ts';
+import { referencesIn } from '../../cluster/manifests/placeholders.ts';
 import { workloadOf } from '../../cluster/pod-owner.ts';
 import { blame, type Diagnosis, type Explanation } from '../../cluster/service-report.ts';
 import type { Evidence } from './evidence.ts';
-
-/** The scheduler's messages, with the name of the constraint and its remedy. The first match applies. */
-const constraints: readonly (readonly [RegExp, string, string])[] = [
-  [/Insufficient|Too many pods/, 'capacity', 'add capacity, or lower the requests'],
-  [/free ports/, 'host-port', 'remove the hostPort, or replace pods without a surge'],
-  [/anti-affinity/, 'anti-affinity', 'make the anti-affinity preferred, or provide a spare node or zone'],
-  [/topology spread/, 'topology-spread', 'use whenUnsatisfiable: ScheduleAnyway, or nodeTaintsPolicy: Honor'],
-  [/volume|claim/i, 'volume', 'provide a node that can use the volume'],
-  [/pod affinity/, 'pod-affinity', 'make the pod affinity preferred'],
-  [/affinity\/selector/, 'node-selector', 'let the pods run on more nodes'],
-];
+import { constraintRemedies, schedulingConstraint } from './scheduling-constraint.ts';
 
 /** How long Kubernetes lets a pod tolerate a lost node by default. */
 export const tolerationMillisDefault = 300_000;
@@ -97,14 +89,9 @@ function evictionObstacle(pod: Pod, { state }: Evidence): Explanation | undefine
 
 function schedulingObstacle(pod: Pod, message: string, { state, history }: Evidence): Explanation {
   const cause = `${history.hasHadReadyPod(pod) ? 'the replacement' : `pod ${pod.metadata.name}`} could not be scheduled: ${message}`;
-  if (/volume node affinity|PersistentVolume's node affinity/.test(message))
-    return {
-      reason: 'volume-pinned',
-      cause,
-      remedy: 'replicate the data, because a disk cannot leave its zone',
-    };
-  const [, constraint = 'other', remedy] =
-    constraints.find(([pattern]) => pattern.test(message.split('preemption:')[0]!)) ?? [];
+  const constraint = schedulingConstraint(pod, state);
+  const remedy = constraintRemedies.get(constraint);
+  if (constraint === 'volume-pinned') return { reason: constraint, cause, remedy: remedy! };
   const rival = (constraint === 'capacity' ? state.list(pods) : []).find(
     ({ spec }) =>
       spec.nodeName !== undefined &&
@@ -151,11 +138,20 @@ function startObstacle(pod: Pod, { state }: Evidence): Explanation | undefined {
       details: { container, imagePullPolicy },
     };
   }
-  const { reason, message = '' } = state.warningOf(metadata.uid) ?? {};
+  const { reason, message = '', revision = 0 } = state.warningOf(metadata.uid) ?? {};
   const isWaiting = status?.phase === 'Pending' && state.containers(metadata.uid).length === 0;
   if (!isWaiting || (reason !== 'FailedAttachVolume' && reason !== 'FailedMount')) return undefined;
-  if (/configmap|secret/i.test(message))
-    return { reason: 'missing-reference', cause: `${subject} could not start: ${message}` };
+  const lacksSource = referencesIn(spec.volumes).some(({ resource, name, keys }) => {
+    const source = state.get(resource, metadata.namespace, name);
+    const hasKey = (key: string) =>
+      (fieldAt(source, 'data', key) ?? fieldAt(source, 'binaryData', key)) !== undefined;
+    // The kubelet may not have tried again since the object was created.
+    return (
+      source === undefined || state.createRevisionOf(source.metadata.uid)! > revision || !keys.every(hasKey)
+    );
+  });
+  if (lacksSource) return { reason: 'missing-reference', cause: `${subject} could not start: ${message}` };
+  if (reason === 'FailedMount' && claimsOf(pod).length === 0) return undefined;
   const workload = workloadOf(pod, state);
   const rival = state
     .list(pods)

@@ -80,7 +80,11 @@ export function creationObstacle(controller: ApiObject, state: ClusterState): Di
   const workload = workloadOf(controller, state);
   const cause = `${workload.kind} ${workload.metadata.name} cannot create pods: ${message}`;
   const details = { workload: objectLabel(workload) };
-  const [, webhook] = /failed calling webhook "([^"]+)"/.exec(message) ?? [];
+  const {
+    webhook,
+    quota: quotaName = '',
+    exceeded = [],
+  } = state.rejections.get(controller.metadata.uid) ?? {};
   if (webhook !== undefined) {
     const configuration = ['ValidatingWebhookConfiguration', 'MutatingWebhookConfiguration']
       .flatMap((kind) => state.list({ group: 'admissionregistration.k8s.io', kind }))
@@ -94,13 +98,12 @@ export function creationObstacle(controller: ApiObject, state: ClusterState): Di
       details: { ...details, webhook },
     });
   }
-  const [, name, requested = ''] = /exceeded quota: ([^,]+), requested: (\S+),/.exec(message) ?? [];
-  const quota = state.get(resourceQuotas, controller.metadata.namespace, name ?? '');
+  const quota = state.get(resourceQuotas, controller.metadata.namespace, quotaName);
   if (quota === undefined) return blame(workload, { reason: 'creation-rejected', cause });
   return blame(quota, {
     reason: 'quota',
     cause,
     remedy: 'raise the quota, or replace pods without a surge',
-    details: { ...details, exceeded: requested.replaceAll(/=[^,]*/g, '') },
+    details: { ...details, exceeded: exceeded.join() },
   });
 }

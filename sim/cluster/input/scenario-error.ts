@@ -2,3 +2,6 @@
 export class ScenarioError extends Error {
   override readonly name = 'ScenarioError';
 }
+
+/** The cluster did not reach a state in time. */
+export class ConditionTimeout extends ScenarioError {}

@@ -7,6 +7,7 @@ import type { Pod } from '../../../src/api/types/pod.ts';
 import { namespaces, networkPolicies } from '../../../src/client/resources.ts';
 import type { ClusterState } from '../cluster-state.ts';
 import type { PodLike } from '../containers/behaviour.ts';
+import { stringsIn } from '../manifests/placeholders.ts';
 
 /** How a client that is not one of the application's pods reaches a Service. */
 export const routes = ['proxy', 'ingress', 'load-balancer'] as const;
@@ -126,6 +127,9 @@ function mayDescribe({ ipBlock, namespaceSelector, podSelector }: PolicyPeer, ro
   if (route === 'proxy' || ipBlock !== undefined) return true;
   // An ingress controller runs in a namespace of its own.
   if (route === 'load-balancer' || namespaceSelector === undefined) return false;
-  const selector = JSON.stringify(podSelector ?? {});
-  return selector === '{}' || ingressControllers.test(selector + JSON.stringify(namespaceSelector));
+  const words = [podSelector, namespaceSelector].flatMap((one) => [
+    ...Object.keys(one?.matchLabels ?? {}),
+    ...stringsIn(one),
+  ]);
+  return stringsIn(podSelector).length === 0 || words.some((word) => ingressControllers.test(word));
 }

@@ -5,7 +5,7 @@ import { controllerOf } from '../../../src/controllers/ownership.ts';
 import { isServing, whyUnsettled } from '../../checks/operations/settled.ts';
 import type { ClusterState } from '../../cluster/cluster-state.ts';
 import { sampleMillis, stepRandom } from '../../cluster/input/ranges.ts';
-import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { ConditionTimeout } from '../../cluster/input/scenario-error.ts';
 import { durationMillis, durationSchema, objectSchema } from '../../cluster/input/schema.ts';
 import { zoneLabel } from '../../cluster/node-groups.ts';
 import type { Host } from '../../engine/host.ts';
@@ -63,7 +63,7 @@ export const failInTurn: Action = {
       for (const { owner, domains } of worst) if (domains.includes(target)) untested.delete(owner);
       await fail(context.hosts(each === 'node' ? target : { zone: target }), value as FailInTurn, context);
       if (!(await holdsWithin(durationMillis(within), () => whyUnsettled(state) === undefined, context)))
-        throw new ScenarioError(
+        throw new ConditionTimeout(
           `the condition was not met within ${within} after ${each} ${target} returned (${whyUnsettled(state)?.message})`,
         );
       await context.sleep(sampleMillis('1s..2s', random));

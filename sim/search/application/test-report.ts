@@ -446,11 +446,10 @@ export class TestSummary {
   }
 
   #problemOf(
-    { checker, message }: Violation,
+    { checker, message, isTimeout = checker === recoveryName }: Violation,
     { steps, podProblems }: Pick<SimulationReport, 'steps' | 'podProblems'>,
   ): Omit<Problem, keyof Origin> & { readonly type: 'start' | 'recovery' } {
     const hasStarted = Object.keys(steps).length > 0;
-    const isTimeout = checker === recoveryName || message.includes('condition was not met');
     const { wait } = this.#plan.application.settings;
     return {
       type: hasStarted ? 'recovery' : 'start',

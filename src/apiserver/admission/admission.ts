@@ -13,15 +13,29 @@ export interface AdmissionOptions extends AdmissionConfiguration {
   readonly toleratedSeconds?: AdmissionContext['toleratedSeconds'];
 }
 
+/** What the simulator sees of a rejected creation. Clients get the same facts only as a message. */
+export interface InspectedRejection {
+  readonly type: 'rejection';
+  readonly object: ApiObject;
+  /** The `cause` of the error: an unreachable webhook, or a quota and its exceeded resources. */
+  readonly cause: {
+    readonly webhook?: string;
+    readonly quota?: string;
+    readonly exceeded?: readonly string[];
+  };
+}
+
 /** The chain of all enabled plugins. */
 export class Admission implements AdmissionChain {
   readonly #plugins: readonly AdmissionPlugin[];
+  readonly #platform: AdmissionContext['platform'];
 
   constructor(
     given: Omit<AdmissionContext, keyof AdmissionOptions>,
     { enable = [], disable = [], ...configured }: AdmissionOptions = {},
   ) {
     const context: AdmissionContext = { ...given, ...configured };
+    this.#platform = context.platform;
     const enabled = admissionPlugins
       .filter(({ name, isDefault }) => (isDefault || enable.includes(name)) && !disable.includes(name))
       .map(({ create }) => create(context));
@@ -47,9 +61,13 @@ export class Admission implements AdmissionChain {
     let current = request;
     for (const plugin of this.#plugins) {
       if (plugin.mutate === undefined || !plugin.handles(current)) continue;
-      const result = request.runStep(plugin.mutate.bind(plugin, current));
-      const object = result instanceof Promise ? await result : result;
-      if (object !== current.object) current = { ...current, object };
+      try {
+        const result = request.runStep(plugin.mutate.bind(plugin, current));
+        const object = result instanceof Promise ? await result : result;
+        if (object !== current.object) current = { ...current, object };
+      } catch (error) {
+        this.#reject(request, error);
+      }
     }
     return current.object;
   }
@@ -58,8 +76,18 @@ export class Admission implements AdmissionChain {
   async validate(request: AdmissionRequest): Promise<void> {
     for (const plugin of this.#plugins) {
       if (plugin.validate === undefined || !plugin.handles(request)) continue;
-      const result = request.runStep(plugin.validate.bind(plugin, request));
-      if (result instanceof Promise) await result;
+      try {
+        const result = request.runStep(plugin.validate.bind(plugin, request));
+        if (result instanceof Promise) await result;
+      } catch (error) {
+        this.#reject(request, error);
+      }
     }
+  }
+
+  #reject({ object, old }: AdmissionRequest, error: unknown): never {
+    if (object !== undefined && old === undefined && error instanceof Error)
+      this.#platform.inspect?.<InspectedRejection>({ type: 'rejection', object, cause: error.cause ?? {} });
+    throw error;
   }
 }

@@ -110,7 +110,7 @@ function withUsage(request: AdmissionRequest, quota: ApiObject, added: Totals): 
     const format = (amounts: Totals): string =>
       exceeded.map((one) => `${one}=${formatQuantity(amounts.get(one) ?? zero)}`).join(',');
     const message = `exceeded quota: ${name}, requested: ${format(added)}, used: ${format(used)}, limited: ${format(hard)}`;
-    throw forbiddenRequest(request, message);
+    throw Object.assign(forbiddenRequest(request, message), { cause: { quota: name, exceeded } });
   }
   return counted.length === 0 ? quota : withUsed(quota, next);
 }

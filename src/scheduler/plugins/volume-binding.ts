@@ -32,7 +32,7 @@ export const volumeBindingArgs: Decoder<VolumeBindingArgs> = fields({
 const missingVolume = unresolvable(
   'node(s) unavailable due to one or more pvc(s) bound to non-existent pv(s)',
 );
-const nodeAffinityConflict = unresolvable("node(s) didn't match PersistentVolume's node affinity");
+export const nodeAffinityConflict = unresolvable("node(s) didn't match PersistentVolume's node affinity");
 const noVolume = unresolvable("node(s) didn't find available persistent volumes to bind");
 const unboundImmediate = unresolvable('pod has unbound immediate PersistentVolumeClaims');
 

@@ -63,6 +63,10 @@ export function* missingObjects(
         .filter(({ paths }) => fieldAt(from.object, ...paths[0]!) === undefined)
         .map(({ missing }) => missing),
     );
+    if (isComplete && assumed.size > 0) {
+      yield unplaceable(from, [...assumed].join(', '));
+      assumed.clear();
+    }
     for (const reference of own) {
       if (defined.has(keyOf(reference)) || isMentioned(reference.name, reference.namespace)) continue;
       const candidates = given
@@ -84,6 +88,17 @@ export function assumedObjects(from: Manifest, what: string): Cause {
     ...subjectOf(from),
     cause: `${titleOf(from.object)} refers to ${what}, which the input does not have; the test assumed that the cluster does`,
     remedy: 'check that something else creates each object; with --complete, a missing one is an error',
+  };
+}
+
+function unplaceable(from: Manifest, what: string): Cause {
+  return {
+    reason: 'unschedulable',
+    severity: 'error',
+    basis: 'static',
+    ...subjectOf(from),
+    cause: `${titleOf(from.object)} cannot be scheduled without ${what}, which the input does not have`,
+    remedy: 'correct or remove the rule, or add what it names to the input',
   };
 }
 

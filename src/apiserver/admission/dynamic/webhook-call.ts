@@ -191,7 +191,7 @@ export function webhookDenial(name: string, response: JsonMap): ApiError {
 
 /** Returns the error for a failed call to a webhook that fails closed. */
 export function webhookFailure(name: string, cause: string): ApiError {
-  return internal(`failed calling webhook "${name}": ${cause}`);
+  return Object.assign(internal(`failed calling webhook "${name}": ${cause}`), { cause: { webhook: name } });
 }
 
 export function warningsIn(response: JsonMap): readonly string[] {
