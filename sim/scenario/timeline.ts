@@ -9,7 +9,7 @@ import type { FaultTarget, TargetHost } from '../engine/fault-target.ts';
 import { stepRandom } from '../cluster/input/ranges.ts';
 import type { ClusterState } from '../cluster/cluster-state.ts';
 import { podTemplateOf } from '../cluster/manifests/pod-templates.ts';
-import { applyManifests } from '../cluster/admin/apply-manifests.ts';
+import { deployReleases } from '../cluster/admin/deploy-releases.ts';
 import { OperationQueue } from '../cluster/admin/operation-queue.ts';
 import { sampleOf } from '../cluster/admin/pod-selection.ts';
 import { Task } from '../cluster/admin/task.ts';
@@ -94,7 +94,7 @@ export class Timeline<H extends TargetHost> {
     if (api !== undefined) {
       const context = this.#contextOf(new Task(this.#platform.clock, installMillisMax));
       if (scenario.manifests.some(podTemplateOf)) await this.#awaitNodes();
-      await applyManifests(scenario.manifests, { ...context, api }, { isInstall: true });
+      await deployReleases(scenario.manifests, { ...context, api }, { isInstall: true });
       this.#options.installed?.();
     }
     for (const step of scenario.timeline) {

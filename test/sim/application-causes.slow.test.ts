@@ -62,6 +62,61 @@ function cronJob(name, schedule, seconds, job) {
   };
 }
 
+function inWave(number, object, release = 'Application argocd/shop', more = {}) {
+  const annotations = {
+    'drydock.dev/release': release,
+    'argocd.argoproj.io/sync-wave': String(number),
+    ...more,
+  };
+  return { ...object, metadata: { ...object.metadata, annotations } };
+}
+
+const configMap = (name) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } });
+const mounting = (name, source) => workload(name, { pod: { volumes: [{ name: 'v', configMap: source }] } });
+
+describe('waves', () => {
+  it('do not start after a workload that never becomes healthy', async () => {
+    const { found, report } = await run(
+      [
+        inWave(0, mounting('early', { name: 'late' })),
+        inWave(0, mounting('keyless', { name: 'empty', items: [{ key: 'a', path: 'a' }] })),
+        inWave(0, configMap('empty')),
+        inWave(1, configMap('late')),
+        inWave(0, mounting('next', { name: 'late' }), 'Application argocd/next', {
+          'drydock.dev/awaits': 'Deployment default/keyless',
+        }),
+      ],
+      { faults: 'drain', zones: '1', nodes: '1' },
+    );
+    expect(found).toEqual(['early: helm-hook error static', 'keyless: missing-reference error simulated']);
+    expect(report.findings[1].message).toMatch(/; this blocks wave 1 and 1 more$/);
+    expect(report.problems[0].message).toMatch(/is blocked, because Deployment \w+ did not become healthy/);
+  });
+
+  it('are not blocked by a later independent release, or by a guess', async () => {
+    const initContainers = [
+      { name: 'wait', image: 'busybox', command: ['sh', '-c', 'until wget http://db; do :; done'] },
+    ];
+    const { found, report } = await run(
+      [
+        inWave(
+          0,
+          workload('web', {
+            pod: { initContainers },
+            container: { envFrom: [{ configMapRef: { name: 'shared' } }] },
+          }),
+        ),
+        inWave(1, workload('db', { container: graceful })),
+        inWave(1, service('db')),
+        inWave(0, configMap('shared'), 'Application argocd/other'),
+      ],
+      { faults: 'rollout', zones: '1', nodes: '1' },
+    );
+    expect(found).toEqual(['web: hook-dependency warning inferred']);
+    expect(report.coverage.tested).toHaveLength(2);
+  });
+});
+
 describe('sim test', () => {
   it('requires of a Service for one member only that it answers and recovers', async () => {
     const podName = 'statefulset.kubernetes.io/pod-name';

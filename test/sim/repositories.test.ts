@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 
 import { workloadsOf } from '../../sim/cluster/manifests/workloads.ts';
 import { matchesGlob } from '../../sim/runner/repository/checkout.ts';
+import { inOrder } from '../../sim/runner/repository/release-order.ts';
 import { substitute } from '../../sim/runner/repository/substitute.ts';
 import { blockedWaves } from '../../sim/search/application/input-checks/sync-waves.ts';
 import { satisfies } from '../../sim/runner/repository/chart-store.ts';
@@ -203,4 +204,44 @@ it.each([
   ['app-[a-c]?', 'app-b1', 'app-d1'],
 ])('the pattern %s matches %s, but not %s', (glob, inside, outside) => {
   expect([matchesGlob(inside, glob), matchesGlob(outside, glob)]).toEqual([true, false]);
+});
+
+const unit = (kind, name, spec, parent = undefined) => ({
+  parent,
+  documents: [{ object: settings(name) }],
+  deployer: { subject: { kind, namespace: 'flux', name }, spec },
+});
+
+it.each([
+  [{}, {}, undefined],
+  [{ wait: true }, {}, 'Kustomization flux/base,HelmRelease flux/db'],
+  [{ wait: true }, { install: { disableWait: true } }, 'Kustomization flux/base'],
+  [{ healthChecks: [{ kind: 'HelmRelease', name: 'db' }] }, {}, 'HelmRelease flux/db'],
+  [{ healthChecks: [{ kind: 'Deployment', namespace: 'a', name: 'b' }] }, {}, 'Deployment a/b'],
+])('an indirect dependent of a Kustomization %j with a HelmRelease %j awaits %s', (spec, helm, expected) => {
+  const base = unit('Kustomization', 'base', spec);
+  const apps = unit('Kustomization', 'apps', { dependsOn: [{ name: 'middle' }] });
+  const ordered = inOrder({}, [
+    apps,
+    unit('HelmRelease', 'web', {}, apps),
+    unit('Kustomization', 'middle', { dependsOn: [{ name: 'base' }] }),
+    base,
+    unit('HelmRelease', 'db', helm, base),
+  ]);
+  const { name, annotations } = ordered.at(-1).documents[0].object.metadata;
+  expect([name, annotations?.['drydock.dev/awaits']]).toEqual(['web', expected]);
+});
+
+it.each([
+  [{}, undefined],
+  [{ 'resource.customizations.health.argoproj.io_Application': 'return hs' }, 'Application default/a'],
+])('with the settings %j, an Application of a later wave awaits %s', (data, expected) => {
+  const { manifests } = loadFrom(
+    repository({
+      'cluster/apps.yaml': [application('b', { path: 'b' }, {}, wave(1)), application('a', { path: 'a' })],
+      'a/all.yaml': settings('argocd-cm', data),
+      'b/all.yaml': settings('late'),
+    }),
+  );
+  expect(manifests.at(-1).object.metadata.annotations['drydock.dev/awaits']).toBe(expected);
 });

@@ -48,14 +48,14 @@ export const operationCauses = {
     ...simulatedError,
     field: 'metadata.annotations',
     traits: ['symptom'],
-    text: 'A hook failed or did not complete, so Helm or Argo CD would stop. Usually it needs an object that is created later or already deleted. It also covers a workload that needs an object of a later sync wave.',
+    text: 'A hook failed or did not complete, so Helm or Argo CD would stop. Usually it needs an object that is created later or already deleted. It also covers a workload that needs an object of a later sync wave or of a dependent release.',
   },
   'hook-dependency': {
     ...staticError,
     field: 'metadata.annotations',
     details: ['container', 'service'],
     restsOn: 'depends-on',
-    text: 'A hook calls a Service that is not available when the hook runs. Before an installation, no Service of the release exists.',
+    text: 'A hook calls a Service that is not available when the hook runs. Before an installation, no Service of the release exists. It also covers a workload that waits for the pods of a later sync wave or of a dependent release.',
   },
   'helm-conflict': {
     ...staticError,

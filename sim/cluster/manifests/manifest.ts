@@ -30,6 +30,8 @@ export interface Manifest {
   readonly hook?: Hook;
   /** Set if Argo CD applies the object, which it does in ascending waves. A hook has a weight instead. */
   readonly wave?: number;
+  /** How long its release waits for a workload that makes no progress. Without it, nothing is awaited. */
+  readonly healthTimeoutMillis?: number | undefined;
   /** The owners that the object names without a UID (owners.ts). */
   readonly owners?: readonly Owner[];
 }
@@ -46,10 +48,13 @@ export interface Release {
 /** Keeps an object in its release when it is copied into a scenario. The value is that of `releaseKeyOf`. */
 export const releaseAnnotation = 'drydock.dev/release';
 
+/** Lists the releases and workloads that must be healthy before an object is applied, as `releaseKeyOf` names them. */
+export const awaitsAnnotation = 'drydock.dev/awaits';
+
 /** Marks a workload whose replicas Argo CD sets only when it creates it. */
 export const keptReplicasAnnotation = 'drydock.dev/keeps-replicas';
 
-export function releaseKeyOf({ kind, namespace, name }: Release): string {
+export function releaseKeyOf({ kind, namespace, name }: Omit<Release, 'location'>): string {
   return `${kind} ${namespace}/${name}`;
 }
 

@@ -465,7 +465,7 @@ export class ObjectCatalog {
       ...origin,
       locate,
       sources: translated?.sources ?? [given],
-      ...(release && { release }),
+      ...(release && { release, healthTimeoutMillis: this.#hookTimeoutMillis }),
       ...(wave !== undefined && { wave }),
       ...(raw.kind !== given.kind && {
         translatedFrom: given,

@@ -6,7 +6,14 @@ import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { fieldAt } from './fields.ts';
 import { isDefinition } from './kinds.ts';
-import { releaseAnnotation, type Manifest, type Unsimulated } from './manifest.ts';
+import {
+  awaitsAnnotation,
+  namespaceOf,
+  releaseKeyOf,
+  releaseAnnotation,
+  type Manifest,
+  type Unsimulated,
+} from './manifest.ts';
 import type { Notices } from './notices.ts';
 import type { SourceObject } from './rendering.ts';
 import { deploysPods } from './translations.ts';
@@ -14,6 +21,40 @@ import { deploysPods } from './translations.ts';
 /** The objects that no release names form one of their own. */
 export function releasesIn(objects: readonly SourceObject[]): readonly (readonly SourceObject[])[] {
   return [...groupedBy(objects, ({ object }) => object.metadata.annotations?.[releaseAnnotation]).values()];
+}
+
+export function isSameRelease({ release: a }: Manifest, { release: b }: Manifest): boolean {
+  return a?.kind === b?.kind && a?.namespace === b?.namespace && a?.name === b?.name;
+}
+
+/** Reports whether Flux or Argo CD applies `later` only when `earlier` is healthy. */
+export function awaits(later: Manifest, earlier: Manifest): boolean {
+  const { object, release } = earlier;
+  if (release === undefined) return false;
+  if (isSameRelease(later, earlier))
+    return release.kind === 'Application' && stageOf(later) > stageOf(earlier);
+  const own = { kind: object.kind, namespace: namespaceOf(earlier) ?? '', name: object.metadata.name ?? '' };
+  const awaited = later.object.metadata.annotations?.[awaitsAnnotation]?.split(',') ?? [];
+  return [release, own].some((one) => awaited.includes(releaseKeyOf(one)));
+}
+
+/** Other objects count as healthy once they are applied, and hooks once they have run. */
+export function hasHealth({ object, resource, hook }: Manifest): boolean {
+  const isWorkload =
+    resource.isCustom !== true && ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'].includes(object.kind);
+  return isWorkload && hook === undefined && object.metadata.name !== undefined;
+}
+
+/** Names the step of a deployment that has `later`, as seen from `earlier`. */
+export function stageText(later: Manifest, earlier: Manifest): string {
+  if (later.release !== undefined && !isSameRelease(later, earlier)) return releaseKeyOf(later.release);
+  return later.hook?.phase === 'post' ? 'the PostSync phase' : `wave ${stageOf(later)}`;
+}
+
+function stageOf({ hook, wave = 0 }: Manifest): number {
+  return hook === undefined
+    ? wave
+    : { pre: -Infinity, sync: hook.weight, post: Infinity, skipped: 0 }[hook.phase];
 }
 
 /** Operators bring hundreds of definitions, which take longer to validate and install than all other objects. */

@@ -126,7 +126,9 @@ export class DependencyCalls {
     // An inference must not deadlock an application that may well start on a real cluster.
     const service = this.#serviceOf(call, caller.pod);
     if (service === undefined) return failure;
-    const isIgnored = isLazy(call) ? this.#leadsTo(service, caller.pod) : !this.#hasWorkload(service);
+    const isIgnored = isLazy(call)
+      ? this.#leadsTo(service, caller.pod) || (isGuessed(caller) && !this.#hasWorkload(service))
+      : !this.#hasWorkload(service);
     return isIgnored ? undefined : failure;
   }
 

@@ -2,18 +2,18 @@
 
 import { join } from 'node:path';
 
-import { equalJson, listOf, mapOf, textOf } from '../../../src/api/formats/json.ts';
+import { equalJson, mapOf, textOf } from '../../../src/api/formats/json.ts';
 import { splitGroupVersion } from '../../../src/api/meta/resource.ts';
 import { waveOf } from '../../cluster/manifests/argo-sync.ts';
 import { isExported } from '../../cluster/manifests/cluster-export.ts';
 import { fieldAt } from '../../cluster/manifests/fields.ts';
 import { releaseAnnotation, releaseKeyOf, type Release } from '../../cluster/manifests/manifest.ts';
-import { referencesIn } from '../../cluster/manifests/placeholders.ts';
 import { withMetadata, type Document } from '../../cluster/manifests/rendering.ts';
 import { renderApplicationSet } from './argo-application-set.ts';
 import { renderApplication } from './argo-application.ts';
 import type { Deployed, Deployer } from './deployer.ts';
 import { hasInputs, renderHelmRelease, renderKustomization } from './flux.ts';
+import { inOrder, type Unit } from './release-order.ts';
 import type { Workspace } from './workspace.ts';
 
 const deployersMax = 2000;
@@ -34,14 +34,6 @@ export function rendererOf({
   return isExported(object)
     ? undefined
     : renderers.get(`${object.kind}.${splitGroupVersion(object.apiVersion).group}`);
-}
-
-/** Objects that are applied together: those of a `path` of the input, or those of a `deployer`. */
-interface Unit {
-  readonly documents: readonly Document[];
-  readonly path?: string;
-  readonly deployer?: Deployer;
-  readonly parent?: Unit;
 }
 
 /** Returns all objects in the order of deployment. `input` is the real path that contains the `parts`. */
@@ -134,55 +126,4 @@ export function inRelease(
 ): readonly Document[] {
   const annotations = { [releaseAnnotation]: releaseKeyOf(release) };
   return documents.map((one) => ({ ...withMetadata(one, { namespace, annotations }), release }));
-}
-
-/**
- * Sorts each unit after its parent and after all that its `dependsOn` deploys. Flux and Argo CD retry a release until
- * the others have supplied its hooks, so units with Jobs come as late as they can.
- */
-function inOrder(workspace: Workspace, units: readonly Unit[]): readonly Unit[] {
-  const byKey = new Map(units.map((unit) => [unit.deployer && releaseKeyOf(unit.deployer.subject), unit]));
-  const dependenciesOf = ({ deployer }: Unit): readonly Unit[] =>
-    listOf(deployer?.spec['dependsOn']).flatMap((reference) => {
-      const key = releaseKeyOf({ ...deployer!.subject, ...mapOf(reference) });
-      if (!byKey.has(key))
-        workspace.note(deployer!.subject, `depends on ${key}, which is assumed to exist elsewhere`);
-      return byKey.get(key) ?? [];
-    });
-  const dependencies = new Map(units.map((unit) => [unit, dependenciesOf(unit)]));
-  const familyOf = (unit: Unit): readonly Unit[] => [
-    unit,
-    ...units.filter(({ parent }) => parent === unit).flatMap(familyOf),
-  ];
-  const jobsOf = ({ documents }: Unit) =>
-    documents.map(({ object }) => object).filter(({ kind }) => kind === 'Job');
-  const suppliers = new Map(
-    units.flatMap((unit) =>
-      unit.documents.map(({ object: { kind, metadata } }) => [
-        `${kind} ${metadata.namespace} ${metadata.name}`,
-        unit,
-      ]),
-    ),
-  );
-  const suppliersOf = (unit: Unit): readonly Unit[] =>
-    jobsOf(unit).flatMap((job) =>
-      referencesIn(job).flatMap(
-        ({ resource, name }) => suppliers.get(`${resource.kind} ${job.metadata.namespace} ${name}`) ?? [],
-      ),
-    );
-  const awaitedBy = (unit: Unit): ReadonlySet<Unit> => {
-    const awaited = new Set(dependencies.get(unit));
-    for (const one of awaited) for (const other of dependencies.get(one)!) awaited.add(other);
-    return awaited;
-  };
-  const visited = new Set<Unit>();
-  const visit = (unit: Unit | undefined): readonly Unit[] => {
-    if (unit === undefined || visited.has(unit)) return [];
-    visited.add(unit);
-    if (awaitedBy(unit).has(unit))
-      workspace.gap(unit.deployer!.subject, 'its dependsOn forms a cycle, so Flux never deploys it', false);
-    const wanted = [...dependencies.get(unit)!.flatMap(familyOf), ...suppliersOf(unit)];
-    return [...[unit.parent, ...wanted.filter((one) => !awaitedBy(one).has(unit))].flatMap(visit), unit];
-  };
-  return [...units.filter((unit) => jobsOf(unit).length === 0), ...units].flatMap(visit);
 }

@@ -2,8 +2,9 @@ import { mapOf } from '../../../src/api/formats/json.ts';
 import { err, ok } from '../../../src/base/result.ts';
 import { rejectedDeployment, replicaDrop } from '../../checks/operations/damage.ts';
 import { autoscalerOf, type Replicated } from '../../checks/operations/settled.ts';
-import { applyManifests, HookError } from '../../cluster/admin/apply-manifests.ts';
-import { ScenarioError } from '../../cluster/input/scenario-error.ts';
+import { HookError } from '../../cluster/admin/apply-manifests.ts';
+import { deployReleases } from '../../cluster/admin/deploy-releases.ts';
+import { ConditionTimeout, ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { objectSchema } from '../../cluster/input/schema.ts';
 import { namespaceOf, type Manifest } from '../../cluster/manifests/manifest.ts';
 import type { RawObject } from '../../cluster/manifests/object-catalog.ts';
@@ -58,21 +59,24 @@ export const deploy: Action = {
     let current = objects[0];
     const lastHooks = objects.findLastIndex(({ hook }) => hook === undefined || hook.phase === 'pre') + 1;
     try {
-      await applyManifests(objects.slice(0, lastHooks), withNewTask(context), {
+      await deployReleases(objects.slice(0, lastHooks), withNewTask(context), {
         isInstall: false,
-        around: (manifest, apply) => {
-          current = manifest;
-          return checkReplicas(manifest, apply, isScaledUp, context);
-        },
+        around: (manifest, apply) =>
+          checkReplicas(manifest, apply, isScaledUp, context).finally(() => (current = manifest)),
       });
       const operator = withNewTask(context);
       for (const ref of remove) {
         const uid = (await find(ref, operator))?.metadata.uid;
         if (uid !== undefined) await deleteObject(ref, { uid, propagationPolicy: 'Background' }, operator);
       }
-      await applyManifests(objects.slice(lastHooks), operator, { isInstall: false });
+      await deployReleases(
+        objects.slice(lastHooks),
+        operator,
+        { isInstall: false },
+        objects.slice(0, lastHooks),
+      );
     } catch (error) {
-      if (!(error instanceof ScenarioError)) throw error;
+      if (!(error instanceof ScenarioError) || error instanceof ConditionTimeout) throw error;
       if (error instanceof HookError) {
         context.report(failedHook(error, objects, context.state));
         await error.cleanUp();

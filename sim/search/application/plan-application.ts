@@ -34,7 +34,7 @@ import { guessAssumptions, unusedReferences } from './guesses/guess-text.ts';
 import { currentBehaviours, guessTraits, scenarioBehaviours } from './guesses/guess-traits.ts';
 import { clientPortsOf, planTraffic, withUsedPort } from './plan-traffic.ts';
 import { trafficAssumptions, trafficGaps } from './traffic-assumptions.ts';
-import { helmConflicts, hookDependencies, lateSecrets } from './release-checks.ts';
+import { helmConflicts, hookDependencies, lateSecrets, waveDependencies } from './release-checks.ts';
 import { findStaleConfig } from './stale-config.ts';
 
 export interface PlanOptions {
@@ -219,6 +219,7 @@ export function planApplication(
       ...lateSecrets(workloads, foreign),
       ...helmConflicts(manifests, oldManifests),
       ...hookDependencies(containers, manifests),
+      ...waveDependencies(containers, manifests),
       ...containerDoubts(containers, manifests, traits),
       ...closedPorts,
       ...(options.inputCauses ?? inputCauses(manifests, { foreign, isComplete: options.isComplete })),

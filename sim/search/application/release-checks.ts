@@ -1,10 +1,12 @@
 /** The failures of a Helm release that its manifests show without a run. */
 
 import { subjectOf } from '../../checks/operations/damage.ts';
+import { selects } from '../../cluster/containers/pod-ports.ts';
 import { hookEventsOf } from '../../cluster/manifests/helm.ts';
 import { identityOf, namespaceOf, titleOf, type Manifest } from '../../cluster/manifests/manifest.ts';
+import { awaits, hasHealth, stageText, isSameRelease } from '../../cluster/manifests/releases.ts';
 import type { Cause } from '../../cluster/service-report.ts';
-import type { ContainerFacts } from './container-facts.ts';
+import { servicesIn, type ContainerFacts } from './container-facts.ts';
 import { fieldAt } from '../../cluster/manifests/fields.ts';
 import { referencesIn } from '../../cluster/manifests/placeholders.ts';
 import type { Workload } from '../../cluster/manifests/workloads.ts';
@@ -89,6 +91,35 @@ export function* hookDependencies(
   }
 }
 
+/** A run starts a container without a Service that has no workload yet, so that a wrong guess cannot block it. */
+export function* waveDependencies(
+  containers: readonly ContainerFacts[],
+  manifests: readonly Manifest[],
+): Iterable<Cause> {
+  for (const {
+    workload: { manifest, namespace: own },
+    container,
+    calls,
+  } of containers.filter((one) => hasHealth(one.workload.manifest)))
+    for (const { service, namespace = own } of calls.filter((call) => call.for !== 'requests')) {
+      const callee = servicesIn(manifests).find(
+        ({ metadata }) => metadata.name === service && metadata.namespace === namespace,
+      );
+      const servers = containers.flatMap(({ workload }) =>
+        callee && selects(callee, { metadata: workload }) ? workload.manifest : [],
+      );
+      if (servers.length > 0 && servers.every((one) => awaits(one, manifest)))
+        yield {
+          reason: 'hook-dependency',
+          severity: 'error',
+          ...subjectOf(manifest),
+          cause: `the first sync never ends, because ${titleOf(manifest.object)} needs Service ${service} of ${stageText(servers[0]!, manifest)}, which waits for it`,
+          remedy: `deploy the pods of ${service} first`,
+          details: { container: container.name, service },
+        };
+    }
+}
+
 /** A placeholder exists from the start, but an operator creates the real Secret only after its custom resource. */
 export function* lateSecrets(
   workloads: readonly Workload[],
@@ -121,8 +152,4 @@ function hookTermsOf({ hook }: Manifest) {
   return hook?.isArgo === true
     ? { tool: 'Argo CD', before: 'PreSync', after: 'PostSync' }
     : { tool: 'Helm', before: 'pre-install', after: 'post-install' };
-}
-
-export function isSameRelease({ release: a }: Manifest, { release: b }: Manifest): boolean {
-  return a?.kind === b?.kind && a?.namespace === b?.namespace && a?.name === b?.name;
 }

@@ -9,6 +9,7 @@ import type { SimulationReport } from '../../scenario/report.ts';
 import { recoveryName, zonesOf } from './application-scenario.ts';
 import type { FaultKind, TestSettings } from './application.ts';
 import { cronMinutesOf } from './exposure.ts';
+import { withBlockedStages } from './input-checks/sync-waves.ts';
 import type { TestPlan } from './plan-application.ts';
 import { compareStrings } from '../../../src/base/order.ts';
 import { downtimes } from './trial-steps.ts';
@@ -199,7 +200,7 @@ export function emptyReport(settings: TestSettings): TestReport {
   return withVerdict(report, { failOn: undefined, baseline: [] });
 }
 
-type Scope = Pick<PlannedGroup, 'name' | 'workloads' | 'copies'>;
+type Scope = Pick<PlannedGroup, 'name' | 'workloads' | 'copies' | 'input'>;
 
 /** Accumulates the reports of a group's runs. */
 export class TestSummary {
@@ -222,7 +223,12 @@ export class TestSummary {
   #leanRuns = 0;
 
   constructor(plan: TestPlan, replayOf: (seed: number) => string, gate: Gate, scope?: Scope) {
-    this.#scope = scope ?? { name: 'all', workloads: plan.workloads, copies: new Set() };
+    this.#scope = scope ?? {
+      name: 'all',
+      workloads: plan.workloads,
+      copies: new Set(),
+      input: plan.manifests,
+    };
     this.#gate = gate;
     const { settings, services } = plan.application;
     this.#plan = plan;
@@ -439,7 +445,7 @@ export class TestSummary {
       ...[...this.runs.values()].flatMap(({ findings }) => findings),
     ];
     return mergeFindings(all).map((finding) => ({
-      ...finding,
+      ...withBlockedStages(finding, this.#scope.input),
       ...locate(finding, plan.manifests),
       ...(accepts(this.#gate.baseline, finding) && { isAccepted: true }),
     }));

@@ -18,7 +18,7 @@ export function findingOf(
   plan: TestPlan,
   named?: CauseName,
 ): Finding {
-  const root = staleAddressOf(rootOf(diagnosis), plan.doubts) ?? withProbePort(rootOf(diagnosis), plan);
+  const root = staleAddressOf(rootOf(diagnosis), plan.doubts) ?? withKnownCause(rootOf(diagnosis), plan);
   const { culprit, remedy, details = {} } = root;
   const cause = named ?? causeOf(root, plan);
   const entry = entryOf(cause);
@@ -44,10 +44,18 @@ export function findingOf(
   return attributed(finding, plan);
 }
 
-/** A probe of a port that is known to be closed explains why its pods exit or are not ready. */
-function withProbePort(diagnosis: Diagnosis, { doubts }: TestPlan): Diagnosis {
-  if (diagnosis.reason !== 'container-exit' && diagnosis.reason !== 'not-ready') return diagnosis;
-  const confirmed = doubts.filter(({ reason, severity }) => reason === 'probe-port' && severity === 'error');
+/** The errors that the manifests show, by the symptom that they explain in a run. */
+const knownCauses: Partial<Record<Diagnosis['reason'], Diagnosis['reason']>> = {
+  'container-exit': 'probe-port',
+  'not-ready': 'probe-port',
+  'missing-reference': 'helm-hook',
+  unschedulable: 'helm-hook',
+};
+
+function withKnownCause(diagnosis: Diagnosis, { doubts }: TestPlan): Diagnosis {
+  const confirmed = doubts.filter(
+    ({ reason, severity }) => reason === knownCauses[diagnosis.reason] && severity === 'error',
+  );
   return confirmed.find(({ culprit }) => equalJson(culprit, diagnosis.culprit)) ?? diagnosis;
 }
 

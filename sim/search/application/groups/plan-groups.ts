@@ -3,7 +3,7 @@ import { compareStrings } from '../../../../src/base/order.ts';
 import { err, type Result } from '../../../../src/base/result.ts';
 import { appliedEntries, workloadId, type Behaviour } from '../../../cluster/containers/behaviour.ts';
 import { isPodIdentity } from '../../../cluster/containers/pod-ports.ts';
-import { titleOf } from '../../../cluster/manifests/manifest.ts';
+import { titleOf, type Manifest } from '../../../cluster/manifests/manifest.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import { containerFactsOf, podOf, type ContainerFacts } from '../container-facts.ts';
 import { isCulprit } from '../findings/finding.ts';
@@ -25,6 +25,8 @@ export interface PlannedGroup {
   readonly services: readonly string[];
   /** The objects that other groups test, as `Kind namespace/name`. */
   readonly copies: ReadonlySet<string>;
+  /** The objects of all groups. */
+  readonly input: readonly Manifest[];
   readonly plan: Result<TestPlan, string>;
   readonly options: PlanOptions;
   readonly newDraft: () => Draft;
@@ -72,6 +74,7 @@ export function planGroups(
         namespace,
       );
     })
+    .map((group) => ({ ...group, input: current }))
     .toSorted((a, b) => compareStrings(a.name, b.name));
 }
 
@@ -80,7 +83,7 @@ function planGroup(
   [current, old]: readonly Version[],
   given: PlanOptions,
   namespace: string | undefined,
-): PlannedGroup {
+): Omit<PlannedGroup, 'input'> {
   const newDraft = () => new Draft(current!.sources, namespace);
   const from = old?.sources[0] && {
     manifests: old.manifests,

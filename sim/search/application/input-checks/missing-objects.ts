@@ -11,9 +11,9 @@ import { namespaceOf, titleOf, type Manifest } from '../../../cluster/manifests/
 import { placementOf } from '../../../cluster/manifests/outside-fields.ts';
 import { isImplied, requirementsOf, roleAllows, stringsIn } from '../../../cluster/manifests/placeholders.ts';
 import { podTemplateOf } from '../../../cluster/manifests/pod-templates.ts';
+import { isSameRelease } from '../../../cluster/manifests/releases.ts';
 import type { Cause } from '../../../cluster/service-report.ts';
 import { areSimilar, areVariants, isMisspelling } from '../guesses/similar-names.ts';
-import { isSameRelease } from '../release-checks.ts';
 import { storageClassesOf } from '../stand-ins.ts';
 
 interface Reference {
@@ -58,15 +58,12 @@ export function* missingObjects(
     const own = references.get(from)!;
     const alsoNamed = new Set(own.map(keyOf));
     // The name of an exported node is replaced, and not removed.
-    const assumed = new Set(
-      placementOf({ ...from, object: from.original ?? from.object }, given)
-        .filter(({ paths }) => fieldAt(from.object, ...paths[0]!) === undefined)
-        .map(({ missing }) => missing),
-    );
-    if (isComplete && assumed.size > 0) {
-      yield unplaceable(from, [...assumed].join(', '));
-      assumed.clear();
-    }
+    const removed = placementOf({ ...from, object: from.original ?? from.object }, given)
+      .filter(({ paths }) => fieldAt(from.object, ...paths[0]!) === undefined)
+      .filter(({ paths }) => paths[0]!.at(-1) !== 'schedulerName' || !given.some(isSchedulerRole))
+      .map(({ missing }) => missing);
+    if (isComplete && removed.length > 0) yield unplaceable(from, removed.join(', '));
+    const assumed = new Set(isComplete ? [] : removed);
     for (const reference of own) {
       if (defined.has(keyOf(reference)) || isMentioned(reference.name, reference.namespace)) continue;
       const candidates = given
@@ -89,6 +86,13 @@ export function assumedObjects(from: Manifest, what: string): Cause {
     cause: `${titleOf(from.object)} refers to ${what}, which the input does not have; the test assumed that the cluster does`,
     remedy: 'check that something else creates each object; with --complete, a missing one is an error',
   };
+}
+
+/** A scheduler's name is in its own configuration, so only its permissions show that the input has one. */
+function isSchedulerRole({ object }: Manifest): boolean {
+  return stringsIn([fieldAt(object, 'rules'), fieldAt(object, 'roleRef')]).some(
+    (one) => one === 'pods/binding' || one === 'system:kube-scheduler',
+  );
 }
 
 function unplaceable(from: Manifest, what: string): Cause {
