@@ -20,7 +20,8 @@ async function run(objects, flags, baseline = []) {
   // A stated capacity puts all workloads into one group. A cluster for each would cost several times as much.
   const test = loadGroups(input, new ApplicationInput(), { nodeCapacity: 'cpu=2', ...flags });
   const { report } = await runApplicationTest(test, {
-    seeds: [1],
+    // Explicit seeds would also run the checkers of drydock's own components.
+    seeds: undefined,
     failOn: 'error',
     baseline,
     jobs: 1,
@@ -72,7 +73,11 @@ function inWave(number, object, release = 'Application argocd/shop', more = {}) 
 }
 
 const configMap = (name) => ({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name } });
-const mounting = (name, source) => workload(name, { pod: { volumes: [{ name: 'v', configMap: source }] } });
+const mounting = (name, source) =>
+  workload(name, {
+    pod: { volumes: [{ name: 'v', configMap: source }] },
+    container: { volumeMounts: [{ name: 'v', mountPath: '/v' }] },
+  });
 
 describe('waves', () => {
   it('do not start after a workload that never becomes healthy', async () => {
@@ -355,9 +360,9 @@ describe('sim test', () => {
     );
     expect(report.coverage).toEqual({
       tested: [],
-      untested: ['CronJob/default/gated', 'Deployment/default/scaled'],
-      jobs: ['CronJob/default/nightly', 'Job/default/once-*'],
-      idle: ['CronJob/default/suspended', 'Deployment/default/off'],
+      untested: ['Deployment/default/scaled', 'CronJob/default/gated'],
+      jobs: ['Job/default/once-*', 'CronJob/default/nightly'],
+      idle: ['Deployment/default/off', 'CronJob/default/suspended'],
     });
   });
 

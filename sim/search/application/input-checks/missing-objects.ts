@@ -103,6 +103,7 @@ function unplaceable(from: Manifest, what: string): Cause {
     ...subjectOf(from),
     cause: `${titleOf(from.object)} cannot be scheduled without ${what}, which the input does not have`,
     remedy: 'correct or remove the rule, or add what it names to the input',
+    details: { constraint: 'other' },
   };
 }
 
