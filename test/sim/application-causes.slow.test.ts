@@ -18,10 +18,10 @@ async function run(objects, flags, baseline = []) {
   const input = new ApplicationInput();
   await input.add(file);
   // A stated capacity puts all workloads into one group. A cluster for each would cost several times as much.
-  const test = loadGroups(input, new ApplicationInput(), { nodeCapacity: 'cpu=2', ...flags });
+  const cluster = { nodeCapacity: 'cpu=2', ...(flags.faults === 'rollout' && { zones: '1', nodes: '1' }) };
+  const test = loadGroups(input, new ApplicationInput(), { ...cluster, ...flags });
   const { report } = await runApplicationTest(test, {
-    // Explicit seeds would also run the checkers of drydock's own components.
-    seeds: undefined,
+    seeds: [1],
     failOn: 'error',
     baseline,
     jobs: 1,
@@ -91,7 +91,7 @@ describe('waves', () => {
           'drydock.dev/awaits': 'Deployment default/keyless',
         }),
       ],
-      { faults: 'drain', zones: '1', nodes: '1' },
+      { faults: 'rollout' },
     );
     expect(found).toEqual(['early: helm-hook error static', 'keyless: missing-reference error simulated']);
     expect(report.findings[1].message).toMatch(/; this blocks wave 1 and 1 more$/);
@@ -115,7 +115,7 @@ describe('waves', () => {
         inWave(1, service('db')),
         inWave(0, configMap('shared'), 'Application argocd/other'),
       ],
-      { faults: 'rollout', zones: '1', nodes: '1' },
+      { faults: 'rollout' },
     );
     expect(found).toEqual(['web: hook-dependency warning inferred']);
     expect(report.coverage.tested).toHaveLength(2);
@@ -123,6 +123,19 @@ describe('waves', () => {
 });
 
 describe('sim test', () => {
+  it('blames a slow registration and not the preStop hook, and warns if the Namespace is unknown', async () => {
+    const target = { 'service.beta.kubernetes.io/aws-load-balancer-nlb-target-type': 'ip' };
+    const objects = ['default', 'unknown'].flatMap((namespace) =>
+      [workload(namespace, { container: graceful }), service(namespace, { type: 'LoadBalancer' })].map(
+        (one) => inWave(0, { ...one, metadata: { name: namespace, namespace } }, undefined, target),
+      ),
+    );
+    expect((await run(objects, { faults: 'rollout' })).found).toEqual([
+      'default: load-balancer-registration error simulated',
+      'unknown: load-balancer-registration warning simulated',
+    ]);
+  });
+
   it('requires of a Service for one member only that it answers and recovers', async () => {
     const podName = 'statefulset.kubernetes.io/pod-name';
     const { found } = await run(

@@ -95,6 +95,12 @@ export class OutageTracker {
     // The first request may have gone to a pod that had just stopped, which does not explain a full outage.
     if (streak.isFull && streak.diagnosis.reason === 'unknown' && request.diagnosis !== undefined)
       streak.diagnosis = this.#explainer.full(request);
+    // No preStop hook helps if the outage goes on after the load balancer has removed the old pods.
+    if (
+      streak.diagnosis.reason === 'load-balancer-delay' &&
+      request.diagnosis?.reason === 'load-balancer-registration'
+    )
+      streak.diagnosis = this.#explainer.full(request);
     if (!streak.isFull || sentMillis < streak.obstacleCheckedMillis + obstacleEveryMillis) return;
     // A replacement pod would not repair a broken route.
     if (!hasTrait(streak.diagnosis.reason, 'broken-route')) streak.obstacle ??= this.#explainer.obstacle();

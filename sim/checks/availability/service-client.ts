@@ -213,6 +213,7 @@ function unsent(sentMillis: number): FailedRequest {
 
 function unregistered(service: Service): RequestFailure {
   const cause = `the old pods of ${service.metadata.name} were removed before the load balancer had registered the new ones`;
-  const remedy = "add the load balancer's readiness gate to the pods, or set minReadySeconds";
+  const remedy =
+    "add the load balancer's readiness gate to the pods or, by its label, to their Namespace in the input, or set minReadySeconds";
   return { error: cause, diagnosis: blame(service, { reason: 'load-balancer-registration', cause, remedy }) };
 }

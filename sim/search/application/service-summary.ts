@@ -8,7 +8,13 @@ import {
   type ServiceReport,
 } from '../../cluster/service-report.ts';
 import { withGuess } from './findings/attribute.ts';
-import { countedLossOf, isAcceptedRisk, isAdvisoryFault, sourceOf } from './findings/classify.ts';
+import {
+  mayHaveGate,
+  countedLossOf,
+  isAcceptedRisk,
+  isAdvisoryFault,
+  sourceOf,
+} from './findings/classify.ts';
 import type { Finding } from './findings/finding.ts';
 import { findingOf, outageFindings } from './findings/run-findings.ts';
 import type { TestPlan } from './plan-application.ts';
@@ -106,6 +112,7 @@ export class ServiceSummary {
         const exceedsLimit =
           measurement.role !== 'metrics' &&
           !isAdvisoryFault(origin.fault, plan) &&
+          !mayHaveGate(source, plan) &&
           (outage.ongoing === true || !plan.auxiliary.includes(service)) &&
           ((fullMillisOf(outage) > outageMillisMax && !isAcceptedRisk(source, origin.fault, plan)) ||
             (losesTooMany && countedLossOf(outage, plan) > 0));

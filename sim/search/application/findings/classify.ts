@@ -2,6 +2,7 @@
 
 import { lostRequestsOf } from '../../../checks/availability/service-bounds.ts';
 import { hasTrait, type CauseName } from '../../../cluster/causes/table.ts';
+import { titleOf } from '../../../cluster/manifests/manifest.ts';
 import type { Workload } from '../../../cluster/manifests/workloads.ts';
 import type { Diagnosis, Outage, ServiceReport } from '../../../cluster/service-report.ts';
 import type { FaultKind } from '../application.ts';
@@ -93,6 +94,19 @@ export function isAcceptedRisk(outage: Outage, fault: FaultKind, plan: TestPlan)
   return (
     hasTrait(trigger, 'host-failure') ||
     ['rollout', 'recreate-strategy', 'eviction', 'no-readiness-probe'].includes(trigger)
+  );
+}
+
+/** A label of the Namespace can add the readiness gate, and a repository may leave that object to another tool. */
+export function mayHaveGate({ reason, culprit }: Diagnosis, { manifests, application }: TestPlan): boolean {
+  return (
+    reason === 'load-balancer-registration' &&
+    !application.settings.isOutageMaxExplicit &&
+    application.settings.lostRequestsMax === undefined &&
+    manifests.some((one) => isCulprit(one, culprit) && one.release !== undefined) &&
+    manifests.some(
+      ({ object, isStandIn }) => isStandIn && titleOf(object) === `Namespace ${culprit?.namespace}`,
+    )
   );
 }
 
