@@ -171,7 +171,10 @@ export class NodeContainers implements ProcessSupervisor {
       if (guest === undefined) return exited;
       // The model still responds to probes, because a guest cannot accept connections.
       const { pid } = running.facts;
-      return Promise.race([exited, runInContainer(guest, { host: this.#host, pid, plan, container, self })]);
+      return Promise.race([
+        exited,
+        runInContainer(guest, { host: this.#host, pid, plan, pod, container, self }),
+      ]);
     };
   }
 

@@ -27,7 +27,7 @@ export class FileError extends Error {
   readonly code: string;
 
   constructor(code: string, target: string | number) {
-    super(`${code}: cannot use the file '${target}'`);
+    super(`${code}: ${code === 'ENOENT' ? 'no such file or directory' : 'cannot use the file'} '${target}'`);
     this.code = code;
   }
 }

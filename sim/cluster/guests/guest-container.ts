@@ -1,4 +1,4 @@
-import type { Container } from '../../../src/api/types/pod.ts';
+import type { Container, Pod } from '../../../src/api/types/pod.ts';
 import { must } from '../../../src/base/assert.ts';
 import { decodeUtf8 } from '../../../src/base/bytes.ts';
 import type { ContainerPlan } from '../../../src/kubelet/runtime/isolation/isolation.ts';
@@ -24,6 +24,7 @@ interface GuestContainer {
   readonly host: Host;
   readonly pid: number;
   readonly plan: ContainerPlan;
+  readonly pod: Pod;
   readonly container: Container;
   readonly self: ProgramProcess;
 }
@@ -31,7 +32,7 @@ interface GuestContainer {
 /** Runs a guest as the process of a container, and resolves with its exit code. */
 export function runInContainer(
   guest: Guest,
-  { host, pid, plan, container, self }: GuestContainer,
+  { host, pid, plan, pod, container, self }: GuestContainer,
 ): Promise<number> {
   const child = must(host.processes.running.get(pid));
   const { incarnation } = child;
@@ -67,9 +68,9 @@ export function runInContainer(
       args: argumentsOf(plan.command, container).map((word) => replacedArguments.get(word) ?? word),
       env: plan.environment,
       files: () => readers.flatMap((read) => read()),
-      mountPoints: mounts.map(({ containerPath, hostPath, readOnly }) => ({
-        path: containerPath,
-        isWritable: readOnly !== true && hostPath.includes('empty-dir/'),
+      mountPoints: (container.volumeMounts ?? []).map(({ name, mountPath, readOnly }) => ({
+        path: mountPath,
+        isWritable: !readOnly && pod.spec.volumes?.find((one) => one.name === name)?.emptyDir !== undefined,
       })),
       token: () => {
         const [file] = account === undefined ? [] : filesAt(fileSystem, `${account.hostPath}/token`, '');

@@ -1,7 +1,8 @@
 import type { ObjectTracker } from './object-tracker.ts';
 import type { Fault } from './plan.ts';
 import type { ObjectEvent, RunRequest } from './run-record.ts';
-import { compareSchedule, learnSchedules, tickMillis, ticksOf, type Schedule } from './schedules.ts';
+import { compareSchedule, learnSchedules, tickMillis, ticksOf } from './schedules.ts';
+import type { Schedule } from './state/checkpoint.ts';
 import { expectedAt } from './state/reference.ts';
 import type { Symptom } from './state/symptom.ts';
 

@@ -8,20 +8,11 @@
 
 import { groupedBy, sum } from '../../../src/base/lists.ts';
 import type { ObjectEvent } from './run-record.ts';
+import type { Schedule } from './state/checkpoint.ts';
 import type { Symptom } from './state/symptom.ts';
 
-export interface Schedule {
-  /** The `series` of its objects' events. */
-  readonly series: string;
-  readonly periodMillis: number;
-  /** The number of objects that each tick creates. */
-  readonly count: number;
-  /** The number of objects that the controller creates for each of those, by kind. */
-  readonly dependents: Readonly<Record<string, number>>;
-}
-
 /** What has happened since the latest change of the user. */
-export interface Timeline {
+interface Timeline {
   readonly events: readonly ObjectEvent[];
   /** The times at which a fault lasted or the controller was not working, in ascending order. */
   readonly disturbances: readonly number[];
@@ -104,8 +95,10 @@ function isPunctual(
   periodMillis: number,
   { events, disturbances }: Timeline,
 ): boolean {
-  // The first object may be a reaction to another writer, instead of to the time.
-  const before = previous ?? events.findLast((one) => !one.isByController && one.kind !== 'Node' && one.atMillis < atMillis);
+  // The first object may be a reaction to another writer, instead of to the time. Nodes only send heartbeats.
+  const before =
+    previous ??
+    events.findLast((one) => !one.isByController && one.kind !== 'Node' && one.atMillis < atMillis);
   return (
     atMillis - (before?.atMillis ?? atMillis) > periodMillis / 2 &&
     !disturbances.some((time) => time < atMillis && time > atMillis - periodMillis * periods.recovery)

@@ -1,4 +1,3 @@
-import type { Schedule } from '../schedules.ts';
 import type { Fields } from './fields.ts';
 
 /** `Kind namespace/name` or `Kind name`. The random part of a generated name is `*`. */
@@ -13,6 +12,16 @@ export interface ObjectState {
   readonly isDerived: boolean;
   /** Whether it is older than the first change. Such an object is listed only if the controller has changed it. */
   readonly isInstalled: boolean;
+}
+
+export interface Schedule {
+  /** The `series` of its objects' events. */
+  readonly series: string;
+  readonly periodMillis: number;
+  /** The number of objects that each tick creates. */
+  readonly count: number;
+  /** The number of objects that the controller creates for each of those, by kind. */
+  readonly dependents: Readonly<Record<string, number>>;
 }
 
 /** The cluster after it has settled. */
