@@ -157,7 +157,7 @@ describe.each(sampled)('the package installed from $name', { timeout: 120_000 },
     );
     const listed = (await drydock('sim', 'list')).trim().split('\n').slice(1);
     expect(listed.map((line) => line.split(' ')[0])).toEqual(names.toSorted());
-    expect(await drydock('sim', 'deaf-follower')).toMatch(/^✔ passed {2}deaf-follower, seed 1\n/);
+    expect(await drydock('sim', 'lost-disk')).toMatch(/^✔ passed {2}lost-disk, seed 1\n/);
   });
 
   it('compares policies, including a TypeScript file, and writes a report with charts', async () => {
