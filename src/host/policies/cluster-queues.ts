@@ -28,6 +28,13 @@ export function readClusterQueues(
   const warnings = new Set<string>();
   const entries = new Map<string, string[]>();
   const keys = new Set<string>();
+  // Nearly all jobs request these, so a site without any quota for them has excluded them from Kueue's checks.
+  const unchecked = ['cpu', 'memory'].filter(
+    (resource) => !objects.some(({ spec }) => covers(spec, resource)),
+  );
+  if (unchecked.length > 0)
+    warnings.add(`no queue covers ${unchecked.join(' or ')}, so Kueue is assumed to ignore such requests`);
+  const checked = Object.keys(units).filter((resource) => !unchecked.includes(resource));
   for (const { apiVersion, kind, metadata, spec, ...rest } of objects) {
     if (kind === 'Configuration') {
       const { fairSharing, ...unused } = rest;
@@ -50,6 +57,13 @@ export function readClusterQueues(
       const values = {
         ...quotasOf(listOf(resourceGroups).map(mapOf), warn),
         ...(kind === 'Cohort' ? cohortParametersOf(own, warn) : queueParametersOf(name, own, warn)),
+        uncovered:
+          kind === 'Cohort'
+            ? ''
+            : checked
+                .filter((resource) => !covers(spec, resource))
+                .join('/')
+                .replace(nvidiaGpu, 'gpu'),
         // A weight is a quantity, such as 500m.
         weights: isMap(fairSharing) ? `${countOf('cpu', fairSharing['weight'] ?? 1)}` : '',
       };
@@ -113,12 +127,20 @@ function translate(field: string, value: unknown, table: Readonly<Record<string,
   throw new Error(`invalid ${field} ${textOf(value)}: expected one of ${Object.keys(table).join(', ')}`);
 }
 
+function listQuotas(groups: unknown): readonly JsonMap[] {
+  return listOf(groups)
+    .flatMap((group) => listOf(mapOf(group)['flavors']))
+    .flatMap((flavor) => listOf(mapOf(flavor)['resources']).map(mapOf));
+}
+
+function covers(spec: unknown, resource: string): boolean {
+  return listQuotas(mapOf(spec)['resourceGroups']).some(({ name }) => name === resource);
+}
+
 function quotasOf(groups: readonly JsonMap[], warn: Warn): Record<string, string> {
   if (groups.some(({ flavors }) => listOf(flavors).length > 1))
     warn('the quotas of its flavors are added up');
-  const quotas = groups
-    .flatMap(({ flavors }) => listOf(flavors))
-    .flatMap((flavor) => listOf(mapOf(flavor)['resources']).map(mapOf));
+  const quotas = listQuotas(groups);
   for (const { name, nominalQuota, borrowingLimit: _borrow, lendingLimit: _lend, ...rest } of quotas) {
     if (nominalQuota === undefined) throw new Error(`${textOf(name)} has no nominalQuota`);
     if (!Object.hasOwn(units, textOf(name))) warn(`the quota of ${textOf(name)} has no effect`);

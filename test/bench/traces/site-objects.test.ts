@@ -83,6 +83,19 @@ describe('a policy file', () => {
     expect(await replayWith(queue('a', a), queue('b', b))).toMatchObject({ starts });
   });
 
+  it.each([[[]], [[{ kind: 'Configuration', fairSharing: {} }]]])(
+    'lends no resource to a queue that does not cover it, given %j',
+    async (more) => {
+      const { starts, warnings } = await replayWith(
+        object('ClusterQueue', 'a', { cohort }),
+        queue('b', { cohort }),
+        ...more,
+      );
+      expect(starts[2]).toBe(10);
+      expect(warnings).toContain('the queue of a does not cover gpu');
+    },
+  );
+
   it('reports what it cannot use', async () => {
     const { warnings } = await replayWith({ items: [queue('a', { stopPolicy: 'Hold' })] });
     expect(warnings).toContain('ClusterQueue a: stopPolicy has no effect');

@@ -20,6 +20,7 @@ export function readSlurmSite(
   readText: (path: string) => string,
 ): { site: SlurmSite; values: Record<string, string>; files: SettingsFile[] } {
   const files: { path: string; warnings: string[] }[] = [];
+  let clusterName: string | undefined;
   const readLines = (path: string): string[] => {
     const warnings: string[] = [];
     if (files.push({ path, warnings }) > filesMax)
@@ -28,7 +29,11 @@ export function readSlurmSite(
       .replaceAll(/^([^#|'\n]*)(?<!\\)#.*/gm, '$1')
       .replaceAll(/\\[ \t]*\n/g, '');
     return text.split('\n').flatMap((line) => {
-      const included = /^\s*include\s+"?([^\s"]+)/i.exec(line)?.[1];
+      clusterName = /(?:^|\s)ClusterName\s*=\s*"?([^\s"]+)/i.exec(line)?.[1] ?? clusterName;
+      const included = /^\s*include\s+"?([^\s"]+)/i.exec(line)?.[1]!.replaceAll('%c', () => {
+        if (clusterName !== undefined) return clusterName;
+        throw new Error(`cannot expand %c in ${JSON.stringify(line.trim())}: set ClusterName before it`);
+      });
       if (included === undefined) return /^[\s|]*$/.test(line) || heading.test(line) ? [] : line;
       // A copy of the configuration directory still has the site's absolute paths.
       const found = [included, basename(included)].map((name) => resolve(dirname(path), name)).find(isFile);

@@ -1,6 +1,7 @@
 /** Reads slurm.conf, or the output of `scontrol show config` and `scontrol show partition`. */
 
 import { invalid } from '../../../scheduler/jobs/policies/parameters.ts';
+import { backfillParameters } from '../../../scheduler/jobs/policies/slurm/backfill.ts';
 import { parseTres, type Partition } from '../../../scheduler/jobs/policies/slurm/site.ts';
 import { describeUnused, Settings } from './settings.ts';
 
@@ -14,6 +15,7 @@ const weightNames = {
 };
 const modelledFlags =
   /^(?:(?:NO_)?FAIR_TREE|MAX_TRES(?:_GRES)?|SMALL_RELATIVE_TO_TIME|NO_NORMAL_(?:ALL|ASSOC|PART|QOS|TRES))$/i;
+const backfillSetting = new RegExp(`^(${Object.keys(backfillParameters).join('|')})=(\\d+)$`, 'i');
 /** The settings of daemons, logs and task launch, which do not decide when a job starts. */
 const operational =
   /^(?:Slurm|Control|Backup|Cluster|Auth|Cred|Crypto|Acc|JobAcct|JobComp|JobCred|Mail|Mpi|Proctrack|Task|Switch|Propagate|Plug|Debug|Log|Tmp|GresTypes|Kill|MinJobAge|FirstJobId|ReturnToService|TreeWidth)|(?:Timeout|Port|Location|Dir)$/i;
@@ -79,8 +81,14 @@ function parametersOf(settings: Settings, flags: readonly string[]): Record<stri
     dampening: settings.number('FairShareDampeningFactor'),
     algorithm: flags.includes('NO_FAIR_TREE') || flags.includes('DEPTH_OBLIVIOUS') ? 'classic' : 'fair-tree',
     backfill: !settings.flags('SchedulerType', /\/(?:builtin|backfill)$/i).includes('SCHED/BUILTIN'),
+    reserve: 'all',
     limits: enforced.some((flag) => ['LIMITS', 'SAFE', 'ALL', '2'].includes(flag)),
   };
+  for (const item of settings.flags('SchedulerParameters', backfillSetting)) {
+    const [, name, value] = backfillSetting.exec(item.toLowerCase()) ?? [];
+    // Slurm replaces 0 with the default.
+    if (Number(value) > 0) Object.assign(values, { [name!]: value });
+  }
   // With a maximum of 0, all jobs have the same age factor.
   if (values['max-age'] === 0) Object.assign(values, { age: 0, 'max-age': undefined });
   settings.flags('SelectType', /\/cons_t?res$/i);

@@ -19,7 +19,16 @@ export const easy: QueuePolicyDefinition<EasyParameters> = {
   create: (parameters) => easyBackfilling(parameters, 'in-order'),
 };
 
-type Backfill = 'in-order' | 'shortest-first' | 'none';
+type Backfill = 'in-order' | 'shortest-first' | 'none' | ((round: BackfillRound) => void);
+
+/** The state after the first job that does not fit, for a policy that makes its own reservations. */
+export interface BackfillRound {
+  readonly pass: Pass;
+  readonly timeline: Timeline;
+  readonly queue: Backlog;
+  readonly gate: Gate;
+  readonly millisOf: (job: JobInfo) => number;
+}
 
 /** Holds jobs for reasons other than room. A held job gets no reservation, and blocks no other. */
 export interface Gate {
@@ -46,11 +55,11 @@ class EasyScheduler {
   /** The jobs of `#queue`, by predicted run time. */
   readonly #byLength = new Backlog();
   readonly #candidates: Backlog;
-  readonly #backfills: boolean;
+  readonly #method: Backfill;
   readonly #gate: Gate | undefined;
 
   constructor(parameters: EasyParameters, backfill: Backfill, order: Order, gate: Gate | undefined) {
-    this.#backfills = backfill !== 'none';
+    this.#method = backfill;
     this.#gate = gate;
     this.#order = order;
     this.#predictor = new Predictor(parameters);
@@ -101,8 +110,13 @@ class EasyScheduler {
       this.#started(head);
       head = this.#findHead();
     }
-    if (head === undefined || !this.#backfills || !this.#queue.someGroup(mayFit)) return;
+    if (head === undefined || this.#method === 'none' || !this.#queue.someGroup(mayFit)) return;
     const timeline = held ?? this.#timelineOf(pass);
+    if (typeof this.#method === 'function') {
+      const gate: Gate = { allows: (job) => !this.#isHeld(job), started: (job) => this.#started(job) };
+      const millisOf = (job: JobInfo): number => this.#predictor.millisOf(job);
+      return this.#method({ pass, timeline, queue: this.#queue, gate, millisOf });
+    }
     timeline.reserve(head, this.#predictor.millisOf(head));
     this.#backfill(timeline, head, mayFit);
     timeline.release(head);

@@ -2,7 +2,7 @@ import { groupedBy } from '../../../base/lists.ts';
 import type { JobInfo, Pass, QueuePolicyDefinition } from '../queue-policy.ts';
 import { Backlog, compareRanks, type Ranked } from './backlog.ts';
 import { startByPreempting } from './make-room.ts';
-import { parseChoices } from './parameters.ts';
+import { oneOf, parseByTenant, parseChoices, type ByTenant } from './parameters.ts';
 import { preemptionCostOf } from './preemptive.ts';
 import { QuotaPreemption, quotaPreemptionParameters, type Attempt } from './quota-preemption.ts';
 import { quotaRuleParameters, QuotaRules } from './quota-rules.ts';
@@ -12,10 +12,13 @@ import { Tenants } from './tenants.ts';
 const parameters = {
   ...quotaRuleParameters,
   ...quotaPreemptionParameters,
+  uncovered: '',
   blocking: 'false',
   progress: 'default',
   overhead: 0,
 };
+
+const sizeFields = { cpu: 'cpus', memory: 'memoryBytes', gpu: 'gpus' } as const;
 
 /** A preempted job may preempt another in turn. One pass follows such a chain for this many rounds. */
 const preemptingRoundsMax = 3;
@@ -53,6 +56,7 @@ class QuotaScheduler {
   /** Whether any tenant may block. */
   readonly #blocking: boolean;
   readonly #hasWeights: boolean;
+  readonly #uncovered: ByTenant<readonly (keyof typeof sizeFields)[]>;
   readonly #tenants = new Tenants();
   readonly #backlog = new Backlog({ byTenant: true });
 
@@ -61,6 +65,9 @@ class QuotaScheduler {
     this.#preemption = new QuotaPreemption(values, (tenant) => this.#rules.queueOf(tenant));
     this.#blocks = parseChoices('blocking', values.blocking, ['false', 'true']);
     this.#blocking = values.blocking.includes('true');
+    this.#uncovered = parseByTenant('uncovered', values.uncovered, (list) =>
+      list.split('/').map((name) => oneOf('uncovered', name, ['cpu', 'memory', 'gpu'])),
+    );
     this.#hasWeights = values.weights !== '';
   }
 
@@ -74,6 +81,7 @@ class QuotaScheduler {
     for (let round = 0; round <= preemptingRoundsMax; round++) {
       const preempted: JobInfo[] = [];
       const admit: Admit = (job) => {
+        if (!this.#isCovered(pass, job)) return false;
         const hasStarted = this.#rules.queueOf(job.tenant).lacking(job.size).length === 0 && pass.start(job);
         if (!hasStarted && round < preemptingRoundsMax) preempted.push(...this.#startByPreempting(pass, job));
         if (job.state !== 'running') return false;
@@ -88,6 +96,14 @@ class QuotaScheduler {
       if (preempted.length === 0) return;
       for (const job of preempted) this.#backlog.add(job, -job.priority);
     }
+  }
+
+  #isCovered(pass: Pass, { tenant, size }: JobInfo): boolean {
+    const { listed, others } = this.#uncovered;
+    const resource = (listed.get(tenant) ?? others)?.find((name) => size[sizeFields[name]] > 0);
+    if (resource !== undefined)
+      pass.warn(`the queue of ${tenant} does not cover ${resource}, so jobs that request it never start`);
+    return resource === undefined;
   }
 
   /** Tries the jobs that borrow from exactly this many levels of cohorts. */
@@ -130,6 +146,7 @@ class QuotaScheduler {
       const queue = this.#rules.queueOf(job.tenant);
       if (
         failed.has(job) ||
+        !this.#isCovered(pass, job) ||
         (queue.lacking(job.size).length > 0 && this.#attemptsFor(pass, job).length === 0)
       ) {
         failed.add(job);

@@ -61,12 +61,13 @@ it.each([
 it('reads Cohorts and fair sharing from manifests, and warns once about an idle queue', async () => {
   const resourceGroups = [{ flavors: [{ resources: [{ name: 'cpu', nominalQuota: 3 }] }] }];
   const object = (kind: string, name: string, spec: object) => ({ kind, metadata: { name }, spec });
+  const borrower = { resourceGroups: [{ flavors: [{ resources: [{ name: 'cpu', nominalQuota: 0 }] }] }] };
   const items = [
     { kind: 'Configuration', fairSharing: {} },
     object('Cohort', 'all', { resourceGroups }),
     object('Cohort', 'a', { parentName: 'all', fairSharing: { weight: '500m' } }),
-    object('ClusterQueue', 'a', { cohortName: 'a' }),
-    ...['b', 'idle'].map((name) => object('ClusterQueue', name, { cohortName: 'all' })),
+    object('ClusterQueue', 'a', { ...borrower, cohortName: 'a' }),
+    ...['b', 'idle'].map((name) => object('ClusterQueue', name, { ...borrower, cohortName: 'all' })),
   ];
   const { path } = workspace({
     'queues.yaml': JSON.stringify({ items }),
@@ -83,5 +84,8 @@ it('reads Cohorts and fair sharing from manifests, and warns once about an idle 
     'b',
     'b',
   ]);
-  expect(warnings).toEqual([expect.stringContaining('no job has the tenant "idle"')]);
+  expect(warnings).toEqual([
+    expect.stringContaining('no queue covers memory'),
+    expect.stringContaining('no job has the tenant "idle"'),
+  ]);
 });

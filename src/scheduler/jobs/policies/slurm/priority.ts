@@ -8,7 +8,7 @@ const weights = { age: 1000, fairshare: 10_000, size: 1000, qos: 0, partition: 0
 export const priorityParameters = { ...weights, resources: '', 'max-age': 7 * 86_400, 'favor-small': false };
 
 /** Slurm's priorities have 32 bits. */
-const prioritySpan = 2 ** 32;
+export const prioritySpan = 2 ** 32;
 
 /** The weighted sum of a job's factors. */
 export class Priority {
@@ -29,7 +29,7 @@ export class Priority {
     if (!(values['max-age'] > 0)) throw invalid('max-age', values['max-age'], 'seconds, more than 0');
     this.#values = values;
     this.#flags = site.flags;
-    this.#resourceWeights = parseTres('resources', values.resources, 'weights');
+    this.#resourceWeights = parseTres('resources', values.resources, 'signed-weights');
     const highest = (all: readonly { readonly priority: number | undefined }[]): number =>
       all.reduce((max, { priority = 0 }) => Math.max(max, priority), 1);
     this.#highest = {

@@ -57,7 +57,7 @@ export const emptySite: SlurmSite = { associations: [], qos: [], partitions: [] 
  * Parses a list such as `cpu=4,mem=2G,gres/gpu:a100=1`, or the same with colons. A unit multiplies an amount, and
  * divides a weight. @throws Error with a message for the user
  */
-export function parseTres(name: string, text: string, kind: 'amounts' | 'weights'): Tres {
+export function parseTres(name: string, text: string, kind: 'amounts' | 'weights' | 'signed-weights'): Tres {
   const items = text
     .toLowerCase()
     .split(/,|(?<==[^:,]*):/)
@@ -65,11 +65,12 @@ export function parseTres(name: string, text: string, kind: 'amounts' | 'weights
   return Object.fromEntries(
     items.map((item) => {
       const [, resource, digits, unit] =
-        /^\s*(cpu|mem|node|billing|energy|vmem|pages|\w+\/[^=]+)=(\d*\.?\d*(?:e-?\d+)?)([kmgtp])?b?\s*$/.exec(
+        /^\s*(cpu|mem|node|billing|energy|vmem|pages|\w+\/[^=]+)=(-?\d*\.?\d*(?:e-?\d+)?)([kmgtp])?b?\s*$/.exec(
           item,
         ) ?? [];
       if (!digits || !Number.isFinite(Number(digits)))
         throw invalid(name, item, 'a resource and a number, such as cpu=1, mem=4G or gres/gpu=2');
+      if (Number(digits) < 0 && kind !== 'signed-weights') throw invalid(name, item, 'a number, at least 0');
       const scale = unit === undefined ? 1 : 1024 ** ('kmgtp'.indexOf(unit) + (resource === 'mem' ? -1 : 1));
       return [resource!, kind === 'amounts' ? Number(digits) * scale : Number(digits) / scale];
     }),

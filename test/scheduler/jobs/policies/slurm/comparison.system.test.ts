@@ -5,9 +5,11 @@ import { join } from 'node:path';
 import { describe, it } from 'vitest';
 
 import { runReplay, type Pass } from '../../../../../bench/scheduling/api.ts';
+import { RandomStream } from '../../../../../bench/scheduling/statistics/random-stream.ts';
 import { loadPolicy } from '../../../../../src/host/policies/load-policy.ts';
+import { workspace } from '../../../../bench/bench-command.ts';
 import { requires } from '../../../../requirements.ts';
-import { seedsUpTo, shareOf } from '../../../../thorough.ts';
+import { oneOf, seedsUpTo, shareOf } from '../../../../thorough.ts';
 import { generateSite, type SiteJob } from './generate-site.ts';
 import { cluster, daemonSettings, withSlurm, type Shell } from './real-slurm.ts';
 
@@ -70,6 +72,8 @@ function observeSlurm(seed: number, site: ReturnType<typeof generateSite>) {
   });
 }
 
+const logHeader = 'JobID|User|Account|QOS|Partition|Submit|ElapsedRaw|TimelimitRaw|AllocTRES';
+
 function logRow(job: SiteJob, id: number, day: number, seconds: number): string {
   const { user, account, qos, partition, nodes, cpus, gib, gpus, minutes } = job;
   const tres = `cpu=${nodes * cpus},mem=${nodes * gib}G,node=${nodes},gres/gpu=${nodes * gpus}`;
@@ -100,7 +104,7 @@ describe('multifactor', requires('slurm'), () => {
       const { history, waiting, scheduled, files } = await observeSlurm(seed, site);
       expect(history.filter(({ state }) => state !== 'CANCELLED')).toEqual([]);
       const log = [
-        'JobID|User|Account|QOS|Partition|Submit|ElapsedRaw|TimelimitRaw|AllocTRES',
+        logHeader,
         ...history.map(({ index, seconds }) => logRow(site.history[index], 100 + index, 1, seconds)),
         ...site.queue.map((job, index) => logRow(job, index, 2, 60)),
       ].join('\n');
@@ -123,4 +127,88 @@ describe('multifactor', requires('slurm'), () => {
       ).toEqual(held.map(({ index }) => index));
     },
   );
+});
+
+const backfillSettings = [
+  'bf_max_job_test=500',
+  'bf_max_job_test=3',
+  'bf_window=600',
+  'bf_max_job_user=1',
+  'bf_max_job_part=4',
+  'bf_max_job_user_part=2',
+  'bf_max_job_assoc=2',
+  'bf_job_part_count_reserve=1',
+  'bf_min_age_reserve=600',
+  'bf_min_prio_reserve=2',
+  'bf_max_job_test=3,bf_node_space_size=100',
+  'bf_node_space_size=4',
+];
+
+/**
+ * Jobs on whole nodes, of which the first leaves one node idle. None takes two nodes, because Slurm would be free to
+ * reserve the idle node for it or to spare that node.
+ */
+function generateQueue(seed: number): SiteJob[] {
+  const random = new RandomStream(`backfill ${seed}`);
+  return Array.from({ length: 10 }, (_, i) => ({
+    user: `u${1 + random.integer(3)}`,
+    account: 'root',
+    qos: 'normal',
+    partition: 'p1',
+    nodes: [3, 3, 4][i] ?? [1, 1, 1, 4][random.integer(4)],
+    cpus: 512,
+    gib: 1,
+    gpus: 0,
+    minutes: 100 * (1 + random.integer(i < 2 ? 4 : 12)) + 3 * i,
+  }));
+}
+
+/** Returns the indexes of the jobs that Slurm starts before any ends. */
+function backfillInSlurm(configuration: string, jobs: readonly SiteJob[]) {
+  const submissions = jobs.map(
+    ({ user, nodes, cpus, minutes }, index) =>
+      `sbatch -J ${index} --uid ${user} -p p1 -N ${nodes} -n ${nodes} -c ${cpus} --mem 1G -t ${minutes} --wrap true`,
+  );
+  return withSlurm(configuration, async (run) => {
+    // Slurm skips a cycle unless something has changed.
+    await run(`sacctmgr --immediate add user u1,u2,u3 account=root
+      start_controller
+      ${submissions[0]}
+      has_started() { test -n "$(squeue -h -t configuring)"; }
+      retry has_started
+      scontrol update partition=p1 state=down
+      ${submissions.slice(1).join('\n')}
+      sdiag --reset
+      has_cycled() {
+        scontrol update partition=p1 state=up
+        sleep 0.4
+        case "$(sdiag)" in *"Backfilling stats"*"Total cycles: "[2-9]*) ;; *) false ;; esac
+      }
+      retry has_cycled`);
+    return (await listJobs(run)).filter(({ state }) => state !== 'PENDING').map(({ index }) => index);
+  });
+}
+
+describe('sched/backfill', requires('slurm'), () => {
+  it.for(oneOf(seedsUpTo(30)))('starts the jobs of queue %i that Slurm starts', async (seed, { expect }) => {
+    const queue = generateQueue(seed);
+    const setting = backfillSettings[seed % backfillSettings.length];
+    const configuration = [
+      daemonSettings.replace('SchedulerParameters=', `$&bf_interval=1,${setting},`),
+      'PriorityType=priority/multifactor',
+      'PartitionName=p1 Nodes=ALL',
+    ].join('\n');
+    const { path } = workspace({
+      'slurm.conf': configuration,
+      log: [logHeader, ...queue.map((job, index) => logRow(job, index, 1, 60))].join('\n'),
+    });
+    const { jobs } = await runReplay({
+      policy: path('slurm.conf'),
+      trace: path('log'),
+      cluster,
+      onWarning() {},
+    });
+    const started = jobs.flatMap(({ startMillis }, index) => (startMillis === 0 ? index : []));
+    expect(started, setting).toEqual(await backfillInSlurm(configuration, queue));
+  });
 });

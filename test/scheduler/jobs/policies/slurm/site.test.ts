@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { runReplay } from '../../../../../bench/scheduling/api.ts';
 import { readPolicyBundle } from '../../../../../src/host/policies/read-bundle.ts';
 import { workspace } from '../../../../bench/bench-command.ts';
+import { runJobs } from '../run-jobs.ts';
 
 type Files = Record<string, string>;
 
@@ -76,7 +77,46 @@ describe('limits', () => {
   });
 });
 
+describe('sched/backfill', () => {
+  // The fourth job would delay only the third, and the fifth delays none.
+  const jobs = [
+    { pods: 3, run: 600 },
+    { pods: 2, run: 600 },
+    { pods: 4, run: 600 },
+    { run: 9000 },
+    { run: 60 },
+  ];
+
+  it.each([
+    ['', [0, 600, 1200, 1800, 0]],
+    ['bf_node_space_size=3', [0, 600, 1200, 1800, 1800]],
+    ['bf_max_job_test=3,bf_node_space_size=9', [0, 600, 1200, 1800, 600]],
+    ['bf_window=19', [0, 600, 9000, 0, 600]],
+    ['bf_job_part_count_reserve=1', [0, 600, 9000, 0, 600]],
+    ['bf_min_age_reserve=5', [0, 600, 9000, 0, 600]],
+    ['bf_min_prio_reserve=2', [0, 600, 9000, 0, 600]],
+    ...['user', 'part', 'user_part', 'assoc'].map((limit) => [
+      `bf_max_job_${limit}=3`,
+      [0, 600, 1200, 1800, 600],
+    ]),
+  ])('with SchedulerParameters=%s starts jobs at %j', async (setting, starts) => {
+    const { path } = workspace({ 'slurm.conf': `SchedulerParameters=${setting}` });
+    expect(await runJobs(path('slurm.conf'), '4x1c1g', jobs)).toMatchObject({ starts });
+  });
+});
+
 describe("a site's files", () => {
+  it('may have upper-case extensions, the name of the cluster in includes, and negative weights', async () => {
+    const { path } = workspace({
+      'SLURM.CONF': 'ClusterName=c1\nInclude %c_weights.conf',
+      'c1_weights.conf': 'PriorityWeightTRES=CPU=1000,GRES/gpu=-500',
+      'QOS.TXT': 'Name|Priority\nnormal|0',
+      'SCORE.TS': 'export const policy = { score: (): number => 0 };',
+    });
+    const policy = ['SLURM.CONF', 'QOS.TXT', 'SCORE.TS'].map(path).join('+');
+    expect((await runJobs(policy, '1x1c1g1gpu', [{ run: 5, gpus: 1 }, { run: 5 }])).starts).toEqual([5, 0]);
+  });
+
   it('may have includes, comments and continued lines, and settings that are not modelled', () => {
     const { values, files } = read({
       'slurm.conf':
@@ -97,6 +137,8 @@ describe("a site's files", () => {
 
   it.each([
     ['PriorityWeightAge=high', 'invalid PriorityWeightAge "high"'],
+    ['Include %c.conf', 'set ClusterName before it'],
+    ['Name|MaxTRES\nq|cpu=-2', 'at least 0'],
     ['Include site.txt', 'includes itself'],
     ['normal|0|cpu=4', 'with its header'],
     ['Name MaxTRES\n---- -------\n   q cpu=40+', 'is cut short'],
