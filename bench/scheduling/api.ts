@@ -9,7 +9,7 @@
 import { loadPolicy, nodePolicyHost } from '../../src/host/policies/load-policy.ts';
 import { readPolicyBundle } from '../../src/host/policies/read-bundle.ts';
 import { tieBreaks, type PolicySource } from '../../src/scheduler/framework.ts';
-import type { QueuePolicy, Resources } from '../../src/scheduler/jobs/queue-policy.ts';
+import type { JobInfo, QueuePolicy, Resources } from '../../src/scheduler/jobs/queue-policy.ts';
 import { builtInPolicyNames, linkPolicyObject } from '../../src/scheduler/loading/link-policy.ts';
 import type { PlanOptions, PlanResult } from './plan/plan-types.ts';
 import { failureSettings, faultsOf, type FailurePlan } from './replay/failure-options.ts';
@@ -20,6 +20,7 @@ import { readTraceToRun } from './traces/registry.ts';
 export type { PlanOptions, PlanResult, PlanRow } from './plan/plan-types.ts';
 export type {
   Candidate,
+  GivenRequests,
   JobInfo,
   Layout,
   NodeInfo as NodeState,
@@ -187,9 +188,30 @@ export interface JobResult {
     readonly endMillis: number;
     /** The size of an elastic job in this run, if it is not the requested one. */
     readonly podCount?: number;
+    /** What all pods got together, if the policy gave them other amounts than they request. */
+    readonly given?: { readonly cpus: number; readonly memoryBytes: number };
   }[];
   /** Why the job did not complete. */
   readonly unfinished?: 'fits-no-node' | 'held' | 'left' | 'running' | 'failed' | 'dependency';
+}
+
+/** One run, as a custom metric sees it. */
+export interface MeasuredRun {
+  /** In the order of the trace, including the jobs that did not complete. */
+  readonly jobs: readonly (JobResult & Pick<JobInfo, 'labels' | 'priority' | 'estimateMillis'>)[];
+  readonly capacity: { readonly cpus: number; readonly gpus: number };
+  /** The built-in metrics that apply to the run. */
+  readonly metrics: Readonly<Record<string, number>>;
+}
+
+/** A file for `--metrics` exports these by name, as `metrics`. */
+export interface CustomMetric {
+  readonly unit: string;
+  readonly better: 'more' | 'less';
+  /** The caption of its figures. */
+  readonly about?: string;
+  /** Returns a finite number, or undefined if the metric does not apply to the run. */
+  of(run: MeasuredRun): number | undefined;
 }
 
 /** For one version of drydock, the options determine every field except `decisionsPerSecond`. */

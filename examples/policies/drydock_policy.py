@@ -23,6 +23,7 @@ class Cluster:
         self.now_millis = 0
         self.capacity = self.free = None
         self._seen_at_millis = {}
+        self._changed = []
         self._wake_at_millis = None
         self.send(type="hello", version=1, **hello)
         init = self._receive()
@@ -38,6 +39,7 @@ class Cluster:
             self.submitted = [self._update(job) for job in message["submitted"]]
             self.requeued = [self._update(job) for job in message["requeued"]]
             self._wake_at_millis = None
+            self._changed = []
             yield self
             self.send(type="done", wakeAtMillis=self._wake_at_millis)
 
@@ -53,7 +55,7 @@ class Cluster:
     def start(self, job, placement=None):
         """Starts a pending job, and returns whether it fits.
 
-        `placement` is a list of {"node", "podCount"}, or a number of pods for an elastic job.
+        `placement` is a list of {"node", "podCount"} with optional "requests", or a number of pods for an elastic job.
         """
         if placement is None and not self.may_fit(job):
             return False
@@ -63,6 +65,22 @@ class Cluster:
         """Gives a running job another number of pods or another placement, and returns whether that fits."""
         cost = _cost(progress, overhead_millis)
         return self._act(type="resize", job=job["name"], placement=placement, cost=cost)["resized"]
+
+    def trial(self, attempt):
+        """Calls attempt(), and undoes its actions unless it returns True. Returns whether they were kept."""
+        before = dict(self.pending), dict(self.running), self._wake_at_millis
+        mark, keep = len(self._changed), False
+        self._request(type="beginTrial")
+        try:
+            keep = attempt()
+        finally:
+            result = self._request(type="endTrial", keep=keep)
+            self.free = result["free"]
+            if not result["kept"]:
+                while len(self._changed) > mark:
+                    self.refresh(self._changed.pop())
+                self.pending, self.running, self._wake_at_millis = before
+        return result["kept"]
 
     def speeds(self, job, layouts):
         """The job's speed in each layout. A layout has a {"podCount", "node" or "gpuModel"} for each node."""
@@ -126,7 +144,7 @@ class Cluster:
     def _act(self, **message):
         result = self._request(**message)
         self.free = result["free"]
-        self._update(result["job"])
+        self._changed.append(self._update(result["job"]))
         return result
 
     def _update(self, fields):

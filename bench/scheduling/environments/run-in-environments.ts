@@ -3,12 +3,14 @@ import { join } from 'node:path';
 import type { Engine } from '../../../sim/engine/core/event-loop.ts';
 import { groupedBy } from '../../../src/base/lists.ts';
 import { policyNameOf } from '../../../src/host/policies/policy-text.ts';
+import { hasFactor } from '../../../src/scheduler/jobs/speed-model.ts';
 import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
 import type { ReplayReport } from '../replay/run-recorder.ts';
 import type { Trace } from '../replay/trace.ts';
 import { fileNameOf } from '../report/file-name.ts';
 import { BufferedFile } from '../runs/buffered-file.ts';
 import { summarizeRun, type RunResult, type RunTask } from '../runs/task.ts';
+import { usageError } from '../traces/options.ts';
 import { readTraceToRun } from '../traces/registry.ts';
 import type { Column } from './difference-sections.ts';
 import {
@@ -69,6 +71,9 @@ export async function runInEnvironments(
   tasks: readonly RunTask[],
   settings: EnvironmentSettings,
 ): Promise<readonly EnvironmentRun[]> {
+  const hasCluster = settings.environments.some((environment) => environment !== 'replay');
+  if (hasCluster && tasks.some(({ plan }) => hasFactor(plan.speedModel, 'neighbors')))
+    throw usageError('only a replay supports the neighbors of --speed-model: remove them, or --on');
   const bySeed = groupedBy(tasks, ({ plan }) => plan.seed);
   const runs: EnvironmentRun[] = [];
   for (const [seed, ofSeed] of bySeed) {
@@ -140,11 +145,12 @@ async function runGroup(
     const { cluster, ...report } = await runEntry(entry, label, trace, settings, { write, warn }).finally(
       () => log?.close(),
     );
-    const run = { environment, report, placements };
+    const summary = summarizeRun({ ...report, policy: label }, trace, task);
+    const run = { environment, report: { ...report, metrics: summary.report.metrics }, placements };
     runs.push({
       policy,
       environment,
-      result: { ...summarizeRun({ ...report, policy: label }, trace, task), warnings: [...warnings] },
+      result: { ...summary, warnings: [...warnings] },
       cluster,
       difference: first && differenceOf(run, first.run),
       startDifferenceSeconds: first === undefined ? [] : startDifferencesOf(run, first.run),

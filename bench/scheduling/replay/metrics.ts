@@ -35,6 +35,8 @@ export interface JobRun {
   readonly endMillis: number;
   /** The size of an elastic job in this run. Absent if it is the requested size. */
   readonly podCount?: number;
+  /** What all pods got together, if the policy gave them other amounts than they request. */
+  readonly given?: { readonly cpus: number; readonly memoryBytes: number };
 }
 
 export const lateAfterMillisDefault = 300_000;
@@ -72,6 +74,11 @@ export interface Metric {
   readonly better: 'more' | 'less';
   /** The jobs that the metric describes, if not all. */
   readonly covers?: 'started' | 'completed';
+  /** The file that defines the metric, unless it is built in. */
+  readonly file?: string;
+}
+
+interface BuiltInMetric extends Metric {
   /** Returns undefined if the metric does not apply, such as a mean over no jobs. */
   of(outcome: ReplayOutcome): number | undefined;
 }
@@ -82,7 +89,7 @@ export interface Metric {
 const shortRunMillis = 10_000;
 
 /** The metrics of a replay. To add one, add an entry here. */
-export const metrics: readonly Metric[] = [
+export const metrics: readonly BuiltInMetric[] = [
   mean('cpu', '%', 'time-weighted mean of allocated CPU', 'more', 'cpuPercent'),
   mean('memory', '%', 'time-weighted mean of allocated memory', 'more', 'memoryPercent'),
   mean('gpu', '%', 'time-weighted mean of allocated GPUs', 'more', 'gpuPercent'),
@@ -251,7 +258,7 @@ function mean(
   about: string,
   better: Metric['better'],
   key: keyof UtilizationMeans,
-): Metric {
+): BuiltInMetric {
   return { name, unit, about, better, of: ({ means }) => means[key] };
 }
 
@@ -261,7 +268,7 @@ function startedJobsMetric(
   about: string,
   valueOf: (job: Started) => number,
   sum: (values: readonly number[]) => number,
-): Metric {
+): BuiltInMetric {
   const of = ({ jobs }: ReplayOutcome): number | undefined => {
     const values = jobs.filter(hasStarted).map(valueOf);
     return values.length === 0 ? undefined : sum(values);
@@ -275,7 +282,7 @@ function completedJobsMetric(
   about: string,
   valueOf: (job: Ended) => number,
   sum: (values: readonly number[]) => number,
-): Metric {
+): BuiltInMetric {
   const of = ({ jobs }: ReplayOutcome): number | undefined => {
     const values = jobs.filter(hasEnded).map(valueOf);
     return values.length === 0 ? undefined : sum(values);

@@ -20,7 +20,7 @@ export const modelFlags = [
   ['--preemption-overhead <seconds>', 'pause of a preempted job at its next start (default: 0)'],
   [
     '--speed-model <file>',
-    'YAML file with the speed of each GPU model, and the slowdown of jobs that span nodes or racks',
+    'YAML file that makes the speed of jobs depend on their GPU model, nodes, CPU, memory and neighbors',
   ],
 ] as const;
 

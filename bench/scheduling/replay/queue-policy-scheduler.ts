@@ -20,7 +20,7 @@ export class QueuePolicyScheduler implements ReplayScheduler {
   readonly #submitted = new Set<JobSpec>();
 
   constructor(options: ReplaySchedulerOptions & Pick<JobSchedulerOptions, 'warn' | 'pools'>) {
-    this.#scheduler = new JobScheduler({ ...options, batches: true });
+    this.#scheduler = new JobScheduler({ ...options, batches: true, mayGiveRequests: true });
   }
 
   useProfile(profile: Profile): void {
@@ -36,8 +36,8 @@ export class QueuePolicyScheduler implements ReplayScheduler {
     for (const pod of residents) this.#scheduler.cluster.setForeignPod(pod);
   }
 
-  removeNode(name: string): void {
-    this.#scheduler.removeNode(name);
+  removeNode(name: string): readonly JobSpec[] {
+    return this.#scheduler.removeNode(name);
   }
 
   submit(job: JobSpec, nowMillis: number): void {

@@ -34,8 +34,8 @@ export interface ReplayScheduler {
   useProfile(profile: Profile): void;
   setObject(input: ObjectInput, nowMillis: number): void;
   setNode(node: Node, residents: readonly PodView[], nowMillis: number): void;
-  /** Does not stop the node's jobs. */
-  removeNode(name: string, nowMillis: number): void;
+  /** Does not stop the node's jobs. Returns those that must be requeued before the next decision. */
+  removeNode(name: string, nowMillis: number): readonly JobSpec[] | void;
   submit(job: JobSpec, nowMillis: number): void;
   /** Submits a job whose pods are already bound, and returns its allocations. No filter runs. */
   adopt(job: JobSpec, places: readonly Place[], nowMillis: number): readonly Placed[];

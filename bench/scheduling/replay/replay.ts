@@ -6,10 +6,11 @@ import type { PoolLink } from '../../../src/scheduler/jobs/pool-control.ts';
 import { JobProgress, restartFromZero } from '../../../src/scheduler/jobs/progress.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
 import { expecting } from '../../../src/scheduler/policies/policy.ts';
-import type { SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import { hasFactor, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
 import { usageError } from '../traces/options.ts';
 import { Dependencies } from './dependencies.ts';
 import { Infrastructure } from './infrastructure.ts';
+import { Interference } from './interference.ts';
 import { isInPool } from './node-pools.ts';
 import { PodQueueScheduler } from './pod-queue-scheduler.ts';
 import { QueuePolicyScheduler } from './queue-policy-scheduler.ts';
@@ -98,6 +99,7 @@ class Replay {
   readonly #scheduler: ReplayScheduler;
   readonly #infrastructure: Infrastructure;
   readonly #dependencies: Dependencies;
+  readonly #interference: Interference<ActiveJob> | undefined;
   readonly #guard = new StallGuard();
   readonly #active = new Set<ActiveJob>();
   readonly #completions = new TimeQueue<Completion>();
@@ -133,6 +135,7 @@ class Replay {
     for (const input of trace.objects ?? []) this.#scheduler.setObject(input, this.#nowMillis);
     for (const node of trace.nodes)
       this.#scheduler.setNode(node, residentViews(trace, node), this.#nowMillis);
+    this.#interference = hasFactor(speedModel, 'neighbors') ? new Interference(speedModel!) : undefined;
     this.#dependencies = new Dependencies(trace.jobs);
     this.#infrastructure = new Infrastructure(
       { ...options, trace, recorder: this.#recorder },
@@ -159,6 +162,7 @@ class Replay {
       while ((jobs[this.#submitted]?.submitMillis ?? Infinity) <= now) this.#arrive();
       if (!this.#isLeaderless) this.#decideAll();
       this.#infrastructure.resizePools(now);
+      for (const job of this.#interference?.updateSpeeds(now) ?? []) this.#planCompletion(job);
     }
     for (const { index, progress } of this.#active) this.#recorder.wasted(index, progress);
     for (const index of this.#dependencies.held()) this.#recorder.neverQueued(index);
@@ -264,6 +268,7 @@ class Replay {
 
   #end(job: ActiveJob, how: JobEnd): void {
     if (!this.#active.delete(job)) return;
+    this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
     this.#guard.progressed();
     job.progress.stop(this.#nowMillis, how === 'failed' ? restartFromZero : undefined);
@@ -283,7 +288,14 @@ class Replay {
       if (job.progress.futileRestarts + 1 >= futileRestartsMax) this.#end(job, 'failed');
       else this.#requeue(job, reason === 'preempted' ? this.#options.preemption : undefined);
     }
-    this.#notify(() => this.#scheduler.removeNode(name, this.#nowMillis));
+    this.#notify(() => {
+      // With watch lag, the scheduler may have started further jobs on the node.
+      for (const job of (this.#scheduler.removeNode(name, this.#nowMillis) ?? []) as ActiveJob[]) {
+        job.sequence = this.#sequence++;
+        if (job.allocations !== undefined) this.#interrupt(job, reason);
+        this.#scheduler.requeue(job, this.#nowMillis, restartFromZero);
+      }
+    });
   }
 
   #restoreNode(node: Node): void {
@@ -293,6 +305,7 @@ class Replay {
   }
 
   #interrupt(job: ActiveJob, reason: Interruption): void {
+    this.#interference?.count(job, -1);
     job.allocations = job.completion = undefined;
     this.#recorder.interrupted(job.index, reason, this.#nowMillis);
   }
@@ -348,6 +361,7 @@ class Replay {
         if (this.#downNodes.size > 0 && allocations.some(({ node }) => this.#downNodes.has(node.name)))
           return this.#requeue(job);
         job.allocations = allocations;
+        this.#interference?.count(job, 1);
         this.#recorder.started(job.index, allocations, this.#nowMillis);
         return this.#planCompletion(job);
       }

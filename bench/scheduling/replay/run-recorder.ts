@@ -1,6 +1,6 @@
 import { must } from '../../../src/base/assert.ts';
 import type { Node } from '../../../src/api/types/node.ts';
-import { podCountOf, sizeOf } from '../../../src/scheduler/jobs/job.ts';
+import { givesRequests, podCountOf, sizeOf } from '../../../src/scheduler/jobs/job.ts';
 import type { Checkpoints, JobProgress } from '../../../src/scheduler/jobs/progress.ts';
 import { typicalPodsOf, type TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
 import { PodViews, type PodShape, type PodView } from '../../../src/scheduler/state/pod-view.ts';
@@ -339,7 +339,8 @@ export class RunRecorder {
       if (earlierRuns !== undefined) record.runs = earlierRuns;
       return this.#endWait(job, nowMillis);
     }
-    if (earlierRuns !== undefined || record.endMillis === null || job.podCount !== record.podCount)
+    const isResized = job.podCount !== record.podCount || givesRequests(shares);
+    if (earlierRuns !== undefined || record.endMillis === null || isResized)
       record.runs = [...(earlierRuns ?? []), runOf(job, nowMillis)];
     this.#endRun(job, nowMillis);
   }
@@ -389,12 +390,16 @@ function shapeAt({ shape, pods }: OpenJob, index: number): PodShape {
   return pods?.[index]!.shape ?? shape;
 }
 
-function runOf({ sinceMillis, podCount, record }: OpenJob, endMillis: number): JobRun {
-  return { startMillis: sinceMillis, endMillis, ...(podCount !== record.podCount && { podCount }) };
+function runOf({ sinceMillis, podCount, record, shape, shares = [] }: OpenJob, endMillis: number): JobRun {
+  const run = { startMillis: sinceMillis, endMillis, ...(podCount !== record.podCount && { podCount }) };
+  if (!givesRequests(shares)) return run;
+  const total = (name: 'milliCpu' | 'memoryBytes'): number =>
+    shares.reduce((sum, share) => sum + share.podCount * (share.requests?.[name] ?? shape.requests[name]), 0);
+  return { ...run, given: { cpus: total('milliCpu') / 1000, memoryBytes: total('memoryBytes') } };
 }
 
 function wasResized({ runs }: JobRecord): boolean {
-  return runs?.some(({ podCount }) => podCount !== undefined) === true;
+  return runs?.some(({ podCount, given }) => (podCount ?? given) !== undefined) === true;
 }
 
 function keyOf({ shape, record }: OpenJob): string {

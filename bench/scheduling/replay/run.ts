@@ -17,6 +17,7 @@ export interface RunPlan extends FailurePlan {
   readonly lateAfterMillis?: number | undefined;
   readonly preemption?: PreemptionCost | undefined;
   readonly speedModel?: SpeedModel | undefined;
+  readonly metricFiles?: readonly string[] | undefined;
 }
 
 export interface RunHooks extends Pick<ReplayOptions, 'write' | 'onProgress' | 'onDecision' | 'change'> {

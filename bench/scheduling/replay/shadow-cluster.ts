@@ -1,6 +1,6 @@
 import { SchedulingCycle } from '../../../src/scheduler/cycle/cycle.ts';
 import type { Profile } from '../../../src/scheduler/framework.ts';
-import { multipliedShape, roomOn } from '../../../src/scheduler/jobs/room.ts';
+import { multipliedShape, roomOn, shapeWith } from '../../../src/scheduler/jobs/room.ts';
 import { SchedulerCache } from '../../../src/scheduler/state/cache.ts';
 import { tightestDevices } from '../../../src/scheduler/state/gpus.ts';
 import type { NodeView } from '../../../src/scheduler/state/node-view.ts';
@@ -57,9 +57,10 @@ export class ShadowCluster {
 
   /** Adds a running job where it is. */
   add(job: JobState): void {
-    for (const [i, { node, podCount, devices }] of job.shares!.entries()) {
+    for (const [i, { node, podCount, devices, requests }] of job.shares!.entries()) {
       const [pod, view] = [job.pods[i] ?? job.pods[0]!, this.#cache.node(node.name)];
-      const shape = podCount === 1 ? pod.shape : multipliedShape(pod.shape, podCount);
+      const given = shapeWith(pod.shape, requests);
+      const shape = podCount === 1 ? given : multipliedShape(given, podCount);
       // A node that `bench whatif` has added is not in the trace.
       if (view !== undefined) this.#assume(job, { ...pod, shape }, view, devices);
     }

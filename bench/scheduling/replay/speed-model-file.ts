@@ -4,7 +4,7 @@ import { UserError } from '../../../src/base/user-error.ts';
 import { YamlField } from '../../../src/host/files/yaml-field.ts';
 import { fields, list, text, type Decoder } from '../../../src/scheduler/config/decoders.ts';
 import { ConfigurationError } from '../../../src/scheduler/framework.ts';
-import type { SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import type { SpeedCurve, SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
 
 const factorMax = 1000;
 
@@ -23,7 +23,25 @@ function mapOf<T>(item: Decoder<T>): Decoder<Readonly<Record<string, T>>> {
   };
 }
 
-const factors = { gpuSpeed: mapOf(factor), nodeSlowdown: factor, rackSlowdown: factor };
+const curve: Decoder<SpeedCurve> = (value, field) => {
+  const stated = Object.entries(mapOf(factor)(value, field));
+  const points = new Map(stated.map(([multiple, speed]) => [Number(multiple), speed]));
+  if (
+    [...points.keys()].some((multiple) => !(multiple > 0 && multiple < Infinity)) ||
+    (points.get(1) ?? 1) !== 1
+  )
+    throw new ConfigurationError(field, 'must map multiples of the request to speeds, and 1 to 1');
+  return [...points.set(1, 1)].toSorted(([a], [b]) => a - b);
+};
+
+const factors = {
+  gpuSpeed: mapOf(factor),
+  nodeSlowdown: factor,
+  rackSlowdown: factor,
+  cpuSpeed: curve,
+  memorySpeed: curve,
+  neighbors: list(fields({ labels: mapOf(text), node: factor, gpu: factor })),
+};
 
 const jobFactors: Decoder<NonNullable<SpeedModel['jobs']>[number]> = (value, field) => {
   const { labels, ...own } = fields({ labels: mapOf(text), ...factors })(value, field);

@@ -5,7 +5,12 @@ import { historiesMax } from '../../../src/scheduler/jobs/policies/predictor.ts'
 import { cohortPrefix } from '../../../src/scheduler/jobs/policies/quota-rules.ts';
 import type { Checkpoints } from '../../../src/scheduler/jobs/progress.ts';
 import type { PreemptionCost } from '../../../src/scheduler/jobs/queue-policy.ts';
-import { rackLabel, type SpeedFactors, type SpeedModel } from '../../../src/scheduler/jobs/speed-model.ts';
+import {
+  hasFactor,
+  rackLabel,
+  type SpeedFactors,
+  type SpeedModel,
+} from '../../../src/scheduler/jobs/speed-model.ts';
 import { gpuModelOf } from '../../../src/scheduler/state/gpus.ts';
 import { PodViews } from '../../../src/scheduler/state/pod-view.ts';
 import type { Faults } from './faults.ts';
@@ -28,7 +33,7 @@ const namesShownMax = 10;
 
 /** The parameters that have a value for each tenant. */
 const byTenant =
-  /^(?:weights|shares|max-jobs|nominal|borrow|lend|cohorts|blocking|reclaim(?:-to-borrow)?|within)$/;
+  /^(?:weights|shares|max-jobs|nominal|borrow|lend|cohorts|uncovered|blocking|reclaim(?:-to-borrow)?|within)$/;
 
 const checkPriorities: ParameterCheck = (value, { jobs }) => [
   (/(^|=)(lower-)?priority(:|$)/.test(value) || Number(value) > 0) &&
@@ -109,7 +114,7 @@ function* checkTenants(parameters: NonNullable<Profile['parameters']>, { jobs }:
 }
 
 function* checkFlags(
-  { profile, preemption, faults, checkpoints }: RunSettings,
+  { profile, preemption, faults, checkpoints, speedModel }: RunSettings,
   { metrics, jobs }: ReplayReport,
 ): Iterable<string> {
   if (preemption !== undefined) {
@@ -137,12 +142,18 @@ function* checkFlags(
     else if (checkpoints.costMillis === 0 && jobs.every(({ restarts }) => restarts === 0))
       yield '--checkpoint-interval had no effect, because no job restarted';
   }
+  const curves = (['cpuSpeed', 'memorySpeed'] as const).filter((name) => hasFactor(speedModel, name));
+  if (curves.length > 0 && !jobs.some(({ runs }) => runs?.some(({ given }) => given !== undefined)))
+    yield `${curves.join(' and ')} had no effect, because every job got what it requests`;
   if (profile?.queue?.place !== undefined && profile.tieBreak !== 'name')
     yield '--tie-break had no effect, because the policy selects the nodes itself';
 }
 
 function* checkSpeedModel(model: SpeedModel, { jobs, nodes }: Trace): Iterable<string> {
   yield* checkFactors('', model, jobs, nodes);
+  for (const { labels = {} } of [model, ...(model.jobs ?? [])].flatMap(({ neighbors = [] }) => neighbors))
+    if (!jobs.some((job) => Object.entries(labels).every(([key, value]) => labelOf(job, key) === value)))
+      yield `neighbors: no job has the labels ${JSON.stringify(labels)}`;
   let left = jobs;
   for (const [i, entry] of (model.jobs ?? []).entries()) {
     const labels = Object.entries(entry.labels);

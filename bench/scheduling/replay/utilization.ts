@@ -1,6 +1,8 @@
 import { ownerKinds } from '../../../sim/cluster/dumps/scheduler-inputs.ts';
 import { must } from '../../../src/base/assert.ts';
 import type { Node } from '../../../src/api/types/node.ts';
+import type { GivenRequests } from '../../../src/scheduler/jobs/queue-policy.ts';
+import { shapeWith } from '../../../src/scheduler/jobs/room.ts';
 import { fragmentation } from '../../../src/scheduler/policies/fragmentation.ts';
 import type { TypicalPod } from '../../../src/scheduler/policies/typical-pods.ts';
 import type { Amounts } from '../../../src/scheduler/state/amounts.ts';
@@ -41,6 +43,7 @@ export interface NodeShare {
   readonly podCount: number;
   /** Indexes of the node's GPUs that the pods use. If empty, the tightest fit is assumed. */
   readonly devices: readonly number[];
+  readonly requests?: GivenRequests | undefined;
 }
 
 interface NodeUsage {
@@ -128,12 +131,12 @@ export class UtilizationTracker {
       const { gpus } = must(this.#nodes.get(share.node.name));
       share = { ...share, devices: tightestDevices({ ...gpu, count: gpu.count * share.podCount }, gpus) };
     }
-    this.#count(shape, share, 1, atMillis);
+    this.#count(shapeWith(shape, share.requests), share, 1, atMillis);
     return share;
   }
 
   release(shape: PodShape, share: NodeShare, atMillis: number): void {
-    this.#count(shape, share, -1, atMillis);
+    this.#count(shapeWith(shape, share.requests), share, -1, atMillis);
   }
 
   sample(atMillis: number): Sample {

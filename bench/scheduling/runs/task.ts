@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { UserError } from '../../../src/base/user-error.ts';
 import { policyFileNameOf, policyNameOf } from '../../../src/host/policies/policy-text.ts';
 import { PolicyError } from '../../../src/scheduler/policies/policy-error.ts';
+import type { Metric } from '../replay/metrics.ts';
 import type { ReplayReport } from '../replay/replay.ts';
 import { runPlan, type RunHooks, type RunPlan } from '../replay/run.ts';
 import type { Trace, TraceAccounting } from '../replay/trace.ts';
 import { BufferedFile } from './buffered-file.ts';
 import { courseOf, type Course } from './course.ts';
+import { loadMetrics, measure } from './custom-metrics.ts';
 import { distributionsOf, type Distributions } from './distributions.ts';
 import { recordedRunOf, type RecordedRun } from './recorded.ts';
 import { writeParts } from './table-parts.ts';
@@ -34,6 +36,8 @@ export interface RunResult {
   /** The number of jobs that are missing from a mean over the started jobs, or over the completed ones. */
   readonly excluded: { readonly started: number; readonly completed: number };
   readonly warnings: readonly string[];
+  /** Their values are in the report. */
+  readonly customMetrics?: readonly Metric[];
   readonly recorded?: RecordedRun | undefined;
   readonly distributions?: Distributions | undefined;
   readonly course?: Course | undefined;
@@ -72,8 +76,10 @@ export function summarizeRun(
     if (endMillis === null) excluded.completed++;
   }
   const { nodes, sha256, accounting } = trace;
+  const custom = loadMetrics(plan?.metricFiles);
   return {
-    report,
+    report: { ...report, metrics: measure(custom, full, trace.jobs) },
+    customMetrics: custom.map(({ of: _of, ...metric }) => metric),
     trace: { nodes: nodes.length, jobs: trace.jobs.length, sha256, accounting },
     excluded,
     recorded: recordedRunOf(trace, plan?.lateAfterMillis),

@@ -62,9 +62,11 @@ export function groupByPolicy(runs: readonly RunResult[]): ReadonlyMap<string, r
   return groupedBy(runs, ({ report }) => report.policy);
 }
 
-/** Returns the metrics with the given names, or by default those that are non-zero in at least one run. */
+/** Returns the metrics with the given names or files, or by default those that are non-zero in at least one run. */
 export function selectMetrics(runs: readonly RunResult[], names?: readonly string[]): readonly Metric[] {
-  if (names !== undefined) return names.flatMap((name) => metrics.filter((metric) => metric.name === name));
+  const known: readonly Metric[] = [...metrics, ...(runs[0]?.customMetrics ?? [])];
+  if (names !== undefined)
+    return names.flatMap((text) => known.filter(({ name, file = name }) => file === text));
   return metrics.filter(({ name, showsZero }) =>
     runs.some(
       ({ report, recorded }) =>
@@ -165,18 +167,25 @@ function summarizePolicy(runs: readonly RunResult[]): PolicySummary {
   const { policy, clairvoyant } = runs[0]!.report;
   const repeated =
     runs.length > 1 &&
-    metrics.every(({ name }) => isConstant(runs.map(({ report }) => report.metrics[name] ?? -1)));
+    [...metrics, ...(runs[0]!.customMetrics ?? [])].every(({ name }) =>
+      isConstant(runs.map(({ report }) => report.metrics[name] ?? -1)),
+    );
   return { policy, clairvoyant, seeds: runs.length, repeated };
 }
 
-function metricMean(runs: readonly RunResult[], { name, unit, covers }: Metric): MetricMean | undefined {
+function metricMean(
+  runs: readonly RunResult[],
+  { name, unit, covers, file }: Metric,
+): MetricMean | undefined {
   const values = runs.flatMap(({ report }) => report.metrics[name] ?? []);
   if (values.length === 0) return undefined;
+  const max = unit.startsWith('%') ? 100 : unit === '0 to 1' ? 1 : Infinity;
   return {
     policy: runs[0]!.report.policy,
     metric: name,
     unit,
-    ...estimateOf(values, unit.startsWith('%') ? 100 : unit === '0 to 1' ? 1 : Infinity),
+    // The range of a custom metric is unknown.
+    ...(file === undefined ? estimateOf(values, max) : estimateOf(values, Infinity, -Infinity)),
     excludedJobs: covers === undefined ? 0 : meanOf(runs.map(({ excluded }) => excluded[covers])),
     excludedSeeds: runs.length - values.length,
   };

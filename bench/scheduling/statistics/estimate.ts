@@ -21,11 +21,11 @@ export function isConstant(values: readonly number[]): boolean {
   return values.every((value) => Math.abs(value - first) <= roundingTolerance * Math.abs(first));
 }
 
-/** Estimates the mean of a non-negative quantity up to `max` from at least one value, one for each seed. */
-export function estimateOf(values: readonly number[], max = Infinity): Estimate {
+/** Estimates the mean of a quantity between `min` and `max` from at least one value, one for each seed. */
+export function estimateOf(values: readonly number[], max = Infinity, min = 0): Estimate {
   if (isConstant(values)) return { mean: values[0]!, from: null, to: null, samples: 1 };
   const { mean, from, to } = confidenceInterval(values);
-  const clamp = (value: number): number => Math.min(Math.max(0, value), Math.max(max, mean));
+  const clamp = (value: number): number => Math.min(Math.max(min, value), Math.max(max, mean));
   return { mean, from: clamp(from), to: clamp(to), samples: values.length };
 }
 

@@ -41,6 +41,8 @@ const fieldsOf = {
   nodes: [],
   pools: [],
   scalePool: ['pool', 'nodeCount'],
+  beginTrial: [],
+  endTrial: ['keep'],
   done: ['wakeAtMillis'],
   error: ['message'],
 } as const;
@@ -67,6 +69,7 @@ class ExternalPolicy {
   #timeoutMillis = helloTimeoutMillis;
   /** The `init` message. It needs no response, so it is sent with the first pass. */
   #unsent = '';
+  #requestsLeft = 0;
 
   constructor(name: string, process: PolicyProcess) {
     this.#name = name;
@@ -111,16 +114,20 @@ class ExternalPolicy {
     const { nowMillis, submitted, ended, requeued, capacity, free } = pass;
     for (const { name } of ended) this.#jobs.delete(name);
     for (const job of submitted) this.#jobs.set(job.name, job);
-    let text = this.#unsent + lineOf({ type: 'pass', nowMillis, ended, submitted, requeued, capacity, free });
+    const text =
+      this.#unsent + lineOf({ type: 'pass', nowMillis, ended, submitted, requeued, capacity, free });
     this.#unsent = '';
-    for (let count = 0; count < requestsPerPassMax; count++) {
-      const message = this.#exchange(text, `in the pass at ${nowMillis} ms`);
-      if (message.type === 'done') {
-        const { wakeAtMillis } = message;
-        if (wakeAtMillis !== undefined)
-          pass.wakeAt(wakeAtMillis === 'never' ? Infinity : (wakeAtMillis as number));
-        return;
-      }
+    this.#requestsLeft = requestsPerPassMax;
+    const { wakeAtMillis } = this.#serveUntil('done', text, pass);
+    if (wakeAtMillis !== undefined)
+      pass.wakeAt(wakeAtMillis === 'never' ? Infinity : (wakeAtMillis as number));
+  }
+
+  /** Sends `text`, and performs requests up to the message `last`, which it returns. */
+  #serveUntil(last: 'done' | 'endTrial', text: string, pass: Pass): Message {
+    while (this.#requestsLeft-- > 0) {
+      const message = this.#exchange(text, `in the pass at ${pass.nowMillis} ms`);
+      if (message.type === last) return message;
       text = lineOf({ type: 'result', ...this.#perform(message, pass) });
     }
     this.#fail(`sent ${requestsPerPassMax} requests in one pass without done`);
@@ -130,6 +137,12 @@ class ExternalPolicy {
   #perform(message: Message, pass: Pass): object {
     const { type } = message;
     if (type === 'hello') this.#fail('sent hello twice');
+    if (type === 'done' || type === 'endTrial')
+      this.#fail(`sent ${type}: expected one endTrial for each beginTrial`);
+    if (type === 'beginTrial') {
+      const attempt = () => this.#serveUntil('endTrial', lineOf({ type: 'result' }), pass).keep as boolean;
+      return { kept: pass.trial(attempt), free: pass.free };
+    }
     if (type === 'nodes') return { nodes: pass.nodes.map(plainNode) };
     if (type === 'pools') return { pools: pass.pools, unfit: pass.unfit };
     if (type === 'scalePool') {

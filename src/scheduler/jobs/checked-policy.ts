@@ -1,7 +1,10 @@
+import { equalJson, isMap } from '../../api/formats/json.ts';
 import { PolicyError } from '../policies/policy-error.ts';
-import type { NodeSnapshot } from '../state/node-snapshot.ts';
+import type { JobCluster } from './job-cluster.ts';
+import { givesRequests, podCountOf } from './job.ts';
 import type {
   Candidate,
+  GivenRequests,
   JobInfo,
   Layout,
   Pass,
@@ -11,6 +14,12 @@ import type {
 } from './queue-policy.ts';
 import { partOn, type NodePart } from './speed-model.ts';
 
+interface PolicyContext {
+  readonly cluster: JobCluster;
+  readonly mayGiveRequests: boolean;
+  readonly warn: (message: string) => void;
+}
+
 /** A queue policy whose exceptions and invalid results become a PolicyError. */
 export class CheckedPolicy {
   readonly name: string;
@@ -19,8 +28,10 @@ export class CheckedPolicy {
   readonly preemption: PreemptionCost;
   readonly order: ((a: JobInfo, b: JobInfo) => number) | undefined;
   readonly #policy: QueuePolicy;
+  readonly #context: PolicyContext;
 
-  constructor(name: string, policy: QueuePolicy, defaultCost: PreemptionCost) {
+  constructor(name: string, policy: QueuePolicy, defaultCost: PreemptionCost, context: PolicyContext) {
+    this.#context = context;
     this.name = name;
     this.#policy = policy;
     this.clairvoyant = policy.clairvoyant === true;
@@ -52,11 +63,12 @@ export class CheckedPolicy {
   }
 
   /** Calls the `place` hook. */
-  place(job: JobInfo, candidates: readonly Candidate[], snapshot: NodeSnapshot): Placement | undefined {
+  place(job: JobInfo, candidates: readonly Candidate[]): Placement | undefined {
     const rooms = new Map(candidates.map(({ node, room }) => [node.name, room]));
-    const placement = this.#call('place', () => this.#policy.place!(job, candidates));
-    if (placement === undefined) return undefined;
-    const total = this.checkPlacement(job, placement, snapshot);
+    const chosen = this.#call('place', () => this.#policy.place!(job, candidates));
+    if (chosen === undefined) return undefined;
+    const placement = this.checkPlacement(job, chosen);
+    const total = podCountOf(placement);
     if (total !== job.podCount)
       this.fail(
         `place returned ${total} pods for job ${job.name}, which has ${job.podCount}: only start and resize change a job's size`,
@@ -70,21 +82,35 @@ export class CheckedPolicy {
     return placement;
   }
 
-  /** Returns the number of pods. */
-  checkPlacement(job: JobInfo, placement: Placement, snapshot: NodeSnapshot): number {
+  /** Returns the placement with `requests` only where they differ from the job's own. */
+  checkPlacement(job: JobInfo, placement: Placement): Placement {
     const fail = (problem: string): never => this.fail(`invalid placement for job ${job.name}: ${problem}`);
     if (!Array.isArray(placement))
       fail(`expected an array of { node, podCount }, got ${describe(placement)}`);
-    let total = 0;
-    for (const part of placement as readonly (Partial<Placement[number]> | undefined)[]) {
-      const [node, podCount] = [part?.node, part?.podCount];
-      if (typeof node !== 'string' || snapshot.node(node) === undefined)
-        fail(`expected the name of a node, got ${describe(node)}`);
-      if (!Number.isInteger(podCount) || podCount! < 1)
-        fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
-      total += podCount!;
-    }
-    return this.checkPodCount(job, total);
+    const parts = (placement as readonly (Partial<Placement[number]> | undefined)[]).map(
+      (part): Placement[number] => {
+        const { node, podCount } = part ?? {};
+        if (typeof node !== 'string' || this.#context.cluster.lastSeen(node) === undefined)
+          return fail(
+            `expected the name of a node, got ${describe(node)}${isMap(node) ? ': use node.name' : ''}`,
+          );
+        if (podCount === undefined || !Number.isInteger(podCount) || podCount < 1)
+          return fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
+        for (const field in part)
+          if (field !== 'node' && field !== 'podCount' && field !== 'requests')
+            this.#context.warn(`the field ${describe(field)} of a placement has no effect`);
+        const requests = checkRequests(job, part?.requests, fail);
+        return requests === undefined ? { node, podCount } : { node, podCount, requests };
+      },
+    );
+    this.checkPodCount(job, podCountOf(parts));
+    if (!givesRequests(parts)) return parts;
+    if (!this.#context.mayGiveRequests)
+      fail("a cluster's scheduler cannot change the requests of pods: omit requests, or run a replay");
+    const byNode = new Map(parts.map(({ node, requests }) => [node, requests]));
+    if (parts.some(({ node, requests }) => !equalJson(requests, byNode.get(node))))
+      fail('expected equal requests for its pods on one node');
+    return parts;
   }
 
   checkPodCount({ name, podCountMin: min, podCountMax: max }: JobInfo, podCount: number): number {
@@ -97,25 +123,27 @@ export class CheckedPolicy {
   }
 
   /** Returns one part for each node of the layout. */
-  checkLayout(job: JobInfo, layout: Layout, snapshot: NodeSnapshot): readonly NodePart[] {
+  checkLayout(job: JobInfo, layout: Layout): readonly NodePart[] {
     const fail = (problem: string): never => this.fail(`invalid layout for job ${job.name}: ${problem}`);
     if (!Array.isArray(layout) || layout.length === 0)
       fail(`expected an array with at least one { podCount, node or gpuModel }, got ${describe(layout)}`);
     const parts = new Map<string | number, NodePart>();
     for (const [i, part] of (layout as readonly (Layout[number] | undefined)[]).entries()) {
-      const { podCount, node, gpuModel = '', ...rest } = part ?? { podCount: NaN };
+      const { podCount, node, gpuModel = '', requests: given, ...rest } = part ?? { podCount: NaN };
       const [unknown] = Object.keys(rest);
       if (!Number.isInteger(podCount) || podCount < 1)
         fail(`expected a positive integer as podCount, got ${describe(podCount)}`);
       if (unknown !== undefined)
-        fail(`unknown field ${describe(unknown)}: expected podCount, node or gpuModel`);
+        fail(`unknown field ${describe(unknown)}: expected podCount, node, gpuModel or requests`);
       if (typeof gpuModel !== 'string' || (gpuModel !== '' && node !== undefined))
         fail('expected either a node or the name of a GPU model in each part');
+      const requests = checkRequests(job, given, fail);
       if (node === undefined) {
-        parts.set(i, { podCount, gpuModel });
+        parts.set(i, { podCount, gpuModel, requests });
       } else {
-        const view = snapshot.node(node) ?? fail(`expected the name of a node, got ${describe(node)}`);
-        parts.set(node, partOn(view, podCount + (parts.get(node)?.podCount ?? 0)));
+        const view =
+          this.#context.cluster.lastSeen(node) ?? fail(`expected the name of a node, got ${describe(node)}`);
+        parts.set(node, partOn(view, podCount + (parts.get(node)?.podCount ?? 0), requests));
       }
     }
     return [...parts.values()];
@@ -167,6 +195,29 @@ export class CheckedPolicy {
       throw new PolicyError(this.name, `${hook} failed: ${message}`, { cause: error });
     }
   }
+}
+
+/** Returns both amounts, or undefined if they are the job's own. */
+function checkRequests(
+  job: JobInfo,
+  given: unknown,
+  fail: (problem: string) => never,
+): GivenRequests | undefined {
+  if (given === undefined || given === null) return undefined;
+  if (!isMap(given)) fail(`expected { milliCpu, memoryBytes } as requests, got ${describe(given)}`);
+  const changed = Object.entries(given).filter(
+    ([field, amount]) => !equalJson(amount, Reflect.get(job.requests, field)),
+  );
+  if (changed.length === 0) return undefined;
+  if (job.podSets.length > 1) fail('its pods differ, so their requests cannot be changed');
+  for (const [field, amount] of changed) {
+    if (field !== 'milliCpu' && field !== 'memoryBytes')
+      fail(`cannot change requests.${field}: expected milliCpu or memoryBytes`);
+    if (!Number.isSafeInteger(amount) || (amount as number) < 1)
+      fail(`expected a positive integer as requests.${field}, got ${describe(amount)}`);
+  }
+  const { milliCpu, memoryBytes } = job.requests;
+  return { milliCpu, memoryBytes, ...Object.fromEntries(changed) };
 }
 
 /** Describes a value from a policy in a few words. */

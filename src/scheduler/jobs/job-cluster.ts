@@ -10,6 +10,9 @@ import { FreeColumns } from './free-columns.ts';
 import type { Allocation } from './job.ts';
 import type { Size } from './queue-policy.ts';
 
+/** The most removed nodes that a policy may still name. */
+const removedNodesMax = 10_000;
+
 /** A sum of resources. It uses integers, so that adding and subtracting leaves no rounding error. */
 class Total {
   milliCpu = 0;
@@ -53,9 +56,15 @@ export class JobCluster {
   #freeSize: Size | undefined;
   #columns: FreeColumns | undefined;
   readonly #emptyNodes = new Map<NodeView, NodeView>();
+  readonly #removed = new Map<string, NodeView>();
 
   snapshot(): NodeSnapshot {
     return this.#cache.snapshot();
+  }
+
+  /** Also returns a node that was removed, because a policy may remember its name. */
+  lastSeen(name: string): NodeView | undefined {
+    return this.#cache.node(name) ?? this.#removed.get(name);
   }
 
   setTime(nowMillis: number): void {
@@ -68,6 +77,9 @@ export class JobCluster {
   }
 
   removeNode(name: string): void {
+    const node = this.#cache.node(name);
+    if (node !== undefined) this.#removed.set(name, node);
+    if (this.#removed.size > removedNodesMax) this.#removed.delete(must(this.#removed.keys().next().value));
     this.#cache.removeNode(name);
     this.#changed();
   }
@@ -119,20 +131,24 @@ export class JobCluster {
   /** Undoes `release`. */
   restore(allocations: readonly Allocation[]): void {
     for (const { entry, node, podCount, devices } of allocations) {
-      if (this.#cache.node(node.name) === undefined) this.#allocated.addPod(entry, 1);
-      else this.allocate(entry, node, podCount, devices);
+      const present = this.#cache.node(node.name);
+      if (present === undefined) {
+        this.#cache.assume(entry, node.name, devices);
+        this.#allocated.addPod(entry, 1);
+      } else this.allocate(entry, present, podCount, devices);
     }
   }
 
   /** Removes allocations that were only just made, which frees nothing that was in use before. */
   undo(allocations: readonly Allocation[]): void {
     for (const { entry, node } of allocations) {
-      const exists = this.#cache.node(node.name) !== undefined;
-      const free = exists ? this.#free : undefined;
-      free?.addFree(node, -1);
+      const present = this.#cache.node(node.name);
+      if (present !== undefined) this.#free?.addFree(present, -1);
       this.#cache.remove(entry.uid);
-      free?.addFree(node, 1);
-      if (exists) this.#columns?.update(node);
+      if (present !== undefined) {
+        this.#free?.addFree(present, 1);
+        this.#columns?.update(present);
+      }
       this.#allocated.addPod(entry, -1);
     }
     this.#freeSize = undefined;

@@ -8,10 +8,10 @@ import { tightestDevices, wholeGpuMilli } from '../state/gpus.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape, PodView } from '../state/pod-view.ts';
 import type { JobCluster } from './job-cluster.ts';
-import type { Allocation, JobSpec } from './job.ts';
+import { givesRequests, type Allocation, type JobSpec } from './job.ts';
 import { countByNode, packPods, podOrders, podsDiffer, podSetsOf, type PodOrder } from './pod-sets.ts';
 import type { Candidate, Placement } from './queue-policy.ts';
-import { multipliedShape, roomOn } from './room.ts';
+import { multipliedShape, roomOn, shapeWith } from './room.ts';
 
 export interface JobPlacerOptions {
   readonly profile: Profile;
@@ -89,6 +89,7 @@ export class JobPlacer {
 
   /** Allocates the job's pods on the given nodes. Returns undefined if they do not all fit. */
   allocateOn(job: JobSpec, id: number, placement: Placement): readonly Allocation[] | undefined {
+    if (givesRequests(placement)) return this.#allocateGiven(job, id, placement);
     if (this.#batches && this.#isPlain(job)) return this.#allocateBatches(job, id, placement);
     const names = placement.flatMap(({ node, podCount }) => Array.from({ length: podCount }, () => node));
     if (!podsDiffer(job.pods)) return this.#allocateNamed(job, id, names);
@@ -242,6 +243,19 @@ export class JobPlacer {
       (node, shape) => this.#room(node, shape),
       limit,
     );
+  }
+
+  #allocateGiven(job: JobSpec, id: number, placement: Placement): readonly Allocation[] | undefined {
+    const parts = placement.flatMap((part) => Array.from({ length: part.podCount }, () => part));
+    const pods = parts.map(({ requests }, i) => {
+      const pod = podOf(job, i, '');
+      return { ...pod, shape: shapeWith(pod.shape, requests) };
+    });
+    const names = parts.map(({ node }) => node);
+    return this.#allocateNamed({ ...job, pods }, id, names)?.map((allocation, i) => ({
+      ...allocation,
+      requests: parts[i]!.requests,
+    }));
   }
 
   #allocateNamed(

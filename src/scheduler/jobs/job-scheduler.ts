@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { compareStrings } from '../../base/order.ts';
 import type { Node } from '../../api/types/node.ts';
 import type { Profile } from '../framework.ts';
 import type { NodeSnapshot } from '../state/node-snapshot.ts';
@@ -10,7 +11,7 @@ import { Job, type Allocation, type JobSpec } from './job.ts';
 import { PendingJobs } from './pending-jobs.ts';
 import type { PoolLink } from './pool-control.ts';
 import { restartFromZero } from './progress.ts';
-import type { PreemptionCost } from './queue-policy.ts';
+import type { NodeInfo, PreemptionCost } from './queue-policy.ts';
 import { isSamePlacement, SchedulingPass, type JobChange, type PassOutput } from './scheduling-pass.ts';
 import { startRun, type SpeedModel } from './speed-model.ts';
 import { JobTimeline } from './timeline.ts';
@@ -20,6 +21,8 @@ export interface JobSchedulerOptions extends JobPlacerOptions {
   readonly preemption?: PreemptionCost | undefined;
   /** Makes the speed of jobs depend on their nodes. */
   readonly speedModel?: SpeedModel | undefined;
+  /** Whether a placement may change the CPU and memory of pods, which needs pods that are only modelled. */
+  readonly mayGiveRequests?: boolean;
   readonly pools?: PoolLink | undefined;
   readonly warn?: ((line: string) => void) | undefined;
 }
@@ -62,6 +65,7 @@ export class JobScheduler {
   #ended: Job[] = [];
   #requeued: Job[] = [];
   #hasUnfitChanged = false;
+  #hasLostNodes = false;
   #clusterVersion = 0;
   #wakeMillis = Infinity;
   #sequence = 0;
@@ -77,7 +81,9 @@ export class JobScheduler {
   /** Switches to another policy, which receives all current jobs as submitted. */
   useProfile(profile: Profile): void {
     const queue = must(profile.queue, 'a job scheduler needs a queue policy');
-    const policy = new CheckedPolicy(profile.name, queue, this.#options.preemption ?? restartFromZero);
+    const { preemption = restartFromZero, mayGiveRequests = false } = this.#options;
+    const context = { cluster: this.cluster, mayGiveRequests, warn: this.#warnForPolicy };
+    const policy = new CheckedPolicy(profile.name, queue, preemption, context);
     this.#policy = policy;
     this.#context.policyName = policy.name;
     this.#context.clairvoyant = policy.clairvoyant;
@@ -101,9 +107,12 @@ export class JobScheduler {
     this.cluster.setNode(node);
   }
 
-  /** Does not stop the node's jobs: the caller requeues or ends them. */
-  removeNode(name: string): void {
+  /** Returns the jobs that still run on the node, which the caller requeues or ends. */
+  removeNode(name: string): readonly JobSpec[] {
     this.cluster.removeNode(name);
+    const jobs = [...this.#running].filter(({ placement }) => placement.some(({ node }) => node === name));
+    this.#hasLostNodes ||= jobs.length > 0;
+    return jobs.map((job) => Job.specOf(job));
   }
 
   submit(spec: JobSpec, nowMillis: number): void {
@@ -207,6 +216,7 @@ export class JobScheduler {
       placer: this.#placer,
       pending: this.#pending.jobs,
       running: this.#running,
+      nodes: this.#listNodes(),
       timeline: this.#timeline,
       parked: this.#parked,
       pools,
@@ -218,6 +228,16 @@ export class JobScheduler {
     output.isOver = true;
     this.#wakeMillis = output.wakeMillis ?? this.#wakeMillis;
     return this.#commit(output.changes);
+  }
+
+  /** On a cluster, pods outlive their node for a while. The policy sees that node until its jobs have stopped. */
+  #listNodes(): readonly NodeInfo[] {
+    const { nodes, node: nodeNamed } = this.snapshot();
+    if (!this.#hasLostNodes) return nodes;
+    const used = new Set([...this.#running].flatMap(({ placement }) => placement.map(({ node }) => node)));
+    const lost = [...used].flatMap((name) => (nodeNamed(name) ? [] : (this.cluster.lastSeen(name) ?? [])));
+    this.#hasLostNodes = lost.length > 0;
+    return lost.length === 0 ? nodes : [...nodes, ...lost].toSorted((a, b) => compareStrings(a.name, b.name));
   }
 
   /** Returns the events since the last pass. A job that came and went between two passes is left out. */

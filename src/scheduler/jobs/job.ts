@@ -7,7 +7,7 @@ import type { Elasticity } from './elastic/elasticity.ts';
 import { phaseAt } from './elastic/phases.ts';
 import { podsDiffer, podSetsOf } from './pod-sets.ts';
 import type { JobProgress } from './progress.ts';
-import type { JobInfo, Placement, Resources, Size } from './queue-policy.ts';
+import type { GivenRequests, JobInfo, Placement, Resources, Size } from './queue-policy.ts';
 
 /** A job as a driver submits it. Its identity is the job's identity. */
 export interface JobSpec {
@@ -33,6 +33,8 @@ export interface Allocation {
   readonly podCount: number;
   /** Indexes of the node's GPUs that these pods use. */
   readonly devices: readonly number[];
+  /** Set if the policy gave each pod other amounts than it requests. */
+  readonly requests?: GivenRequests | undefined;
   /** The entry for these pods in the scheduler's cache. */
   readonly entry: PodView;
 }
@@ -203,10 +205,16 @@ export class Job implements JobInfo {
 
 /** Sums allocations by node, in the order in which the nodes first appear. */
 export function placementOf(allocations: readonly Allocation[]): Placement {
-  const counts = new Map<string, number>();
-  for (const { node, podCount } of allocations)
-    counts.set(node.name, (counts.get(node.name) ?? 0) + podCount);
-  return Array.from(counts, ([node, podCount]) => ({ node, podCount }));
+  const parts = new Map<string, Placement[number]>();
+  for (const { node, podCount, requests } of allocations) {
+    const part = { node: node.name, podCount: podCount + (parts.get(node.name)?.podCount ?? 0) };
+    parts.set(node.name, requests === undefined ? part : { ...part, requests });
+  }
+  return [...parts.values()];
+}
+
+export function givesRequests(parts: readonly Pick<Allocation, 'requests'>[]): boolean {
+  return parts.some(({ requests }) => requests !== undefined);
 }
 
 export function podCountOf(parts: readonly { readonly podCount: number }[]): number {

@@ -40,6 +40,7 @@ export class JobProgress {
   #keptMillis = 0;
   #sinceMillis: number | undefined;
   #speed = 1;
+  #speedAlone = 1;
   readonly #checkpoints: Checkpoints | undefined;
   /** The work that was left at the last checkpoint. */
   #savedWorkMillis: number;
@@ -92,7 +93,7 @@ export class JobProgress {
 
   /** Starts a run. At speed 2, the job takes half its run time. */
   start(nowMillis: number, speed = 1, podCount = this.#podCount): void {
-    this.#speed = speed;
+    this.#speed = this.#speedAlone = speed;
     this.#podCount = podCount;
     this.#pauseMillis += this.#elastic?.startupMillis ?? 0;
     this.#resume(nowMillis);
@@ -116,6 +117,15 @@ export class JobProgress {
       this.#chargedMillis = 0;
     }
     this.#pauseMillis = cost.overheadMillis + this.#chargedMillis;
+  }
+
+  /** Sets the factor by which other jobs slow the current run from now on. Reports whether it has changed. */
+  setSlowdown(nowMillis: number, factor: number): boolean {
+    if (this.#speed === this.#speedAlone / factor) return false;
+    this.#settle(nowMillis);
+    this.#speed = this.#speedAlone / factor;
+    this.#resume(nowMillis);
+    return true;
   }
 
   /** Pauses the job. */

@@ -43,14 +43,22 @@ export interface PoolInfo {
   readonly startDelayMillis: number;
 }
 
-/** The nodes of a job, each with the number of the job's pods on it. */
-export type Placement = readonly { readonly node: string; readonly podCount: number }[];
+/** The CPU and memory that each pod gets in place of its requests. Only a replay supports other amounts. */
+export type GivenRequests = Partial<Pick<Resources, 'milliCpu' | 'memoryBytes'>>;
+
+/** The names of a job's nodes, each with the number of the job's pods on it. */
+export type Placement = readonly {
+  readonly node: string;
+  readonly podCount: number;
+  readonly requests?: GivenRequests;
+}[];
 
 /** The pods of a job on each of its nodes. A part names a node, or stands for any node with a GPU model. */
 export type Layout = readonly {
   readonly podCount: number;
   readonly node?: string;
   readonly gpuModel?: string;
+  readonly requests?: GivenRequests;
 }[];
 
 /** A job: pods that start and stop together. The object stays the same while its fields change. */
@@ -161,7 +169,7 @@ export interface Pass {
   /** The jobs that are pending again since the last pass without a call of `preempt`, as after a node failure. */
   readonly requeued: readonly JobInfo[];
 
-  /** In name order. */
+  /** In name order. It has every node of the running jobs. */
   readonly nodes: readonly NodeInfo[];
   /** The resources of all nodes, less those of pods that the policy does not manage. */
   readonly capacity: Size;
@@ -195,10 +203,15 @@ export interface Pass {
    */
   start(job: JobInfo, placement?: Placement | number): boolean;
   /**
-   * Gives a running job another number of pods or other nodes, or returns false and changes nothing. By default the
+   * Gives a running job another number of pods or placement, or returns false and changes nothing. By default the
    * job keeps its progress, and has the overhead of the policy's `preemption`.
    */
   resize(job: JobInfo, placement: Placement | number, cost?: Partial<PreemptionCost>): boolean;
+  /**
+   * Calls `attempt`, and undoes its actions unless it returns true. Reports whether they were kept. Trials may be
+   * nested, but cannot call `charge` or `scalePool`.
+   */
+  trial(attempt: () => boolean | void): boolean;
   /** Returns the job's speed in a layout, whether or not it has room. At 2, the job takes half its run time. */
   speed(job: JobInfo, layout: Layout): number;
   /** Stops all pods of a running job, which becomes pending. `cost` overrides the policy's `preemption`. */

@@ -1,6 +1,7 @@
 import { amountNamed } from '../state/amounts.ts';
 import type { NodeView } from '../state/node-view.ts';
 import type { PodShape } from '../state/pod-view.ts';
+import type { GivenRequests } from './queue-policy.ts';
 
 /**
  * Returns how many pods of the shape fit into the node's free resources. A resource that the node lacks is left to
@@ -26,6 +27,12 @@ export function roomOn(node: NodeView, { requests, gpu }: PodShape): number {
       room = Math.min(room, (total - amountNamed(requested.others, name)) / amount);
   }
   return Math.max(0, Math.floor(room));
+}
+
+export function shapeWith(shape: PodShape, given: GivenRequests | undefined): PodShape {
+  if (given === undefined) return shape;
+  const { requests, scoredOnNode } = shape;
+  return { ...shape, requests: { ...requests, ...given }, scoredOnNode: { ...scoredOnNode, ...given } };
 }
 
 /** Returns the shape of one pod that requests as much as `count` pods of this shape. */

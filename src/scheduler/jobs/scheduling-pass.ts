@@ -1,7 +1,8 @@
+import { equalJson } from '../../api/formats/json.ts';
 import { describe, type CheckedPolicy } from './checked-policy.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { JobPlacer, NodeLimit } from './job-placer.ts';
-import { Job, placementOf, podCountOf, type Allocation, type JobContext } from './job.ts';
+import { givesRequests, Job, placementOf, podCountOf, type Allocation, type JobContext } from './job.ts';
 import { dependsOnPods } from './pod-sets.ts';
 import type { PoolControl } from './pool-control.ts';
 import type {
@@ -20,7 +21,7 @@ import { speedOn, type SpeedModel } from './speed-model.ts';
 import type { JobTimeline } from './timeline.ts';
 
 /** The scheduler's state, and its changes since the last pass. */
-export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' | 'requeued'> {
+export interface PassInput extends Pick<Pass, 'pending' | 'submitted' | 'ended' | 'requeued' | 'nodes'> {
   readonly context: JobContext;
   readonly policy: CheckedPolicy;
   readonly cluster: JobCluster;
@@ -65,6 +66,8 @@ export class SchedulingPass implements Pass {
   #running: readonly JobInfo[] | undefined;
   /** Set once the policy has asked for it. From then on, it follows the starts and preemptions of this pass. */
   #timeline: JobTimeline | undefined;
+  /** Undoes each action of the open trials. Undefined outside a trial. */
+  #undoLog: (() => void)[] | undefined;
 
   constructor(input: PassInput, output: PassOutput) {
     this.#input = input;
@@ -81,7 +84,7 @@ export class SchedulingPass implements Pass {
   }
 
   get nodes(): readonly NodeInfo[] {
-    return this.#input.cluster.snapshot().nodes;
+    return this.#input.nodes;
   }
 
   get capacity(): Size {
@@ -108,6 +111,7 @@ export class SchedulingPass implements Pass {
 
   scalePool(name: string, nodeCount: number): void {
     this.#checkIsCurrent('scalePool');
+    this.#checkIsNoTrial('scalePool');
     const { pools } = this;
     const fail = (expected: string): never =>
       this.#input.policy.fail(
@@ -154,10 +158,16 @@ export class SchedulingPass implements Pass {
 
   start(info: JobInfo, placement?: Placement | number): boolean {
     const job = this.#jobIn('pending', info, 'start');
-    if (this.#returnsToLostNode(job, placement)) return false;
+    const { policy } = this.#input;
     const { podCount } = job;
-    if (placement !== undefined) Job.setPodCount(job, this.#checkSize(job, placement));
-    const allocations = this.#allocate(job, typeof placement === 'number' ? undefined : placement);
+    const parts =
+      placement === undefined || typeof placement === 'number'
+        ? undefined
+        : policy.checkPlacement(job, placement);
+    this.#undoLog?.push(this.#save(job));
+    if (typeof placement === 'number') Job.setPodCount(job, policy.checkPodCount(job, placement));
+    else if (parts !== undefined) Job.setPodCount(job, podCountOf(parts));
+    const allocations = this.#allocate(job, parts);
     if (allocations === undefined) {
       Job.setPodCount(job, podCount);
       return false;
@@ -167,31 +177,49 @@ export class SchedulingPass implements Pass {
   }
 
   resize(info: JobInfo, placement: Placement | number, cost?: Partial<PreemptionCost>): boolean {
-    const { policy, cluster } = this.#input;
+    const { policy } = this.#input;
     const job = this.#jobIn('running', info, 'resize');
-    const podCount = this.#checkSize(job, placement);
+    if (typeof placement !== 'number') policy.checkPlacement(job, placement);
     const stated = policy.checkCost(cost, { ...policy.preemption, progress: 'keep' });
-    if (typeof placement === 'number' && podCount === job.podCount) return true;
-    const change = this.#changeOf(job);
-    const [held, earlierCost] = [Job.allocationsOf(job), change.cost];
-    this.preempt(job, stated);
-    if (this.start(job, placement)) return true;
-    change.cost = earlierCost;
-    Job.setPodCount(job, podCountOf(held));
-    cluster.restore(held);
-    this.#run(job, held, change);
-    return false;
+    if (placement === job.podCount) return true;
+    // Even a resize that fails fixes the job's position among the decisions, on which recordings depend.
+    if (this.#undoLog === undefined) this.#changeOf(job);
+    return this.trial(() => {
+      this.preempt(job, stated);
+      return this.start(job, placement);
+    });
+  }
+
+  trial(attempt: () => boolean | void): boolean {
+    const { policy, timeline } = this.#input;
+    this.#checkIsCurrent('trial');
+    if (typeof attempt !== 'function')
+      policy.fail(`trial received ${describe(attempt)}: expected a function`);
+    const [outer, { wakeMillis }] = [this.#undoLog, this.#output];
+    const log = (this.#undoLog ??= []);
+    const mark = log.length;
+    log.push(timeline.saveReservations(this), () => (this.#output.wakeMillis = wakeMillis));
+    let result: unknown;
+    try {
+      result = attempt() ?? false;
+    } finally {
+      this.#undoLog = outer;
+      if (result !== true) while (log.length > mark) log.pop()!();
+    }
+    if (typeof result === 'boolean') return result;
+    return policy.fail(`a trial returned ${describe(result)}: expected true to keep its actions, or false`);
   }
 
   speed(info: JobInfo, layout: Layout): number {
-    const { policy, cluster, speedModel } = this.#input;
+    const { policy, speedModel } = this.#input;
     const job = this.#jobIn(undefined, info, 'speed');
-    return speedOn(speedModel, Job.specOf(job), policy.checkLayout(job, layout, cluster.snapshot()));
+    return speedOn(speedModel, Job.specOf(job), policy.checkLayout(job, layout));
   }
 
   preempt(info: JobInfo, cost?: Partial<PreemptionCost>): void {
     const { policy, cluster } = this.#input;
     const job = this.#jobIn('running', info, 'preempt');
+    this.#undoLog?.push(this.#save(job));
     const change = this.#changeOf(job);
     change.cost = policy.checkCost(cost, policy.preemption);
     cluster.release(Job.allocationsOf(job));
@@ -204,6 +232,7 @@ export class SchedulingPass implements Pass {
 
   charge(info: JobInfo, millis: number): void {
     const job = this.#jobIn('running', info, 'charge');
+    this.#checkIsNoTrial('charge');
     this.#input.policy.checkDuration('charge', millis);
     if (millis === 0) return;
     this.#changeOf(job).isCharged = true;
@@ -225,21 +254,27 @@ export class SchedulingPass implements Pass {
     this.#input.warn(message);
   }
 
-  /** On a cluster, a job can outlive its node. A policy that undoes its preemption has then made no mistake. */
-  #returnsToLostNode(job: Job, placement: Placement | number | undefined): boolean {
-    if (!Array.isArray(placement)) return false;
-    const snapshot = this.#input.cluster.snapshot();
-    const before = this.#output.changes.get(job)?.before?.placement ?? [];
-    return before.some(
-      ({ node }) => snapshot.node(node) === undefined && placement.some((one) => one?.node === node),
-    );
-  }
-
-  #checkSize(job: Job, placement: Placement | number): number {
-    const { policy, cluster } = this.#input;
-    return typeof placement === 'number'
-      ? policy.checkPodCount(job, placement)
-      : policy.checkPlacement(job, placement, cluster.snapshot());
+  /** Returns a function that undoes the job's next start or preemption. */
+  #save(job: Job): () => void {
+    const { cluster, placer, timeline } = this.#input;
+    const { changes } = this.#output;
+    const { state, startMillis, podCount } = job;
+    const [held, change] = [Job.allocationsOf(job), changes.get(job)];
+    const cost = change?.cost;
+    return () => {
+      if (change === undefined) changes.delete(job);
+      else change.cost = cost;
+      if (job.state === state) return;
+      placer.undo(Job.allocationsOf(job));
+      cluster.releases++;
+      cluster.restore(held);
+      Job.setAllocations(job, held);
+      Job.setPodCount(job, podCount);
+      job.state = state;
+      job.startMillis = startMillis;
+      this.#timeline?.update(job);
+      timeline.markChanged(job);
+    };
   }
 
   #run(job: Job, allocations: readonly Allocation[], { before }: JobChange): void {
@@ -260,11 +295,12 @@ export class SchedulingPass implements Pass {
     const { policy, cluster, placer } = this.#input;
     const { size, sequence } = job;
     const { free } = cluster;
-    if (size.gpus > free.gpus || size.cpus > free.cpus || size.memoryBytes > free.memoryBytes)
-      return undefined;
+    const change = this.#output.changes.get(job);
+    const isTooLarge = size.gpus > free.gpus || size.cpus > free.cpus || size.memoryBytes > free.memoryBytes;
+    if (isTooLarge && !givesRequests(placement ?? change?.before?.placement ?? [])) return undefined;
+    if (placement?.some(({ node }) => cluster.snapshot().node(node) === undefined)) return undefined;
     const spec = Job.sizedSpecOf(job);
     if (placement !== undefined) return placer.allocateOn(spec, sequence, placement);
-    const change = this.#output.changes.get(job);
     const previous = change?.podCount === job.podCount ? change.before?.placement : undefined;
     const isAllowed = ({ node, podCount }: Placement[number]): boolean => {
       const view = cluster.snapshot().node(node);
@@ -276,7 +312,7 @@ export class SchedulingPass implements Pass {
     if (!policy.placesJobs) return placer.allocate(spec, sequence, limit);
     const candidates = placer.candidates(spec, limit);
     if (candidates.reduce((sum, { room }) => sum + room, 0) < job.podCount) return undefined;
-    const chosen = policy.place(job, candidates, cluster.snapshot());
+    const chosen = policy.place(job, candidates);
     return chosen && (placer.allocateOn(spec, sequence, chosen) ?? this.#placeAgain(job, limit));
   }
 
@@ -291,12 +327,14 @@ export class SchedulingPass implements Pass {
     const snapshot = cluster.snapshot();
     const valid = placementOf(found);
     const candidates = valid.map(({ node, podCount }) => ({ node: snapshot.node(node)!, room: podCount }));
-    if (!isSamePlacement(valid, policy.place(job, candidates, snapshot) ?? [])) return undefined;
+    // The candidates have no spare room, so `place` can only accept all of them or decline.
+    const chosen = policy.place(job, candidates);
+    if (chosen === undefined) return undefined;
     // Topology spread depends on the order of the pods.
     return placer.allocateOn(
       spec,
       job.sequence,
-      found.map(({ node, podCount }) => ({ node: node.name, podCount })),
+      found.map(({ node, podCount }) => ({ ...chosen.find((part) => part.node === node.name)!, podCount })),
     );
   }
 
@@ -323,6 +361,11 @@ export class SchedulingPass implements Pass {
     return job;
   }
 
+  #checkIsNoTrial(action: string): void {
+    if (this.#undoLog !== undefined)
+      this.#input.policy.fail(`called ${action} in a trial, which cannot undo it: call it after the trial`);
+  }
+
   #checkIsCurrent(action: string): void {
     if (this.#output.isOver) this.#input.policy.fail(`called ${action} on a pass that is over`);
   }
@@ -330,7 +373,7 @@ export class SchedulingPass implements Pass {
 
 export function isSamePlacement(a: Placement, b: Placement): boolean {
   if (a.length !== b.length) return false;
-  if (a.length === 1) return a[0]!.node === b[0]!.node && a[0]!.podCount === b[0]!.podCount;
-  const counts = new Map(a.map(({ node, podCount }) => [node, podCount]));
-  return b.every(({ node, podCount }) => counts.get(node) === podCount);
+  if (a.length === 1) return equalJson(a[0], b[0]);
+  const parts = new Map(a.map((part) => [part.node, part]));
+  return b.every((part) => equalJson(part, parts.get(part.node)));
 }

@@ -1,7 +1,13 @@
 import type { NodeView } from '../state/node-view.ts';
-import type { JobSpec } from './job.ts';
+import { givesRequests, type Allocation, type JobSpec } from './job.ts';
+import type { GivenRequests } from './queue-policy.ts';
 
 export const rackLabel = 'drydock.dev/rack';
+
+type Labels = Readonly<Record<string, string>>;
+
+/** Speeds by the given amount, as a multiple of the request. It is sorted, and includes [1, 1]. */
+export type SpeedCurve = readonly (readonly [multiple: number, speed: number])[];
 
 /** How fast jobs run, relative to their run time in the trace. Every factor defaults to 1. */
 export interface SpeedFactors {
@@ -11,12 +17,16 @@ export interface SpeedFactors {
   readonly nodeSlowdown?: number;
   /** The factor on the run time of a job that spans several racks. Defaults to `nodeSlowdown`. */
   readonly rackSlowdown?: number;
+  readonly cpuSpeed?: SpeedCurve;
+  readonly memorySpeed?: SpeedCurve;
+  /** The factors on the run time while another job with these labels shares a node or a GPU. The largest applies. */
+  readonly neighbors?: readonly { readonly labels?: Labels; readonly node?: number; readonly gpu?: number }[];
 }
 
 /** Makes a job's run time depend on its nodes. */
 export interface SpeedModel extends SpeedFactors {
   /** Factors for the jobs that have all the given labels. The first entry that matches applies. */
-  readonly jobs?: readonly (SpeedFactors & { readonly labels: Readonly<Record<string, string>> })[];
+  readonly jobs?: readonly (SpeedFactors & { readonly labels: Labels })[];
 }
 
 /** All pods of a job on one node, and the facts about that node that affect their speed. */
@@ -24,50 +34,78 @@ export interface NodePart {
   readonly podCount: number;
   readonly gpuModel: string;
   readonly rack?: string | undefined;
+  readonly requests?: GivenRequests | undefined;
 }
 
 type SpeedFacts = Pick<JobSpec, 'pod' | 'pods' | 'labels' | 'elastic'>;
 
-export function partOn({ gpus, labels }: NodeView, podCount: number): NodePart {
-  return { podCount, gpuModel: gpus.model, rack: labels[rackLabel] };
+export function partOn({ gpus, labels }: NodeView, podCount: number, requests?: GivenRequests): NodePart {
+  return { podCount, gpuModel: gpus.model, rack: labels[rackLabel], requests };
 }
 
 /** Starts a run of the job at the speed that it has on these nodes. With `job.pods`, each pod has one allocation. */
 export function startRun(
   model: SpeedModel | undefined,
   job: SpeedFacts & Pick<JobSpec, 'progress'>,
-  allocations: readonly { readonly node: NodeView; readonly podCount: number }[],
+  allocations: readonly Pick<Allocation, 'node' | 'podCount' | 'requests'>[],
   nowMillis: number,
 ): void {
-  if (model === undefined && job.elastic === undefined) return job.progress.start(nowMillis);
+  if (model === undefined && job.elastic === undefined && !givesRequests(allocations))
+    return job.progress.start(nowMillis);
   const hasGpus = usesGpus(job);
   const parts = new Map<string, NodePart>();
   let total = 0;
-  for (const [i, { node, podCount }] of allocations.entries()) {
+  for (const [i, { node, podCount, requests }] of allocations.entries()) {
     total += podCount;
     // The node of a launcher does not affect the speed of its workers.
     if (hasGpus && (job.pods?.[i] ?? job.pod).shape.gpu === undefined) continue;
-    parts.set(node.name, partOn(node, podCount + (parts.get(node.name)?.podCount ?? 0)));
+    parts.set(node.name, partOn(node, podCount + (parts.get(node.name)?.podCount ?? 0), requests));
   }
   job.progress.start(nowMillis, speedOn(model, job, [...parts.values()]), total);
 }
 
-/** Returns the speed of a job on these nodes. The slowest GPU sets the pace, because the pods synchronize. */
+/** Returns the speed of a job on these nodes. The slowest node sets the pace, because the pods synchronize. */
 export function speedOn(model: SpeedModel | undefined, job: SpeedFacts, parts: readonly NodePart[]): number {
-  const { pod, labels } = job;
-  const own = model?.jobs?.find((entry) =>
-    Object.entries(entry.labels).every(([key, value]) => (labels?.[key] ?? pod.shape.labels[key]) === value),
-  );
+  const own = model?.jobs?.find(({ labels }) => hasLabels(job, labels));
   const podsPerNode = parts.map(({ podCount }) => podCount);
   let speed = Infinity;
-  for (const gpuModel of usesGpus(job) ? new Set(parts.map((part) => part.gpuModel)) : ['']) {
-    const factor = gpuSpeedOf(own, gpuModel) ?? gpuSpeedOf(model, gpuModel) ?? 1;
-    speed = Math.min(speed, factor * profiledSpeed(job, gpuModel, podsPerNode));
+  const hasGpus = usesGpus(job);
+  const { requests } = job.pod.shape;
+  const profiled = new Map<string, number>();
+  for (const part of parts) {
+    const gpuModel = hasGpus ? part.gpuModel : '';
+    if (!profiled.has(gpuModel)) profiled.set(gpuModel, profiledSpeed(job, gpuModel, podsPerNode));
+    const factor =
+      (gpuSpeedOf(own, gpuModel) ?? gpuSpeedOf(model, gpuModel) ?? 1) *
+      speedWith(part.requests?.milliCpu, requests.milliCpu, own?.cpuSpeed ?? model?.cpuSpeed) *
+      speedWith(part.requests?.memoryBytes, requests.memoryBytes, own?.memorySpeed ?? model?.memorySpeed);
+    speed = Math.min(speed, factor * profiled.get(gpuModel)!);
   }
   const nodeSlowdown = own?.nodeSlowdown ?? model?.nodeSlowdown ?? 1;
   if (parts.some(({ rack }) => rack !== parts[0]!.rack))
     return speed / (own?.rackSlowdown ?? model?.rackSlowdown ?? nodeSlowdown);
   return parts.length > 1 ? speed / nodeSlowdown : speed;
+}
+
+export function hasLabels({ pod, labels }: SpeedFacts, wanted: Labels = {}): boolean {
+  return Object.entries(wanted).every(([key, value]) => (labels?.[key] ?? pod.shape.labels[key]) === value);
+}
+
+/** Reports whether the model or any of its entries sets the factor. */
+export function hasFactor(model: SpeedModel | undefined, name: keyof SpeedFactors): boolean {
+  return [model, ...(model?.jobs ?? [])].some((factors) => factors?.[name] !== undefined);
+}
+
+/** Interpolates linearly from the origin, and stays level after the last point. */
+function speedWith(given: number | undefined, requested: number, curve?: SpeedCurve): number {
+  if (given === undefined || requested === 0) return 1;
+  const multiple = given / requested;
+  let [x0, y0] = [0, 0];
+  for (const [x, y] of curve ?? [[1, 1]]) {
+    if (multiple < x) return y0 + ((y - y0) * (multiple - x0)) / (x - x0);
+    [x0, y0] = [x, y];
+  }
+  return y0;
 }
 
 function profiledSpeed({ elastic }: SpeedFacts, gpuModel: string, podsPerNode: readonly number[]): number {

@@ -5,7 +5,7 @@ import type { NodeView } from '../state/node-view.ts';
 import type { PodView } from '../state/pod-view.ts';
 import type { JobCluster } from './job-cluster.ts';
 import type { JobPlacer } from './job-placer.ts';
-import { Job, sizeOf } from './job.ts';
+import { givesRequests, Job, sizeOf } from './job.ts';
 import { countByNode, podsDiffer } from './pod-sets.ts';
 import type { Candidate, JobInfo, NodeInfo, Placement } from './queue-policy.ts';
 import { UsageProfile, type Amounts } from './usage-profile.ts';
@@ -69,6 +69,7 @@ export class TimelineNodes {
 
   /** Returns undefined if these profiles cannot describe the job, so that the caller must call `widenedFor`. */
   kindOf(job: JobInfo, eligibleFor: (job: JobInfo) => readonly Candidate[]): PodKind | undefined {
+    if (this.mayPool && givesRequests(job.placement)) return undefined;
     let kind = this.#kinds.get(job.podKind);
     if (kind !== undefined) return kind;
     if (Object.keys(job.requests.others).some((name) => !this.others.includes(name))) return undefined;
@@ -84,16 +85,19 @@ export class TimelineNodes {
   /** Returns empty profiles that come closer to describing the job. */
   widenedFor(job: JobInfo): TimelineNodes {
     const others = [...new Set([...this.others, ...Object.keys(job.requests.others)])];
-    const mayPool = this.mayPool && this.#pool === undefined && job.podSets.length === 1;
+    const mayPool =
+      this.mayPool && this.#pool === undefined && job.podSets.length === 1 && !givesRequests(job.placement);
     return new TimelineNodes(this.#cluster, this.#placer, others, mayPool);
   }
 
   /** Returns the profiles that a running job uses. */
   sharesOfRun(job: JobInfo): readonly Share[] {
     const { pods } = Job.specOf(job as Job);
-    if (!podsDiffer(pods)) return this.sharesOf(job.placement);
-    const names = Job.allocationsOf(job as Job).map(({ node }) => node.name);
-    return this.sharesOf(job.placement, this.#demandByNode(pods, names));
+    if (!podsDiffer(pods) && !givesRequests(job.placement)) return this.sharesOf(job.placement);
+    const allocations = Job.allocationsOf(job as Job);
+    const entries = allocations.map(({ entry }) => entry);
+    const names = allocations.map(({ node }) => node.name);
+    return this.sharesOf(job.placement, this.#demandByNode(entries, names));
   }
 
   /** Returns the profiles that pods on these nodes use. Nodes that are gone are left out. */

@@ -117,6 +117,20 @@ export class JobTimeline implements Timeline {
     this.#needsRepair ||= this.#reservations.size > 0;
   }
 
+  /** Returns a function that brings back the present reservations. */
+  saveReservations(pass: Pass): () => void {
+    // Until `open`, jobs that have started or ended still have theirs.
+    const saved = [...this.#reservations].filter(
+      ([job]) => job.state === 'pending' || this.#current.pass === pass,
+    );
+    return () => {
+      for (const job of this.#reservations.keys()) this.#free(this.#reservations, job);
+      // The profiles may have been rebuilt, so `#repair` finds the shares again.
+      for (const [job, claim] of saved) this.#reservations.set(job, { ...claim, shares: [] });
+      this.#needsRepair ||= saved.length > 0;
+    };
+  }
+
   earliestStart(job: JobInfo, durationMillis: number): number {
     const kind = this.#prepare('earliestStart', job, durationMillis);
     return this.#without(job, () => this.#earliest(job, kind, durationMillis, this.#nowMillis));
@@ -333,7 +347,7 @@ export class JobTimeline implements Timeline {
     let placement: Placement | undefined;
     if (this.#policy.placesJobs) {
       const candidates = offers.map(({ bin, room }) => ({ node: bin.node!, room }));
-      placement = this.#policy.place(job, candidates, this.#cluster.snapshot());
+      placement = this.#policy.place(job, candidates);
     } else {
       let left = job.podCount;
       placement = offers

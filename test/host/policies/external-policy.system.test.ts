@@ -129,6 +129,23 @@ serve(schedule)`,
     ]);
   });
 
+  it('undoes one trial, and keeps another', async () => {
+    const directory = directoryWith({
+      'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),
+      'attempt.py': `from drydock_policy import serve
+def schedule(cluster):
+    for job in cluster.submitted:
+        free = cluster.free
+        assert not cluster.trial(lambda: cluster.trial(lambda: cluster.start(job)) and False)
+        assert (job["state"], cluster.running, cluster.free) == ("pending", {}, free)
+        placement = [{**cluster.find_placement(job)[0], "requests": {"milliCpu": 500}}]
+        assert cluster.trial(lambda: cluster.start(job, placement))
+serve(schedule)`,
+    });
+    const { jobs } = await run(join(directory, 'attempt.py'), { jobs: [jobOf({ run: 100 }, 0)] });
+    expect(jobs[0]).toMatchObject({ endMillis: 200_000, restarts: 0 });
+  });
+
   it('scales a pool', async () => {
     const directory = directoryWith({
       'drydock_policy.py': readFileSync('examples/policies/drydock_policy.py', 'utf8'),

@@ -34,6 +34,36 @@ describe('a queue policy on a cluster', () => {
     expect(cluster.run(20_000).bound).toHaveLength(2);
   });
 
+  it('shows a deleted node to the policy until its jobs have stopped', () => {
+    let names: string[] = [];
+    const schedule = (pass: Pass) => {
+      names = pass.nodes.map(({ name }) => name);
+      for (const job of pass.running) pass.trial(() => pass.preempt(job));
+      for (const job of pass.pending) if (!pass.start(job, [{ node: 'a', podCount: 1 }])) pass.start(job);
+    };
+    const cluster = new FakeCluster(() => ({ schedule }), ['a', 'b']);
+    cluster.create('old');
+    cluster.run().send({ type: 'node-gone', name: 'a' });
+    cluster.create('new');
+    expect([cluster.run().bound, names]).toEqual([
+      ['old@a', 'new@b'],
+      ['a', 'b'],
+    ]);
+    cluster.remove('old');
+    cluster.run();
+    expect(names).toEqual(['b']);
+  });
+
+  it('rejects a placement that changes the requests of pods', () => {
+    const cluster = new FakeCluster(() => ({
+      place: () => [{ node: 'a', podCount: 1, requests: { milliCpu: 1000 } }],
+    }));
+    cluster.create('same');
+    expect(cluster.run().bound).toEqual(['same@a']);
+    cluster.create('other', cpu(2));
+    expect(() => cluster.run()).toThrow('cannot change the requests of pods');
+  });
+
   it('lets a policy try to return a job to a node that was deleted', () => {
     const results: boolean[] = [];
     const cluster = new FakeCluster(() => ({

@@ -52,7 +52,7 @@ export function logAxis(values: readonly number[]): Axis {
     minorTicks: Array.from({ length: intervals > minorDecadesMax ? 0 : intervals }, (_, i) =>
       [2, 3, 4, 5, 6, 7, 8, 9].map((factor) => factor * 10 ** (first + i)),
     ).flat(),
-    fraction: (value) => clamp((Math.log10(value) - first) / intervals),
+    fraction: (value) => clamp((Math.log10(Math.max(0, value)) - first) / intervals),
   };
 }
 

@@ -1,5 +1,7 @@
 /** Reads and validates the experiment file of `drydock bench sweep`. */
 
+import { resolve } from 'node:path';
+
 import { Command } from 'commander';
 
 import { textOfNode } from '../../../api/yaml/node.ts';
@@ -22,9 +24,9 @@ import { YamlField } from '../../../host/files/yaml-field.ts';
 import { usageError } from '../../../host/options.ts';
 import { loadPolicy } from '../../../host/policies/load-policy.ts';
 import { distinguishPolicies } from '../../../host/policies/policy-text.ts';
-import { policyFiles } from '../../../host/policies/read-bundle.ts';
+import { policyFiles, readModuleGraph } from '../../../host/policies/read-bundle.ts';
 import { addEnvironmentOptions, parseEnvironmentOptions } from './environment-options.ts';
-import { parseMetric } from './run-options.ts';
+import { metricFilesOf, parseMetric } from './run-options.ts';
 import { parseSettings, settingNames, type PlanSettings } from './run-settings.ts';
 
 interface ParsedConditions extends Pick<ExperimentPoint, 'venue' | 'files'> {
@@ -60,7 +62,9 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
     throw second[1].error('seeds has several values; expected one range, such as 1..10');
   const seeds = seedsField.check(() => parseSeeds(range, undefined));
   const metrics = lists.get('metrics');
-  for (const [name, field] of metrics ?? []) field.check(() => parseMetric(name));
+  for (const [name, field] of metrics ?? []) field.check(() => metricFilesOf([parseMetric(name)]));
+  const metricFiles = metricFilesOf(metrics?.keys());
+  const metricModules = metricFiles.flatMap((path) => Object.keys(readModuleGraph(resolve(path)).modules));
 
   const textsOf = (map: ReadonlyMap<string, Values>): Grid['settings'] =>
     Object.fromEntries(Array.from(map, ([name, values]) => [name, [...values.keys()]]));
@@ -85,8 +89,9 @@ export async function parseExperiment(text: string, file: string): Promise<Exper
         .get(point.policy)!
         .error(`${policy} would run twice under the same conditions; remove one of the values`);
     seen.add(id + policy);
-    const plan = { ...own.settings, policy };
-    return Object.assign(point, { conditions, plan, venue: own.venue, files: [...own.files, ...files] });
+    const plan = { ...own.settings, policy, metricFiles };
+    const inputs = [...own.files, ...files, ...metricModules];
+    return Object.assign(point, { conditions, plan, venue: own.venue, files: inputs });
   });
   return { grid, points, seeds: [...seedsIn(seeds)], metrics: metrics && [...metrics.keys()] };
 }

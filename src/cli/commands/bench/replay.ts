@@ -32,7 +32,6 @@ import {
 } from './run-options.ts';
 
 interface ReplayOptions extends RunOptions {
-  readonly metrics?: readonly string[];
   readonly statisticsJson?: boolean;
 }
 
@@ -143,7 +142,7 @@ function addReplayOptions(command: Command): Command {
     .addOption(
       new Option(
         '--metrics <names>',
-        'comma-separated metrics to show and test (default: all that are not zero)',
+        'comma-separated metrics to show and test, or files that define your own, as in jct,./mine.ts (default: all that are not zero)',
       ).argParser((list) => [...new Set(list.split(',').map((name) => parseMetric(name.trim())))]),
     )
     .addOption(

@@ -6,6 +6,7 @@ import type { Command } from 'commander';
 import { runsMax } from '../../../../bench/scheduling/experiments/sweep/grid.ts';
 import { metrics } from '../../../../bench/scheduling/replay/metrics.ts';
 import type { RunPlan } from '../../../../bench/scheduling/replay/run.ts';
+import { isMetricFile, loadMetrics } from '../../../../bench/scheduling/runs/custom-metrics.ts';
 import { runInPool } from '../../../../bench/scheduling/runs/pool.ts';
 import { partsDirectory } from '../../../../bench/scheduling/runs/table-parts.ts';
 import type { RunResult, RunTask, TaskOutcome } from '../../../../bench/scheduling/runs/task.ts';
@@ -23,6 +24,7 @@ import { removeTreeSync } from '../../../platform/os/disk/remove-tree.ts';
 export interface RunOptions {
   readonly policies: string;
   readonly seeds: string;
+  readonly metrics?: readonly string[];
   readonly faults?: boolean;
   readonly jobs?: string;
   readonly out?: string;
@@ -57,7 +59,7 @@ export function addRunOptions(command: Command): Command {
 
 /** Returns one plan for each combination of policy and seed. @throws UserError */
 export function createPlans(options: RunOptions): readonly RunPlan[] {
-  const settings = parseSettings(options);
+  const settings = { ...parseSettings(options), metricFiles: metricFilesOf(options.metrics) };
   const policies = splitPolicies(options.policies);
   const seeds = parseSeeds(options.seeds, undefined);
   if (seedCount(seeds) * policies.length > runsMax)
@@ -68,10 +70,17 @@ export function createPlans(options: RunOptions): readonly RunPlan[] {
 /** @throws UserError (exit code 2) for an unknown metric */
 export function parseMetric(name: string): string {
   const known = metrics.map((metric) => metric.name);
-  if (known.includes(name)) return name;
+  if (known.includes(name) || isMetricFile(name)) return name;
   throw usageError(
-    `unknown metric ${JSON.stringify(name)}: expected one of ${known.join(', ')}${suggestion(name, known)}`,
+    `unknown metric ${JSON.stringify(name)}: expected one of ${known.join(', ')}, or a .ts or .js file${suggestion(name, known)}`,
   );
+}
+
+/** Returns the files among the selected metrics, once they are known to load. @throws UserError (exit code 2) */
+export function metricFilesOf(selected: Iterable<string> = []): readonly string[] {
+  const files = [...selected].filter(isMetricFile);
+  loadMetrics(files);
+  return files;
 }
 
 /** Returns a task for each plan. With a directory, the tasks prepare what `writeResults` needs. */

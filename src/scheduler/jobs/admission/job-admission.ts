@@ -155,7 +155,7 @@ export class JobAdmission {
         this.#onNode(input.node);
         break;
       case 'node-gone':
-        cluster.removeNode(input.name);
+        this.#scheduler.removeNode(input.name);
         this.#suspectNodes.delete(input.name);
         break;
       case 'object':
