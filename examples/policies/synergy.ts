@@ -22,7 +22,7 @@ export const policy = ({ multiples }: typeof parameters): QueuePolicy => ({
     }
     // Only the net effect of a pass counts, so a job that gets back what it had is not interrupted.
     for (const job of running)
-      for (const limit of [...multiples].reverse())
+      for (const limit of multiples.toReversed())
         if (limit < 1 || give(pass, job, demandOf(pass, job, multiples, limit))) break;
   },
 });
