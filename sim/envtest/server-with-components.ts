@@ -17,6 +17,10 @@ export function createServerWithComponents(
   const server: ApiServer = new ApiServer(platform, {
     ...options,
     ...componentServerOptions,
+    disabledGroupVersions: new Set([
+      ...(options.disabledGroupVersions ?? []),
+      ...componentServerOptions.disabledGroupVersions,
+    ]),
     startHooks: { 'start-fake-nodes': () => isReady },
     onBootstrapped() {
       options.onBootstrapped?.();

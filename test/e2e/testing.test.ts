@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { CoreV1Api, KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
+import { CoreV1Api, CustomObjectsApi, KubeConfig, KubernetesObjectApi } from '@kubernetes/client-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 import { startControlPlane, type ControlPlane } from '../../sim/envtest/testing/api.ts';
@@ -93,6 +93,13 @@ describe('drydock/testing', () => {
     await objects.delete(widget);
     await eventually(async () => (await core.listPersistentVolume()).items.length).toBe(0);
     expect((await core.listNamespacedPod({ namespace: 'shop' })).items).toEqual([]);
+  });
+
+  it('does not serve resource metrics', async () => {
+    const metrics = { group: 'metrics.k8s.io', version: 'v1beta1', plural: 'nodes' };
+    await expect(
+      clientOf(full.kubeconfig, CustomObjectsApi).listClusterCustomObject(metrics),
+    ).rejects.toMatchObject({ code: 404 });
   });
 
   it('applies RBAC to other subjects', async () => {

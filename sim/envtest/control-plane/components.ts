@@ -30,6 +30,8 @@ const timing: ControllerTiming = {
 /** What the components need from the options of their API server. */
 export const componentServerOptions = {
   bootstrapObjects: [localPathClass(undefined)],
+  // Fake nodes have no usage. Clients expect 404 from a cluster without metrics, and not an empty list.
+  disabledGroupVersions: new Set(['metrics.k8s.io/v1beta1']),
 } satisfies Partial<ApiServerOptions>;
 
 export interface FakeNodes {
