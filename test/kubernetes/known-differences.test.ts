@@ -1,12 +1,19 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 
-import { KnownDifferences, reasons, toCase, type Difference } from './known-differences.ts';
+import { KnownDifferences, reasons, toCase, type Difference, type KnownCase } from './known-differences.ts';
+import { upstreamChanges } from './upstream-changes.ts';
+
+/** Reports whether only drydock accepts the request. A history lists the fields of its response instead of `accepted`. */
+function isLenient({ upstream, drydock }: KnownCase): boolean {
+  return drydock === 'accepted' || (/^[45]/.test(upstream) && /^(2|field)/.test(drydock));
+}
 
 // These totals may only be lowered. `opposite` counts the requests that only one of the servers accepts.
 describe.each([
-  ['responses', { cases: 7142, opposite: 994 }],
+  ['responses', { cases: 6015, opposite: 738 }],
   ['histories', { cases: 114, opposite: 0 }],
-  ['custom', { cases: 737, opposite: 101 }],
+  ['custom', { cases: 653, opposite: 24 }],
 ] as const)('the known differences of %s', (suite, totals) => {
   const { cases } = new KnownDifferences(suite);
 
@@ -18,9 +25,28 @@ describe.each([
   });
 
   it('each have a reason', () => {
-    expect(cases.filter(({ reason }) => !Object.hasOwn(reasons, reason))).toEqual([]);
+    expect(cases.filter((one) => !isLenient(one) && !Object.hasOwn(reasons, one.reason))).toEqual([]);
+  });
+
+  it('cite a change in Kubernetes for each request that only drydock accepts', () => {
+    const uncited = cases
+      .filter(isLenient)
+      .filter(
+        ({ reason, upstream, request }) =>
+          !upstreamChanges[reason]?.covers.test(`${upstream.slice(0, 3)} ${request}`),
+      );
+    expect(uncited).toEqual([]);
   });
 });
+
+it.each(Object.entries(upstreamChanges))(
+  'the change %s is cited and documented',
+  (gate, { pull, release, isOn }) => {
+    expect(new KnownDifferences('responses').cases.some(({ reason }) => reason === gate)).toBe(true);
+    const page = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8');
+    expect(page).toContain(`/pull/${pull}) | ${release} | \`${gate}\`, ${isOn ? 'on' : 'off'} |`);
+  },
+);
 
 describe('a comparison with the known differences', () => {
   const known = new KnownDifferences('responses');

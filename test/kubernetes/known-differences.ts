@@ -8,7 +8,7 @@
  *   drydock   the same for drydock's response
  *   digest    a hash of drydock's statements. Upstream's are only counted, because their text can depend on the
  *             iteration order of Go maps
- *   reason    a key of `reasons`
+ *   reason    a key of `reasons`, or of `upstreamChanges` if only drydock accepts the request
  *
  * A test fails for a difference that is not listed, and for a listed case that no longer occurs. To update the lists,
  * run the suite with DRYDOCK_UPDATE_DIFFERENCES=1 (and DRYDOCK_THOROUGH=1 to cover all cases), review the diff, and

@@ -1,6 +1,7 @@
 import { must } from '../../base/assert.ts';
 import { isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
+import { splitGroupVersion } from '../meta/resource.ts';
 import type { Resource, Subresource, Verb } from '../meta/resource.ts';
 import { columnsOf } from './columns.ts';
 import { CustomStrategy } from './custom-strategy.ts';
@@ -60,6 +61,7 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
   const selectable = listOf(version['selectableFields']).map((field) => textOf(mapOf(field)['jsonPath']));
   const namespaced = spec['scope'] === 'Namespaced';
   const strategy = new CustomStrategy({ form, namespaced, hasStatus: isMap(status), scale: mapOf(scale) });
+  const unserved = new Map<string, Resource>();
   const subresource = (
     name: string,
     kindOf: Pick<Subresource, 'group' | 'version' | 'kind'>,
@@ -101,6 +103,11 @@ export function resourceOf(definition: JsonMap, versionName: string): Resource {
     // With a conversion webhook, objects from the store have already been converted to this version.
     storedAs: storedAs(forms, seen, converts ? seen : stored),
     storageVersion: storage,
+    findUnservedVersion(apiVersion) {
+      if (!unserved.has(apiVersion) && forms(apiVersion) !== undefined)
+        unserved.set(apiVersion, resourceOf(definition, splitGroupVersion(apiVersion).version));
+      return unserved.get(apiVersion);
+    },
     isCustom: true,
     ...(textOf(names['listKind']) !== '' && { listKind: textOf(names['listKind']) }),
     publishedSchema: form.schema,

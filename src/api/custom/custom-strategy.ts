@@ -51,8 +51,8 @@ export class CustomStrategy implements Strategy {
   }
 
   /** @throws ApiError RequestEntityTooLarge */
-  applyDefaults(object: ApiObject): ApiObject {
-    const defaulted = this.#kind.form.applyDefaults(inner(object));
+  applyDefaults(object: ApiObject, _complete?: ApiObject, isApplied = false): ApiObject {
+    const defaulted = this.#kind.form.applyDefaults(inner(object), isApplied);
     if (defaulted === undefined)
       throw requestEntityTooLargeBecause(`defaults may add ${growthMax} bytes to one object`);
     return outer(defaulted);

@@ -32,9 +32,9 @@ export class VersionSchema {
   }
 
   /** Applies the defaults. Returns undefined if they would make the object too large. */
-  applyDefaults(object: JsonMap): JsonMap | undefined {
+  applyDefaults(object: JsonMap, keepsInvalidNulls = false): JsonMap | undefined {
     if ((this.#compile().growth?.(object) ?? 0) > growthMax) return undefined;
-    return withDefaults(withoutNulls(object, this.schema), this.struct);
+    return withDefaults(withoutNulls(object, this.schema, keepsInvalidNulls), this.struct);
   }
 
   #compile() {

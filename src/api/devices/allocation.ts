@@ -17,6 +17,7 @@ import {
   checkToleration,
   requestNames,
 } from './claim.ts';
+import { checkBindings } from './device.ts';
 import { checkEach, checkPoolName, checkUnique } from './names.ts';
 
 /** Validates the `status` of a ResourceClaim: its allocation and its consumers. */
@@ -97,6 +98,7 @@ function checkAllocation(allocation: JsonMap, names: ReadonlySet<string>, errors
   checkEach(results, resultsMax, `${field}.results`, errors, (result, path) => {
     checkReference(textOf(result['request']), names, `${path}.request`, errors);
     checkDeviceName(result, path, errors);
+    checkBindings(result, path, errors);
     eachAt(result['tolerations'], `${path}.tolerations`, (one, at) => checkToleration(one, at, errors));
   });
   checkEach(config, configurationsMax, `${field}.config`, errors, (one, path) => {

@@ -135,7 +135,8 @@ export function checkNodes(node: string, selector: unknown, path: string, errors
   if (isMap(selector)) checkNodeSelector(selector, `${path}.nodeSelector`, errors);
 }
 
-function checkBindings(device: JsonMap, path: string, errors: FieldErrors): void {
+/** Validates the binding conditions of a device, or their copy in an allocation. */
+export function checkBindings(device: JsonMap, path: string, errors: FieldErrors): void {
   const lists = ['bindingConditions', 'bindingFailureConditions'] as const;
   const [bindingConditions = [], failureConditions = []] = lists.map((name) => {
     const conditions = listOf(device[name]).map(textOf);

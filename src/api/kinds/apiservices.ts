@@ -72,15 +72,15 @@ function availability(object: JsonMap): string {
 function checkSpec(object: JsonMap, errors: FieldErrors): void {
   const spec = mapOf(object['spec']);
   const [group, version] = [textOf(spec['group']), textOf(spec['version'])];
-  const name = textAt(object, 'metadata.name');
   const expectedName = `${version}.${group}`;
-  if (name !== expectedName && pathSegmentProblems(name).length === 0) {
-    errors.invalid(
-      'metadata.name',
-      `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(expectedName)}`,
-      name,
-    );
-  }
+  const checkName = (field: string): void => {
+    const name = textAt(object, field);
+    if (name !== expectedName && pathSegmentProblems(name).length === 0)
+      errors.invalid(field, `must be \`spec.version+"."+spec.group\`: ${JSON.stringify(expectedName)}`, name);
+  };
+  checkName('metadata.name');
+  if (textAt(object, 'metadata.generateName') !== '')
+    errors.ratcheted(() => checkName('metadata.generateName'));
   if (group !== '') errors.problems('spec.group', group, dnsSubdomainProblems(group));
   else if (version !== 'v1') {
     errors.required('spec.group', 'only v1 may have an empty group and it better be legacy kube');

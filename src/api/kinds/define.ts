@@ -5,7 +5,7 @@ import { equalJson, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber } from '../formats/large-integers.ts';
 import { isEmptyValue } from '../managed/shape.ts';
-import { validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
+import { validateGenerateName, validateObjectMeta, validateObjectMetaUpdate } from '../meta/object-meta.ts';
 import { selectorText } from '../meta/label-selector.ts';
 import type { Resource, Scaling, Strategy, WriteContext } from '../meta/resource.ts';
 import { canonicalize } from '../schema/canonical.ts';
@@ -129,7 +129,7 @@ export function viewOf(
 /** Defines a built-in resource, such as `pods` in `v1`, with the behavior in `definition`. */
 export function define(groupVersion: string, resource: string, definition: KindDefinition): Resource {
   const view = defineView(groupVersion, resource, definition);
-  const { group, version, kind, namespaced } = view;
+  const { group, version, kind } = view;
   const served = definition.subresources ?? [];
   const schema = structNamed(typeName(group, version, kind));
   return {
@@ -139,7 +139,7 @@ export function define(groupVersion: string, resource: string, definition: KindD
     subresources: view.subresources.filter(({ name }) => served.includes(name)),
     ...(served.includes('scale') ? { scaling: scalingOf(definition) } : {}),
     ...(definition.rowConditionsOf && { rowConditionsOf: definition.rowConditionsOf }),
-    strategy: strategyOf(definition, namespaced, schema),
+    strategy: strategyOf(definition, view, schema),
   };
 }
 
@@ -173,7 +173,14 @@ export function withParts(object: JsonMap, parts: JsonMap): JsonMap {
   return { ...object, ...parts };
 }
 
-function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Struct): Strategy {
+/** The kinds for which kube-apiserver applies the rules for names to `generateName` only on create. */
+const kindsWithFreeGenerateName: ReadonlySet<string> = new Set(
+  `CSIDriver CronJob CustomResourceDefinition DaemonSet Deployment Event HorizontalPodAutoscaler Lease NetworkPolicy
+  PodDisruptionBudget PodTemplate PriorityClass ReplicaSet ReplicationController ResourceQuota ResourceSlice Service
+  ServiceCIDR StatefulSet`.split(/\s+/),
+);
+
+function strategyOf(definition: KindDefinition, { kind, namespaced }: View, struct: Struct): Strategy {
   const inner = (object: ApiObject): JsonMap => object as unknown as JsonMap;
   const outer = (object: JsonMap): ApiObject => object as unknown as ApiObject;
   const canonical = (object: JsonMap, known?: JsonMap): JsonMap => {
@@ -274,8 +281,11 @@ function strategyOf(definition: KindDefinition, namespaced: boolean, struct: Str
       ];
     },
     validateUpdate(object, old) {
+      const checksGenerateName =
+        object.metadata.generateName !== old.metadata.generateName && !kindsWithFreeGenerateName.has(kind);
       return [
         ...validateObjectMetaUpdate(inner(object), inner(old), metaRules),
+        ...(checksGenerateName ? validateGenerateName(inner(object), metaRules) : []),
         ...(definition.validate?.(inner(object)) ?? []),
         ...(definition.validateUpdate?.(inner(object), inner(old)) ?? []),
       ];

@@ -27,6 +27,7 @@ export const nodes: Resource = define('v1', 'nodes', {
     const errors = new FieldErrors();
     checkTaints(mapOf(node['spec'])['taints'], errors);
     checkAmounts(mapOf(node['status']), errors);
+    errors.ratcheted(() => checkDeclaredFeatures(mapOf(node['status']), errors));
     checkPodCidrs(mapOf(node['spec']), errors);
     return errors.list;
   },
@@ -34,6 +35,7 @@ export const nodes: Resource = define('v1', 'nodes', {
   validateStatusUpdate(node, old) {
     const errors = updateProblems(node, old);
     checkAmounts(mapOf(node['status']), errors);
+    errors.ratcheted(() => checkDeclaredFeatures(mapOf(node['status']), errors));
     return errors.list;
   },
   warnings: ({ spec }) =>
@@ -95,6 +97,26 @@ function checkAmounts(status: JsonMap, errors: FieldErrors): void {
     for (const [name, amount] of amountsOf(status[list])) {
       checkResourceAmount(name, amount, `status.${list}.${name}`, errors);
     }
+  }
+}
+
+const featureNameMaxLength = 253;
+const featureName = /^[A-Z][a-zA-Z\d]*(\/[a-zA-Z][a-zA-Z\d]*)*$/;
+
+function checkDeclaredFeatures({ declaredFeatures }: JsonMap, errors: FieldErrors): void {
+  const names = listOf(declaredFeatures).map(textOf);
+  for (const [index, name] of names.entries()) {
+    const field = `status.declaredFeatures[${index}]`;
+    const previous = names[index - 1];
+    if (name.length > featureNameMaxLength) errors.tooLong(field, featureNameMaxLength);
+    else if (!featureName.test(name))
+      errors.invalid(
+        field,
+        'invalid feature name: expected a name such as MyFeature or MyFeature/part',
+        name,
+      );
+    if (name === previous) errors.duplicate(field, name);
+    else if (name < (previous ?? '')) errors.invalid(field, 'list must be sorted alphabetically', name);
   }
 }
 

@@ -2,7 +2,7 @@ import { checkAccessModes } from '../storage/claim-spec.ts';
 import { FieldErrors } from '../validation/field-errors.ts';
 import { equalJson, isMap, listOf, mapOf, textOf } from '../formats/json.ts';
 import type { JsonMap } from '../formats/json.ts';
-import { dnsSubdomainProblems } from '../validation/names.ts';
+import { dnsLabelProblems, dnsSubdomainProblems } from '../validation/names.ts';
 import { checkNodeSelector } from '../pods/affinity.ts';
 import { persistentSources } from '../pods/volume-sources.ts';
 import { deprecatedVolumeSources } from '../pods/warnings.ts';
@@ -139,6 +139,7 @@ function checkSource(spec: JsonMap, path: string, errors: FieldErrors): void {
       errors.forbidden(field, 'may not specify more than 1 volume type');
     } else {
       source.check(value, `${path}.${source.path ?? source.name}`, errors);
+      errors.ratcheted(() => checkReferences(source.name, value, `${path}.${source.name}`, errors));
       if (source.name === 'local' && !isMap(mapOf(spec['nodeAffinity'])['required'])) {
         errors.required(`${path}.nodeAffinity`, 'Local volume requires node affinity');
       }
@@ -146,6 +147,24 @@ function checkSource(spec: JsonMap, path: string, errors: FieldErrors): void {
     found = true;
   }
   if (!found) errors.required(path, 'must specify a volume type');
+}
+
+/** The part of `secretRef` that a source requires only in a PersistentVolume. */
+const requiredSecretFields: Readonly<Record<string, string>> = {
+  iscsi: 'name',
+  cinder: 'namespace',
+  storageos: 'namespace',
+};
+
+/** Validates a source's references to other objects, beyond the rules for the same source in a pod. */
+function checkReferences(name: string, source: JsonMap, path: string, errors: FieldErrors): void {
+  const { secretRef, secretNamespace, endpointsNamespace } = source;
+  const required = requiredSecretFields[name];
+  if (required !== undefined && isMap(secretRef) && secretRef[required] === undefined)
+    errors.required(`${path}.secretRef.${required}`);
+  if (secretNamespace === '') errors.required(`${path}.secretNamespace`);
+  if (typeof endpointsNamespace === 'string')
+    errors.problems(`${path}.endpointsNamespace`, endpointsNamespace, dnsLabelProblems(endpointsNamespace));
 }
 
 function checkChanges(spec: JsonMap, before: JsonMap, errors: FieldErrors): void {

@@ -105,6 +105,8 @@ function checkTopologies(topologies: unknown, errors: FieldErrors): void {
     });
     const text = JSON.stringify([...keys].toSorted(([a], [b]) => compareStrings(a, b)));
     if (seen.has(text)) errors.duplicate(`${path}.matchLabelExpressions`, '');
+    // kube-apiserver also compares each term with an empty one.
+    else if (keys.size === 0) errors.ratcheted(() => errors.duplicate(`${path}.matchLabelExpressions`, ''));
     seen.add(text);
   });
 }

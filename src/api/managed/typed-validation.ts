@@ -8,14 +8,20 @@ import { goText } from '../patch/strategic-merge-patch.ts';
 import { pathText } from './field-set.ts';
 import { defaultKey, shapeOf } from './shape.ts';
 
+const duplicateKey = 'duplicate entries for key';
+
 /**
  * Validates an applied object against its schema, with the errors of structured-merge-diff. It is stricter
  * than decoding, because it also rejects unknown fields and duplicate list keys.
  */
-export function typedProblemOf(object: JsonMap, struct: Struct): string | undefined {
+export function typedProblemOf(
+  object: JsonMap,
+  struct: Struct,
+  { allowsDuplicates = false } = {},
+): string | undefined {
   const errors = new BoundedErrorList();
   checkStruct(object, struct, [], errors, false);
-  const problems = errors.list;
+  const problems = errors.list.filter((one) => !allowsDuplicates || !one.includes(duplicateKey));
   const [only] = problems;
   return problems.length < 2 ? only : ['errors:', ...problems.map((one) => `  ${one}`)].join('\n');
 }
@@ -98,7 +104,7 @@ function checkList(
       continue;
     }
     const step = shape.kind === 'list' ? (shape.step(item) ?? `i:${index}`) : `i:${index}`;
-    if (seen.has(step)) addProblem(problems, path, `duplicate entries for key ${pathText([step])}`);
+    if (seen.has(step)) addProblem(problems, path, `${duplicateKey} ${pathText([step])}`);
     seen.add(step);
     checkValue(item, type.element, [...path, step], problems, isOpen);
   }

@@ -12,7 +12,7 @@ export interface Versioned {
 
 /**
  * Converts an object to another version of its kind, or returns undefined if that version does not exist.
- * Must be pure.
+ * Must be pure. Throws ApiError if the conversion of a custom resource fails.
  */
 export type InVersion = (versioned: Versioned, apiVersion: string) => Versioned | undefined;
 

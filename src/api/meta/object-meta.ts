@@ -39,16 +39,8 @@ export const standardFinalizers: ReadonlySet<string> = new Set([
 
 export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): FieldError[] {
   const metadata = mapOf(object['metadata']);
-  const errors: FieldError[] = [];
+  const errors = validateGenerateName(object, rules);
   const name = textOf(metadata['name']);
-  const generateName = textOf(metadata['generateName']);
-  if (generateName !== '') {
-    // A suffix is appended later, so the prefix may end in "-".
-    const base = generateName.endsWith('-') ? `${generateName.slice(0, -1)}a` : generateName;
-    for (const detail of rules.nameProblems(base)) {
-      errors.push({ type: 'Invalid', field: 'metadata.generateName', value: generateName, detail });
-    }
-  }
   if (name === '') {
     errors.push({ type: 'Required', field: 'metadata.name', detail: 'name or generateName is required' });
   } else {
@@ -77,6 +69,14 @@ export function validateObjectMeta(object: JsonMap, rules: ObjectMetaRules): Fie
     ...validateManagers(metadata['managedFields']),
     ...validateFinalizers(metadata['finalizers'], rules.plainFinalizers === true),
   ];
+}
+
+export function validateGenerateName(object: JsonMap, rules: ObjectMetaRules): FieldError[] {
+  const value = textOf(mapOf(object['metadata'])['generateName']);
+  if (value === '') return [];
+  // A suffix is appended later, so the prefix may end in "-".
+  const problems = rules.nameProblems(value.replace(/-$/, 'a'));
+  return problems.map((detail) => ({ type: 'Invalid', field: 'metadata.generateName', value, detail }));
 }
 
 /**
@@ -166,6 +166,7 @@ function validateOwnerReferences(references: unknown): FieldError[] {
         detail: key === 'apiVersion' ? 'version must not be empty' : 'must not be empty',
       });
     }
+    errors.push(...validateOwnerType(reference, field));
     if (reference['controller'] !== true) continue;
     const shown = `${textOf(reference['kind'])}/${textOf(reference['name'])}`;
     if (controller !== undefined) {
@@ -179,6 +180,18 @@ function validateOwnerReferences(references: unknown): FieldError[] {
     controller = shown;
   }
   return errors;
+}
+
+function validateOwnerType({ apiVersion, kind }: JsonMap, field: string): readonly FieldError[] {
+  const errors = new FieldErrors();
+  const parts = textOf(apiVersion).split('/', 3);
+  errors.ratcheted(() => {
+    if (parts.length > 2 || parts[1] === '')
+      errors.invalid(`${field}.apiVersion`, 'version must not be empty', apiVersion);
+    if (apiVersion === 'v1' && kind === 'Event')
+      errors.invalid(field, '/v1, Kind=Event is disallowed from being an owner');
+  });
+  return errors.list;
 }
 
 function validateManagers(entries: unknown): readonly FieldError[] {

@@ -47,6 +47,8 @@ export interface ServedResource {
   };
   /** The storage version of a custom resource, which need not be served. */
   readonly storageVersion?: string;
+  /** Returns a version of a custom resource that its definition has but does not serve. */
+  findUnservedVersion?(apiVersion: string): Resource | undefined;
   /** True for a custom resource. It has no protobuf encoding, and its list items include their kind. */
   readonly isCustom?: boolean;
   /** The kind of its lists. Defaults to the kind followed by `List`. */
@@ -215,9 +217,10 @@ export interface Strategy {
   ): Sliced<readonly FieldError[]>;
   /**
    * Applies the documented Kubernetes defaults. Idempotent. `complete` is an earlier result of this function,
-   * so the parts that `object` shares with it can be skipped.
+   * so the parts that `object` shares with it can be skipped. `isApplied` is true for the result of a
+   * server-side apply, in which a custom resource keeps its invalid nulls, so that validation rejects them.
    */
-  applyDefaults(object: ApiObject, complete?: ApiObject): ApiObject;
+  applyDefaults(object: ApiObject, complete?: ApiObject, isApplied?: boolean): ApiObject;
   /** Returns the `Warning` header texts for a create or update. On update, `old` is the previous object. */
   warningsOf?(object: ApiObject, old?: ApiObject): readonly string[];
 }

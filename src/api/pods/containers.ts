@@ -63,6 +63,11 @@ export function checkInitContainers(
           'may not be set for init containers without restartPolicy=Always',
         );
     }
+    eachAt(container['resizePolicy'], `${field}.resizePolicy`, ({ restartPolicy }, at) => {
+      if (restartPolicy !== 'RestartContainer') return;
+      const detail = "must not be set to 'RestartContainer' for non-sidecar initContainers";
+      errors.ratcheted(() => errors.invalid(`${at}.restartPolicy`, detail, restartPolicy));
+    });
   });
 }
 

@@ -34,14 +34,15 @@ export function checkPodSecurityContext(spec: JsonMap, path: string, errors: Fie
   const choices = {
     fsGroupChangePolicy: ['Always', 'OnRootMismatch'],
     supplementalGroupsPolicy: ['Merge', 'Strict'],
-    seLinuxChangePolicy: ['MountOption', 'Recursive'],
+    // `MountOption` needs the feature gate SELinuxMount, which is off in 1.36.
+    seLinuxChangePolicy: ['Recursive'],
   };
   choose('fsGroupChangePolicy');
   checkSeccomp(context['seccompProfile'], `${path}.seccompProfile`, errors);
   checkWindowsOptions(context['windowsOptions'], `${path}.windowsOptions`, errors);
   checkAppArmor(context['appArmorProfile'], `${path}.appArmorProfile`, errors);
   choose('supplementalGroupsPolicy');
-  choose('seLinuxChangePolicy');
+  errors.ratcheted(() => choose('seLinuxChangePolicy'));
 
   function choose(field: keyof typeof choices): void {
     const value = mapOf(context)[field];

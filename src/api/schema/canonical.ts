@@ -8,6 +8,7 @@ import type { JsonMap } from '../formats/json.ts';
 import { isJsonNumber } from '../formats/large-integers.ts';
 import { canonicalQuantityText, quantityProblem, quantityShapeMessage } from '../formats/quantity.ts';
 import { canonicalMicroTime, canonicalTime } from '../formats/time.ts';
+import { isInvalidEmptyList } from './invalid-empty-lists.ts';
 import { structNamed } from './library.ts';
 import type { FieldType, ListType, MapType, ScalarType, Struct, VariantType } from './schema.ts';
 import { absentValue, fromSlots, isOmitted, isSortedMap, zeroOf } from './zero.ts';
@@ -85,6 +86,7 @@ class Walk {
   unknownPath: readonly (string | number)[] | undefined;
 
   readonly #keepsEmptyLists: boolean;
+  #root: unknown;
 
   /**
    * The current path: field names, list indexes, and map keys prefixed with NUL. It is formatted only when
@@ -97,6 +99,7 @@ class Walk {
   }
 
   root(struct: Struct, value: unknown, known?: JsonMap): unknown {
+    this.#root = value;
     if (isMap(value)) return this.#struct(struct, value, known);
     if (value === null || value === undefined) return this.#struct(struct, emptyMap);
     return this.#fail(value, 'struct', goTypeName(struct.name));
@@ -130,7 +133,8 @@ class Walk {
         this.#path.push(key);
         value = this.#value(field.type, item, struct.name, like[key]);
         this.#path.pop();
-        if (!field.always && isOmitted(field, value)) value = undefined;
+        if (!field.always && isOmitted(field, value) && !this.#isKeptForValidation(key, value))
+          value = undefined;
         else if (!this.#keepsEmptyLists && field.type.kind === 'list' && listOf(value).length === 0)
           value = absentValue(field);
       }
@@ -140,6 +144,12 @@ class Walk {
       if (field.always) always++;
     }
     return isSame && always === struct.alwaysCount ? source : fromSlots(struct, slots);
+  }
+
+  #isKeptForValidation(key: string, empty: unknown): boolean {
+    return (
+      this.#keepsEmptyLists && Array.isArray(empty) && isInvalidEmptyList(this.#root, [...this.#path, key])
+    );
   }
 
   #unknown(key: string): void {

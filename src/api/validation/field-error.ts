@@ -24,6 +24,8 @@ export interface FieldError {
   readonly detail: string;
   /** The invalid value, which only some error types print. Undefined and null stand for a nil pointer. */
   readonly value?: unknown;
+  /** Set for a rule that an earlier release did not enforce, so that stored objects may violate it. */
+  readonly isRatcheted?: true;
 }
 
 /** Omits the value from the message, as in `Invalid value: specifying both is not supported`. */

@@ -27,6 +27,13 @@ export class FieldErrors {
     for (const error of errors) this.list.push(error);
   }
 
+  /** Marks the errors that `check` adds as ratcheted. Use it for every rule that is added to a released kind. */
+  ratcheted(check: () => void): void {
+    const start = this.list.length;
+    check();
+    for (const error of this.list.splice(start)) this.list.push({ ...error, isRatcheted: true });
+  }
+
   required(field: string, detail = ''): void {
     this.#push({ type: 'Required', field, detail });
   }

@@ -1,3 +1,5 @@
+import { typedProblemOf } from '../../api/managed/typed-validation.ts';
+import { unclassified } from '../../api/meta/errors.ts';
 import { splitGroupVersion } from '../../api/meta/resource.ts';
 import type { JsonMap } from '../../api/formats/json.ts';
 import type { InVersion, Versioned } from '../../api/managed/versions.ts';
@@ -34,12 +36,19 @@ export class Conversions {
     });
   }
 
-  /** Call it only within `settled`. */
+  /**
+   * Call it only within `settled`. Like apimachinery's `versionConverter`, it fails for a custom resource if the
+   * version has been removed, or if the object does not fit that version's schema.
+   */
   readonly inVersion: InVersion = (versioned, apiVersion) => {
     if (versioned.apiVersion === apiVersion) return versioned;
     const [from, to] = [this.#find(versioned.apiVersion), this.#find(apiVersion)];
+    if (from?.isCustom === true && to === undefined)
+      throw unclassified(`request to convert CR to an invalid group/version: ${apiVersion}`);
     if (from === undefined || to === undefined) return undefined;
     const object = this.#converted(versioned, from, to, apiVersion);
+    const problem = object && to.isCustom === true ? typedProblemOf(object, to.schema) : undefined;
+    if (problem !== undefined) throw unclassified(problem);
     return object && { object, struct: to.schema, apiVersion };
   };
 
@@ -69,7 +78,9 @@ export class Conversions {
 
   #find(apiVersion: string): Resource | undefined {
     const { group, version } = splitGroupVersion(apiVersion);
-    const found = this.#kinds.find(group, version, this.#resource.resource);
+    const found =
+      this.#kinds.find(group, version, this.#resource.resource) ??
+      this.#resource.findUnservedVersion?.(apiVersion);
     return found?.storagePrefix === this.#resource.storagePrefix ? found : undefined;
   }
 }

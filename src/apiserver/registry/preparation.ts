@@ -5,6 +5,8 @@ import { withEntries } from '../../api/managed/entries.ts';
 import { trackUpdate } from '../../api/managed/tracking.ts';
 import { validateObjectMetaUpdate } from '../../api/meta/object-meta.ts';
 import type { Resource, WriteContext } from '../../api/meta/resource.ts';
+import { ApiError } from '../../api/meta/status.ts';
+import { withoutStoredErrors } from '../../api/validation/ratcheting.ts';
 import { formatTime } from '../../api/formats/time.ts';
 import type { ApiObject, NewObject, ObjectMeta } from '../../api/types/meta.ts';
 import { assert } from '../../base/assert.ts';
@@ -136,11 +138,15 @@ export class Preparation {
   }
 
   /** Applies defaults to an object that is within the size limits of its kind. */
-  #withDefaults(object: ApiObject, { user, fieldManager }: WriteOptions, current?: ApiObject): ApiObject {
+  #withDefaults(
+    object: ApiObject,
+    { user, fieldManager, owners }: UpdateOptions,
+    current?: ApiObject,
+  ): ApiObject {
     const resource = this.#resource;
     const checkSize = isTemplateController(user, fieldManager) ? checkDependentSize : checkObjectSize;
     const isOversized = resource.isCustom !== true && checkSize(resource, object, current);
-    const defaulted = resource.strategy.applyDefaults(object, current);
+    const defaulted = resource.strategy.applyDefaults(object, current, owners === 'given');
     // The defaults of a custom resource can multiply its size. Those of an oversized object could raise its
     // limit with every update.
     if (resource.isCustom === true || isOversized) checkSize(resource, defaulted, current);
@@ -148,9 +154,11 @@ export class Preparation {
   }
 
   /** Restores the canonical form of an object after mutating admission. */
-  #admitted(mutated: ApiObject, given: ApiObject, { warn }: WriteOptions): ApiObject {
+  #admitted(mutated: ApiObject, given: ApiObject, { warn, owners }: UpdateOptions): ApiObject {
     const object = withoutRepeatedOwners(mutated, warn, ' after mutating admission happens');
-    return object === given ? given : this.#resource.strategy.applyDefaults(object, given);
+    return object === given
+      ? given
+      : this.#resource.strategy.applyDefaults(object, given, owners === 'given');
   }
 
   /** Runs validating admission for a deletion. */
@@ -225,9 +233,13 @@ export class Preparation {
       inVersion: conversions.inVersion,
     };
     const live = current as unknown as JsonMap | undefined;
-    const owned = await conversions.settled(() =>
-      runSliced(options.runStep, trackUpdate(live, object, resource.schema, writer)),
-    );
+    const owned = await conversions
+      .settled(() => runSliced(options.runStep, trackUpdate(live, object, resource.schema, writer)))
+      .catch((error: unknown) => {
+        if (!(error instanceof ApiError)) throw error;
+        // Only an apply fails if the object cannot be converted to a manager's version (`UpdateNoErrors`).
+        return withEntries(object, []);
+      });
     // As when the object is too large for the store, the write succeeds without managedFields.
     const isTooLarge = await options.runStep(() => hasTooManyManagedFields(owned, live));
     return (isTooLarge ? withEntries(owned, []) : owned) as unknown as ApiObject;
@@ -237,7 +249,10 @@ export class Preparation {
     const { strategy } = this.#resource;
     const prepared = strategy.prepareForCreate(object, this.#contextOf(options));
     yield;
-    this.#throwIfInvalid(prepared, yield* this.#withRuleErrors(strategy.validate(prepared), prepared));
+    // A stored workload must still get its pods if its template violates a newer rule.
+    const isFromTemplate = isTemplateController(options.user, options.fieldManager);
+    const errors = strategy.validate(prepared).filter(({ isRatcheted }) => !(isRatcheted && isFromTemplate));
+    this.#throwIfInvalid(prepared, yield* this.#withRuleErrors(errors, prepared));
     return prepared;
   }
 
@@ -257,10 +272,11 @@ export class Preparation {
     const { scope = 'object', subresource = '', warn } = options;
     const { strategy } = this.#resource;
     if (scope === 'raw') return object;
+    const validateStored = () => strategy.validateUpdate(current, current);
     if (scope === 'part') {
       assert(strategy.updatePart !== undefined, 'a kind with partial subresources must implement updatePart');
       const part = strategy.updatePart(subresource, object, current, this.#contextOf(options));
-      this.#throwIfInvalidUpdate(part.object, current, part.problems);
+      this.#throwIfInvalidUpdate(part.object, current, withoutStoredErrors(part.problems, validateStored));
       return part.object;
     }
     if (scope === 'status') {
@@ -270,7 +286,10 @@ export class Preparation {
       );
       const prepared = strategy.prepareForStatusUpdate(object, current, this.#contextOf(options));
       yield;
-      const errors = strategy.validateStatusUpdate?.(prepared, current) ?? [];
+      const errors = withoutStoredErrors(
+        strategy.validateStatusUpdate?.(prepared, current) ?? [],
+        validateStored,
+      );
       this.#throwIfInvalidUpdate(
         prepared,
         current,
@@ -280,7 +299,7 @@ export class Preparation {
     }
     const prepared = strategy.prepareForUpdate(object, current);
     yield;
-    const errors = strategy.validateUpdate(prepared, current);
+    const errors = withoutStoredErrors(strategy.validateUpdate(prepared, current), validateStored);
     this.#throwIfInvalidUpdate(
       prepared,
       current,

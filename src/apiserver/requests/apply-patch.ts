@@ -59,6 +59,13 @@ export function* applyPatchOf(
   const strictly = fieldValidation === 'Strict' && duplicates.length > 0;
   return function* (current) {
     const live = current as unknown as JsonMap | undefined;
+    if (live !== undefined && typeof type !== 'string') {
+      // The schema of a custom resource can have changed since the object was stored.
+      const mismatch = typedProblemOf(live, schema, { allowsDuplicates: true });
+      if (mismatch !== undefined)
+        throw unclassified(`failed to create typed live object (${place}): ${mismatch}`);
+      yield;
+    }
     const result = yield* applyConfiguration(live, applied, schema, writer, force);
     yield;
     if (!result.ok) throw applyConflict(result.error);

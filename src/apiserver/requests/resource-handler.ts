@@ -171,8 +171,17 @@ export class ResourceHandler {
 /** Subresources with their own response format. Only their errors use content negotiation. */
 const streamed: ReadonlySet<string | undefined> = new Set(['attach', 'exec', 'log', 'portforward', 'proxy']);
 
-/** Subresources whose response is a Status or a token. */
-const withoutTable: ReadonlySet<string | undefined> = new Set(['binding', 'eviction', 'token']);
+/** The groups in which kube-apiserver has no Table for `status`. */
+const withoutStatusTable: ReadonlySet<string> = new Set([
+  'apiextensions.k8s.io',
+  'apiregistration.k8s.io',
+  'resource.k8s.io',
+]);
+
+function hasTable({ group, subresource }: ResourceRequest): boolean {
+  if (subresource === 'status') return !withoutStatusTable.has(group);
+  return subresource === undefined || subresource === 'scale';
+}
 
 /** Negotiates the representation of the response. Streams cannot be tables or metadata. */
 function negotiateRepresentation(
@@ -184,7 +193,7 @@ function negotiateRepresentation(
     return { form: 'object', serializer: negotiateOrJson(request, info.query) } as const;
   }
   const shape = info.verb === 'list' || info.verb === 'watch' ? info.verb : 'object';
-  return negotiate(request, info.query, { shape, isCustom, hasTable: !withoutTable.has(info.subresource) });
+  return negotiate(request, info.query, { shape, isCustom, hasTable: hasTable(info) });
 }
 
 /** OPTIONS maps to no verb, so only users who are allowed all verbs get this far. */

@@ -17,6 +17,7 @@ export function checkStaticPod(manifest: object): Result<Pod, string> {
     ...given,
     metadata: { namespace: 'default', ...given.metadata },
   });
-  const problems = pods.strategy.validate(pod);
+  // A newer rule must not stop a pod that ran before an upgrade.
+  const problems = pods.strategy.validate(pod).filter(({ isRatcheted }) => !isRatcheted);
   return problems.length === 0 ? ok(pod as Pod) : err(problems.map(fieldErrorText).join('; '));
 }

@@ -1,12 +1,27 @@
 import { expect, it } from 'vitest';
 
-import type { TestResponse, Harness, Json } from '../harness.ts';
+import { Harness, type TestResponse, type Json } from '../harness.ts';
+import { settle } from '../test-platform.ts';
+import { applyCases, runApplyCase } from './apply-cases.ts';
 import { anything, causesOf, embedded, object, odd, odds, serving, text, version } from './odd-kind.ts';
 
 function apply(h: Harness, manager: string, spec: Json): Promise<TestResponse> {
   const headers = { 'content-type': 'application/apply-patch+yaml' };
   return h.call('PATCH', `${odds}/a?fieldManager=${manager}`, odd(spec), { headers });
 }
+
+it.for(applyCases)('responds like kube-apiserver to $name', async (one) => {
+  const h = await Harness.start();
+  const outcomes = await runApplyCase(
+    one,
+    async (method, path, body, headers) => {
+      const { status, json } = await h.call(method, path, body, { headers });
+      return { status, body: json };
+    },
+    () => settle(),
+  );
+  expect(outcomes).toEqual(one.outcomes);
+});
 
 it('lets managers share a map whose schema preserves unknown fields', async () => {
   const h = await serving(version({ values: anything }));

@@ -7,6 +7,7 @@ import { eventually } from '../../e2e/live-cluster.ts';
 import { requires } from '../../requirements.ts';
 import { KnownDifferences, type Difference } from '../known-differences.ts';
 import { diffResponses } from '../responses/comparison.ts';
+import { applyCases, runApplyCase } from '../../apiserver/custom-resources/apply-cases.ts';
 import { fields, values } from './fields.ts';
 
 const applying = { 'content-type': 'application/apply-patch+yaml' };
@@ -71,6 +72,16 @@ describe('drydock responds like kube-apiserver for a custom resource', requires(
     }
     requestCount += results.length;
     known.expectExactly(field, results);
+  });
+
+  // test/apiserver/custom-resources/apply.test.ts expects the same outcomes of drydock.
+  it.concurrent.for(applyCases)('kube-apiserver confirms $name', { timeout: 120_000 }, async (one) => {
+    const outcomes = await runApplyCase(
+      one,
+      (...args) => upstream.request(...args),
+      (isReady) => eventually('the definition is in effect', 60_000, isReady),
+    );
+    expect(outcomes).toEqual(one.outcomes);
   });
 
   it('in the expected number of requests, with known differences only for existing fields', () => {
