@@ -3,9 +3,19 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 
+import { createApiClient } from '../../src/client/http-api-client.ts';
 import { selectManifests } from '../../src/host/server/manifest-files.ts';
 import { runManifestLoop } from '../../src/host/server/manifests.ts';
 import { loadOrPlan, savePlan } from '../../src/host/supervisor/cluster-files.ts';
+import {
+  anything,
+  odd,
+  odds,
+  serving,
+  text as string,
+  version,
+} from '../apiserver/custom-resources/odd-kind.ts';
+import { admin } from '../apiserver/harness.ts';
 import { eventually } from '../e2e/live-cluster.ts';
 import { fakeCluster } from '../cluster/fake-cluster.ts';
 
@@ -57,6 +67,25 @@ it.each([
   });
   expect(paths.map((path) => relative(directory, path))).toEqual(applied);
   expect(failures.map(({ object }) => relative(directory, object))).toEqual(reported);
+});
+
+it('drops only those nulls of a custom resource that its schema does not allow', async () => {
+  const h = await serving(version({ a: string, values: anything }));
+  const directory = directoryWith(['a.json'], JSON.stringify(odd({ a: null, values: { b: null } })));
+  const request = (_, sent) => h.server.handle({ ...sent, remoteHost: '127.0.0.1', identity: admin });
+  const stop = new AbortController();
+  const platform = {
+    ...h.platform,
+    network: { http: { request } },
+    lastingErrors: { replace: () => stop.abort() },
+  };
+  const client = createApiClient(platform, {
+    servers: [{ host: 's', port: 1 }],
+    tls: 'mutual',
+    userAgent: 'test',
+  });
+  await runManifestLoop(platform, client, directory, stop.signal);
+  expect((await h.must('GET', `${odds}/a`))['spec']).toEqual({ values: { b: null } });
 });
 
 it('does not publish the text of an invalid Secret', async () => {

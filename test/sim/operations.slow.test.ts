@@ -11,6 +11,7 @@ import { ApiError } from '../../src/api/meta/status.ts';
 import { applyMergePatch } from '../../src/api/patch/merge-patch.ts';
 import { pods } from '../../src/client/resources.ts';
 import { NetworkError } from '../../src/platform/errors.ts';
+import { definition, object, odd, text as string, version } from '../apiserver/custom-resources/odd-kind.ts';
 import { engine } from './engine.ts';
 
 async function run(text: string) {
@@ -56,6 +57,29 @@ expect:
     - cel: "size(replicasets) == 2 && deployments[0].metadata.annotations['deployment.kubernetes.io/revision'] == '3'"
   within: 10s`);
     expect(violations).toEqual([]);
+  });
+
+  it('write the custom resources that only server-side apply rejects', async () => {
+    const fields = { a: string, b: object({ c: string }) };
+    const versions = [version(fields, { storage: false }), version({ ...fields, d: string }, { name: 'v2' })];
+    const crd = {
+      apiVersion: 'apiextensions.k8s.io/v1',
+      kind: 'CustomResourceDefinition',
+      ...definition(versions),
+    };
+    const { violations, notices } = await run(`cluster: {servers: 1, agents: 1, timing: fast}
+objects: ${JSON.stringify([crd, odd({ a: null, b: { c: '1' } })])}
+timeline:
+  - {at: +0s, apply: ${JSON.stringify(odd({ b: {} }))}}
+  - {at: +0s, apply: ${JSON.stringify(odd({ a: '1' }))}}
+  - {at: +0s, apply: ${JSON.stringify(odd({ d: '1' }, { apiVersion: 'example.com/v2' }))}}
+expect:
+  finally: [{cel: "objects('Odd')[0].spec == {'d': '1'}"}]`);
+    expect(violations).toEqual([]);
+    expect(notices.filter((notice) => notice.includes('without server-side apply'))).toEqual([
+      expect.stringMatching(/^s.yaml:6: .*spec.b in body must be of type object/),
+      expect.stringMatching(/^s.yaml:8: .*spec.d: field not declared in schema/),
+    ]);
   });
 
   it('do not delay the steps that end an outage or unblock a budget', async () => {

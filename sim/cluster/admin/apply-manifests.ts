@@ -1,6 +1,8 @@
+import { withoutNulls } from '../../../src/api/custom/nulls.ts';
 import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { typedProblemOf } from '../../../src/api/managed/typed-validation.ts';
 import { ApiError } from '../../../src/api/meta/status.ts';
+import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { generateName } from '../../../src/api/validation/names.ts';
 import { waitUntil } from './retry.ts';
@@ -119,7 +121,8 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
     const namespace = resource.namespaced ? (ref.namespace ?? 'default') : undefined;
     uids.push((await get({ resource, name, namespace }, operator)).metadata.uid);
   }
-  const given = withOwnerUids(manifest, uids) as unknown as JsonMap;
+  // Charts often render nulls into custom resources, which only server-side apply would reject.
+  const given = withoutNulls(mapOf(withOwnerUids(manifest, uids)), manifest.resource.publishedSchema ?? {});
   await retryConflicts(`applying ${titleOf(manifest.object)}`, operator, async () => {
     const current = isInstall ? undefined : await find(ref, operator);
     const isKept = current?.metadata.annotations?.[keptReplicasAnnotation] !== undefined;
@@ -131,8 +134,7 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
       const body = current === undefined ? object : withVersion(object, current);
       await client.patch(ref.name, body, { ...options, type: 'apply' });
     } catch (error) {
-      const problem =
-        error instanceof ApiError && error.code === 500 ? serverSideProblemOf(manifest) : undefined;
+      const problem = error instanceof ApiError ? applyOnlyProblemOf(error, manifest) : undefined;
       if (problem === undefined) throw error;
       operator.notice(
         `${manifest.location}: ${titleOf(manifest.object)} is written without server-side apply, which rejects it: ${problem}`,
@@ -140,9 +142,28 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
       const existing = await find(ref, operator);
       if (existing === undefined)
         await client.create(object as unknown as NewObject<ApiObject>, ref.namespace);
+      else if (manifest.resource.isCustom === true) await client.update(withContentOf(existing, object));
       else await client.patch(ref.name, withVersion(object, existing), { ...options, type: 'merge' });
     }
   });
+}
+
+/** The errors for a custom resource in which an apply empties an object, or whose definition has changed. */
+const customApplyErrors = /: "null"|not declared in schema|invalid group\/version|typed live object/;
+
+/** Returns the cause of a failed apply if other writes would succeed. */
+function applyOnlyProblemOf({ code, message }: ApiError, manifest: Manifest): string | undefined {
+  if (manifest.resource.isCustom === true) return customApplyErrors.test(message) ? message : undefined;
+  return code === 500 ? serverSideProblemOf(manifest) : undefined;
+}
+
+/** Merges the metadata but replaces the rest, because a merge would keep the fields that `object` has dropped. */
+function withContentOf(existing: ApiObject, object: JsonMap): ApiObject {
+  return {
+    ...existing,
+    ...object,
+    metadata: applyMergePatch(existing.metadata, object['metadata']),
+  } as ApiObject;
 }
 
 /** Returns why server-side apply rejects a valid object, which happens if it repeats a variable or a port. */

@@ -1,6 +1,9 @@
 import { statSync } from 'node:fs';
 import { basename } from 'node:path';
 
+import { resourceOf } from '../../api/custom/custom-resource.ts';
+import { withoutNulls } from '../../api/custom/nulls.ts';
+import { mapOf } from '../../api/formats/json.ts';
 import { parseManifests } from '../../api/manifests/manifest.ts';
 import { apiVersionOf } from '../../api/meta/resource.ts';
 import { ApiError } from '../../api/meta/status.ts';
@@ -17,6 +20,9 @@ export const manifestsDirectory = 'manifests';
 
 const fieldManager = 'drydock-manifests';
 const pollMillis = 5_000;
+const definitionsPath = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
+/** The error for a null that the schema of a custom resource does not allow. */
+const invalidNull = /must be of type \S+: "null"/;
 const withheld =
   'the message may quote a Secret, so get it with `kubectl apply --server-side --dry-run=server`';
 
@@ -95,10 +101,18 @@ async function apply(client: ApiClient, path: string): Promise<number> {
       throw new ManifestError(
         `${path}: the ${object.kind} has no metadata.name, which is required to apply it`,
       );
-    try {
-      await client
+    const write = (body: object) =>
+      client
         .resource(resource)
-        .patch(name, object, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
+        .patch(name, body, { type: 'apply', fieldManager, ...(resource.namespaced && { namespace }) });
+    try {
+      await write(object).catch(async (error: unknown) => {
+        // Files that were written for other tools can have nulls that only server-side apply rejects.
+        if (!(error instanceof ApiError && invalidNull.test(error.message))) throw error;
+        const definition = await client.read(`${definitionsPath}/${resource.resource}.${resource.group}`);
+        const { publishedSchema = {} } = resourceOf(mapOf(definition), resource.version);
+        await write(withoutNulls(mapOf(object), publishedSchema));
+      });
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
       const mayQuote = object.kind === 'Secret' && error.reason !== 'NotFound';
