@@ -4,7 +4,7 @@ import { fitsIn } from '../sizes.ts';
 import type { Accounting } from './accounting.ts';
 import { prioritySpan } from './priority.ts';
 
-/** The SchedulerParameters that decide which jobs get reservations, with Slurm's units and defaults. 0 is no limit. */
+/** The SchedulerParameters that decide which jobs get reservations, with Slurm's units and defaults. */
 export const backfillParameters = {
   bf_max_job_test: 500,
   // Here, 0 stands for bf_max_job_test.
