@@ -57,11 +57,15 @@ export function comparisonOf({ events }: RunRecord, { states, noise }: Reference
     .filter(([key, { isWritten, isDerived }]) => (isWritten || !isDerived) && !noise.counts.includes(key))
     .map(([key]) => kindOf(key));
   const rules = new IgnoreRules([...ignore, ...noise.counts.map((key) => key.replace(/ (.*\/)?/, '/'))]);
-  const created = events
-    .filter(
-      ({ verb, isByController, kind, name }) =>
-        verb === 'create' && isByController && !rules.ignores(kind, name),
-    )
+  const writes = events.filter(({ isByController }) => isByController);
+  const creations = writes.filter(({ verb }) => verb === 'create');
+  // Some controllers only edit or delete objects. But even an idle one writes a status and a finalizer.
+  const edits = writes.filter(
+    ({ verb, field }) =>
+      verb === 'delete' || (verb === 'update' && field !== undefined && field !== 'metadata.finalizers'),
+  );
+  const created = (creations.length > 0 ? creations : edits)
+    .filter(({ kind, name }) => !rules.ignores(kind, name))
     .filter(({ kind, change }) => existing.includes(kind) || open.some((state) => state.change === change))
     .map(({ kind }) => kind);
   return {
