@@ -70,7 +70,8 @@ export function runInContainer(
       files: () => readers.flatMap((read) => read()),
       mountPoints: (container.volumeMounts ?? []).map(({ name, mountPath, readOnly }) => ({
         path: mountPath,
-        isWritable: !readOnly && pod.spec.volumes?.find((one) => one.name === name)?.emptyDir !== undefined,
+        isWritable:
+          !readOnly && pod.spec.volumes?.find((one) => one.name === name)?.['emptyDir'] !== undefined,
       })),
       token: () => {
         const [file] = account === undefined ? [] : filesAt(fileSystem, `${account.hostPath}/token`, '');
