@@ -49,6 +49,7 @@ const style = `
   th, td { padding: .2rem .6rem; line-height: 1.25; text-align: right; vertical-align: baseline } td span, td small, tbody th { white-space: nowrap } small { display: block; color: #555 }
   th[colspan]:not(:empty) { text-align: center; border-inline: 1px solid #ccc; background: #f5f5f5 }
   ul { margin: .2rem 0; padding-left: 1.5rem; list-style: none; overflow-wrap: anywhere } summary { cursor: pointer }
+  table:has([colspan]) :is(th, td) { padding-inline: .35rem }
   .scrolls { max-height: 32rem; overflow-y: auto }
   tbody th { text-align: left; font-weight: normal }
   .figures { display: grid; grid-template-columns: repeat(auto-fill, minmax(min(100%, 24rem), 1fr)); gap: 1.5rem 3rem }

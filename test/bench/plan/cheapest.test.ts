@@ -4,6 +4,7 @@ import { computePlan } from '../../../bench/scheduling/plan/plan.ts';
 import { writePage } from '../../../bench/scheduling/report/page.ts';
 import { planPage } from '../../../bench/scheduling/report/plan/plan-page.ts';
 import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.ts';
+import { isThorough } from '../../thorough.ts';
 import { workspace } from '../bench-command.ts';
 import { budget, database, fileOf, node, nodes, plan, pods, workload, zone } from './clusters.ts';
 import { compareWithExhaustiveSearch, rulesOf } from './exhaustive-search.ts';
@@ -111,7 +112,7 @@ describe('the cheapest cluster', () => {
     await expect(cheapest(shop, 'node', options)).rejects.toThrow(message);
   });
 
-  const count = process.env.DRYDOCK_THOROUGH ? 200 : 3;
+  const count = isThorough ? 200 : 3;
   it(
     `is as cheap as an exhaustive search finds in 95% of ${count} clusters`,
     { timeout: count * 20_000 },

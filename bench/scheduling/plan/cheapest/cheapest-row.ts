@@ -41,6 +41,7 @@ export function findCheapest(
   const start = largest.obstacles.length === 0 ? largest : (new Search(goal, offered).findAny() ?? largest);
   // One zonal volume is enough for no cluster to qualify. The cheapest that is no worse is still of use.
   const search = new Search(tolerating(goal, start.obstacles), offered);
+  const lowerBound = search.relaxation.lowerBound();
   const { change } = search.improve(start);
   const obstacles = start.obstacles.length === 0 ? [] : checkChange(goal, change, 'all').obstacles.flat();
   const buysNodes = change.nodes.some((node) => !inventory.nodes.includes(node));
@@ -51,7 +52,7 @@ export function findCheapest(
     inherited: buysNodes ? [...new Set(shapes.flatMap(({ inherited }) => inherited))] : [],
     cheapest: {
       survive: level,
-      lowerBound: search.relaxation.lowerBound(),
+      lowerBound,
       obstacles: [
         ...new Map(obstacles.map((each) => [`${each.kind} ${each.pod ?? each.application}`, each])).values(),
       ],

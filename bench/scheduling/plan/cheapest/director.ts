@@ -5,7 +5,7 @@ import { sum } from '../../../../src/base/lists.ts';
 import { amountNamed, type Amounts } from '../../../../src/scheduler/state/amounts.ts';
 import { moveToFront, placeRunning, type Run } from '../arrange.ts';
 import { identityOf, type PlanPod } from '../inventory.ts';
-import { isVirtual, nameOf } from '../nodes.ts';
+import { isVirtual, nameOf, zoneOf } from '../nodes.ts';
 import type { Placement } from '../placement.ts';
 import { canBeDown, domainsOf } from '../risk.ts';
 import type { Goal } from './check.ts';
@@ -29,8 +29,8 @@ export class Director {
   readonly #goal: Goal;
   readonly #placement: Placement;
   readonly #nodes: ReadonlySet<Node>;
-  /** The failure domain of each remaining node that has one, by the node's name. */
-  readonly #domains = new Map<string | undefined, string>();
+  /** The failure domain of each remaining node that has one. */
+  readonly #domains = new Map<Node | undefined, string>();
   readonly #capacity = new Map<string, number>();
   #clearings = 0;
 
@@ -46,7 +46,7 @@ export class Director {
     ]);
     for (const node of all) if (!this.#nodes.has(node)) this.#placement.cordon(node);
     for (const [domain, members] of domainsOf(nodes, level))
-      for (const node of members) this.#domains.set(nameOf(node), domain);
+      for (const node of members) this.#domains.set(node, domain);
     for (const { allocatable } of Array.from(this.#nodes, (node) => this.#placement.viewOf(node)))
       for (const resource of resourcesOf(allocatable))
         this.#capacity.set(resource, (this.#capacity.get(resource) ?? 0) + amountOf(allocatable, resource));
@@ -66,8 +66,13 @@ export class Director {
   #place(pod: PlanPod, chainLength: number): boolean {
     return this.#placement.trial(() => {
       this.#placement.evict(pod);
-      const [tightest] = this.#rank(pod, this.#placement.feasibleNodes(pod.view));
-      if (tightest !== undefined) return this.#placement.move(pod, nameOf(tightest));
+      const ranked = this.#rank(pod, this.#placement.feasibleNodes(pod.view));
+      // Packing is no reason to give up the last replica in another zone, unless only the cost counts.
+      const zones = new Set(this.#nodesOfPeers(pod).map((node) => node && zoneOf(node)));
+      const isSpread = (node: Node): boolean =>
+        this.#goal.level === 'none' || zones.size > 1 || !zones.has(zoneOf(node));
+      const target = ranked.find(isSpread) ?? ranked[0];
+      if (target !== undefined) return this.#placement.move(pod, nameOf(target));
       return chainLength > 0 && this.#clearings++ < clearingsMax && this.#makeRoom(pod, chainLength);
     }, Boolean);
   }
@@ -110,14 +115,12 @@ export class Director {
   /** Sorts nodes by their room, without those on which the pod would join all other replicas in one domain. */
   #rank(pod: PlanPod, nodes: readonly Node[]): readonly Node[] {
     const { inventory, tolerated } = this.#goal;
-    const peers = inventory.replicas.get(pod.application)!.filter((each) => each !== pod && !each.isFailing);
-    const taken = new Set(peers.map((each) => this.#domains.get(this.#placement.nodeOf(each))));
+    const taken = new Set(this.#nodesOfPeers(pod).map((node) => this.#domains.get(node)));
     const mustStayUp = canBeDown(inventory, pod) && !tolerated.has(`down ${pod.application.name}`);
     const [avoided] = mustStayUp && taken.size === 1 ? taken : [];
     return nodes
       .filter(
-        (node) =>
-          this.#nodes.has(node) && (avoided === undefined || this.#domains.get(nameOf(node)) !== avoided),
+        (node) => this.#nodes.has(node) && (avoided === undefined || this.#domains.get(node) !== avoided),
       )
       .map((node) => {
         const { allocatable, requested } = this.#placement.viewOf(node);
@@ -125,6 +128,13 @@ export class Director {
       })
       .toSorted((a, b) => a.room - b.room)
       .map(({ node }) => node);
+  }
+
+  #nodesOfPeers(pod: PlanPod): readonly (Node | undefined)[] {
+    const replicas = this.#goal.inventory.replicas.get(pod.application)!;
+    return replicas
+      .filter((each) => each !== pod && !each.isFailing)
+      .map((each) => this.#placement.nodes.get(this.#placement.nodeOf(each) ?? ''));
   }
 
   #largestFirst(pods: readonly PlanPod[]): readonly PlanPod[] {

@@ -13,6 +13,7 @@ import { amountOf, resourcesOf } from './director.ts';
 export interface Need {
   /** `room` is an amount of a resource, and `nodes` a number of nodes. A `hint` is room that is only likely needed. */
   readonly kind: 'room' | 'nodes' | 'hint';
+  readonly resource?: string;
   /** What each node contributes. */
   readonly supply: ReadonlyMap<Node, number>;
   readonly demand: number;
@@ -37,7 +38,8 @@ export function findNeeds(goal: Goal, run: Run, offered: readonly Node[]): reado
     // A pod can stay on a node that would no longer accept it.
     nodes: [...new Set([...empty.feasibleNodes(withoutPodRules(pods[0]!.view)), ...nodesOf(pods)])],
   }));
-  const zonal = reaches.filter(isSpread).flatMap(({ pods, nodes }) =>
+  // If some pods cannot leave their zones, the others compete with them there, so the zones should shrink alike.
+  const zonal = (reaches.some(isZonal) ? reaches : []).flatMap(({ pods, nodes }) =>
     Array.from(
       groupedBy(pods, (pod) => nodesOf([pod]).map(zoneOf)[0]),
       ([zone, some]) => ({
@@ -80,6 +82,7 @@ function needsForRoom(goal: Goal, empty: Placement, reaches: readonly Reach[]): 
     const resources = new Set(['pods', ...pods.flatMap(({ view }) => resourcesOf(view.shape.requests))]);
     return Array.from(resources, (resource): Need => ({
       kind: 'room',
+      resource,
       supply: new Map(first!.nodes.map((node) => [node, roomOn(node, resource)])),
       ...demandOf(goal, pods, resource),
     }));
@@ -112,8 +115,9 @@ function withoutPodRules(view: PodView): PodView {
   return { ...view, shape: { ...view.shape, affinity, topologySpreadConstraints: [] } };
 }
 
-/** Such replicas mostly have to stay in their zones during a drain, because cordoned nodes count as domains. */
-function isSpread({ pods }: Reach): boolean {
+/** A volume can tie a pod to its zone. So can a spread during a drain, because cordoned nodes count as domains. */
+function isZonal({ pods }: Reach): boolean {
+  if (pods[0]!.view.claims.length > 0) return true;
   const { topologySpreadConstraints, affinity } = pods[0]!.view.shape;
   return [
     ...topologySpreadConstraints.filter(({ whenUnsatisfiable }) => whenUnsatisfiable === 'DoNotSchedule'),

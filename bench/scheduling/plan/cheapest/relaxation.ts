@@ -15,7 +15,7 @@ const newNodeSurcharge = 1.005;
 const tolerance = 1e-6;
 
 /** Nodes that the needs do not tell apart. A cluster is described by a count for each group. */
-export interface Group {
+interface Group {
   readonly nodes: readonly Node[];
   readonly countMin: number;
   readonly price: number;
@@ -26,6 +26,9 @@ export interface Group {
 
 /** A need, with the most that a node of each group contributes. */
 type Row = Need & { readonly amounts: readonly number[] };
+
+/** Returns the share by which the room for a resource must exceed the demand. */
+export type Headroom = (resource: string) => number;
 
 export class Relaxation {
   readonly groups: readonly Group[];
@@ -81,13 +84,12 @@ export class Relaxation {
   }
 
   lowerBound(): number {
-    const proven = this.#rows.filter(({ kind }) => kind !== 'hint');
-    return this.costOf(this.#solve(proven, 0, 1));
+    return this.costOf(this.#solve(false, () => 0, 1));
   }
 
-  /** Returns the cheapest counts whose room exceeds the demand by the share `headroom`, as far as nodes are offered. */
-  propose(headroom: number): readonly number[] {
-    return this.#solve(this.#rows, headroom, newNodeSurcharge).map((count) => Math.ceil(count - tolerance));
+  /** Returns the cheapest counts with this headroom, as far as nodes are offered. */
+  propose(headroom: Headroom, usesHints: boolean): readonly number[] {
+    return this.#solve(usesHints, headroom, newNodeSurcharge).map((count) => Math.ceil(count - tolerance));
   }
 
   #supplyOf({ amounts }: Row, counts: readonly number[]): readonly [before: number, afterLoss: number] {
@@ -98,15 +100,16 @@ export class Relaxation {
   }
 
   /** The variable `n3` is the count of group 3, and `used3` is 1 if that is positive. */
-  #solve(rows: readonly Row[], headroom: number, surcharge: number): readonly number[] {
+  #solve(usesHints: boolean, headroom: Headroom, surcharge: number): readonly number[] {
     const { groups } = this;
+    const rows = this.#rows.filter(({ kind }) => usesHints || kind !== 'hint');
     const program = [
       'Minimize',
       ...groups.map(({ price, isNew }, i) => `+ ${isNew ? price * surcharge : price} n${i}`),
       'Subject To',
       ...groups.map(({ nodes }, i) => `n${i} - ${nodes.length} used${i} <= 0`),
       ...rows.flatMap((row, r) =>
-        this.#constraintsOf(row, `lost${r}`, row.kind === 'nodes' ? 1 : 1 + headroom),
+        this.#constraintsOf(row, `lost${r}`, row.resource === undefined ? 1 : 1 + headroom(row.resource)),
       ),
       'Bounds',
       ...groups.flatMap(({ nodes, countMin }, i) => [
@@ -123,7 +126,7 @@ export class Relaxation {
       if (!this.#isInteger) throw error;
       // The solver has reached its limit on branches.
       this.#isInteger = false;
-      return this.#solve(rows, headroom, surcharge);
+      return this.#solve(usesHints, headroom, surcharge);
     }
   }
 

@@ -8,7 +8,7 @@ import { groupedBy, sum } from '../../../../src/base/lists.ts';
 import { nameOf } from '../nodes.ts';
 import type { Goal } from './check.ts';
 import { findNeeds } from './needs.ts';
-import { Relaxation } from './relaxation.ts';
+import { Relaxation, type Headroom } from './relaxation.ts';
 import { findRoute, type Route } from './route.ts';
 
 const headroomFirst = 0.04;
@@ -17,9 +17,10 @@ const proposalsMax = 8;
 /** The numbers of nodes by which a neighbour's counts may differ. */
 const distances = [1, 2, 3, 5, 8, 21];
 const enumerationStepsMax = 200_000;
-/** Bounds the search among neighbours without a clock. Each run costs the number of pods, plus `workPerRun`. */
+/** Bounds the search among neighbours without a clock. The unit is one pod in one run of the steps. */
 const workMax = 150_000;
-const workPerRun = 50;
+const workPerRun = 20;
+const workPerNode = 5;
 
 export class Search {
   readonly relaxation: Relaxation;
@@ -40,10 +41,14 @@ export class Search {
     // Keeping the nodes with the most pods saves moves.
     const fullestFirst = offered.toSorted((a, b) => this.#podsOn([b]) - this.#podsOn([a]));
     this.relaxation = new Relaxation(goal, fullestFirst, needs);
+    const work =
+      workPerRun +
+      pods.length +
+      sum(nodes.map((node) => workPerNode + goal.inventory.podsOfNode(node).length));
     this.#goal = {
       ...goal,
       withRun: (seed, use) => {
-        this.#work += pods.length + workPerRun;
+        this.#work += work;
         return goal.withRun(seed, use);
       },
     };
@@ -53,14 +58,13 @@ export class Search {
   improve(start: Route): Route {
     this.#best = start;
     this.#try(this.#offered.filter((node) => this.#podCounts.has(node)));
-    let [tooLittle, enough, headroom] = [0, Infinity, headroomFirst];
-    for (let i = 0; i < proposalsMax && enough - tooLittle > headroomPrecision; i++) {
-      const counts = this.relaxation.propose(headroom);
-      const nodes = this.relaxation.groups.flatMap((group, g) => group.nodes.slice(0, counts[g]));
-      if (!this.#isBetter(nodes) || this.#try(nodes)) enough = headroom;
-      else tooLittle = headroom;
-      headroom = Math.min(2 * headroom, (tooLittle + enough) / 2);
-    }
+    const enough = findLeast((share) => this.#tryProposal(() => share, true));
+    // With several types of nodes, it can be cheaper to have plenty of one resource and little of the other.
+    for (const scarce of ['cpu', 'memory'])
+      findLeast((share) =>
+        this.#tryProposal((resource) => (resource === scarce ? share : 1.5 * enough), true),
+      );
+    this.#tryProposal(() => 2 * enough, false);
     this.#work = 0;
     while (distances.some((distance) => this.#tryNeighbours(distance)));
     return this.#best;
@@ -72,6 +76,13 @@ export class Search {
     if (this.relaxation.allows(this.#countsOf(this.#offered)))
       distances.some((each) => this.#tryNeighbours(each));
     return this.#best;
+  }
+
+  /** Reports whether more headroom is of no use. */
+  #tryProposal(headroom: Headroom, usesHints: boolean): boolean {
+    const counts = this.relaxation.propose(headroom, usesHints);
+    const nodes = this.relaxation.groups.flatMap((group, i) => group.nodes.slice(0, counts[i]));
+    return !this.#isBetter(nodes) || this.#try(nodes);
   }
 
   /** Reports whether it found a better route. */
@@ -159,6 +170,17 @@ export class Search {
     const chosen = new Set(nodes);
     return this.relaxation.groups.map((group) => group.nodes.filter((node) => chosen.has(node)).length);
   }
+}
+
+/** Finds the least headroom that is enough, by doubling and then halving. */
+function findLeast(isEnough: (share: number) => boolean): number {
+  let [tooLittle, enough, share] = [0, Infinity, headroomFirst];
+  for (let i = 0; i < proposalsMax && enough - tooLittle > headroomPrecision; i++) {
+    if (isEnough(share)) enough = share;
+    else tooLittle = share;
+    share = Math.min(2 * share, (tooLittle + enough) / 2);
+  }
+  return Math.min(enough, 2 * share);
 }
 
 /** Yields every way to take `count` items from each list. Early items come first, and the first list varies fastest. */

@@ -20,8 +20,7 @@ export function withCheapestVerdict({ cheapest, metrics }: PlanRow, answer: stri
   if (cheapest === undefined) return answer;
   const { survive, lowerBound, obstacles } = cheapest;
   const cost = metrics.cost!.max;
-  const above =
-    lowerBound > 0 ? `within ${Math.ceil((100 * (cost - lowerBound)) / lowerBound - 1e-9)}% of` : 'above';
+  const above = lowerBound > 0 ? `${(100 * (cost / lowerBound - 1)).toFixed(1)}% above` : 'above';
   const bound = `${cost > lowerBound ? above : 'at'} the lower bound of ${lowerBound.toFixed(2)}`;
   const loss = survive.includes('=') ? survive : `any one ${survive}`;
   if (obstacles.length === 0)

@@ -1,5 +1,6 @@
 import { groupedBy } from '../../../../src/base/lists.ts';
 import type { PlanNode, PlanRow } from '../../plan/plan-types.ts';
+import { harmCounts } from '../../plan/risk.ts';
 import type { Figure } from '../figure.ts';
 import { figureWidth, svgDocument, topMargin } from '../svg/frame.ts';
 import { colorOf } from '../svg/series-style.ts';
@@ -19,7 +20,11 @@ const bars = [
 /** Lists the nodes of a row by zone, each with bars that its requests fill. */
 export function nodesFigure(row: PlanRow, index: number): Figure {
   const title = rowTitle(row, index);
-  const harmful = new Set(row.nodeLoss.losses.map(({ domain }) => domain));
+  const harmful = new Set(
+    row.nodeLoss.losses
+      .filter((loss) => harmCounts.Replicated(loss) + loss.budgets.length + loss.unfit.length > 0)
+      .map(({ domain }) => domain),
+  );
   const elements: string[] = [];
   let bottom = topMargin;
   /** Appends text at the left, and returns its vertical centre. */
@@ -43,7 +48,7 @@ export function nodesFigure(row: PlanRow, index: number): Figure {
   }
   return {
     name: `nodes-${index + 1}`,
-    caption: `The requests on each of ${counted(row.nodes.length, 'node')}. An asterisk marks a node whose loss does harm.`,
+    caption: `The requests on each of ${counted(row.nodes.length, 'node')}. An asterisk marks a node whose loss does more than restart single replicas.`,
     svg: svgDocument(title, { elements, bottom }),
     rows: row.nodes.map((node) => ({ ...node })),
     scrolls: true,
