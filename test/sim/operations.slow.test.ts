@@ -76,7 +76,8 @@ timeline:
 expect:
   finally: [{cel: "objects('Odd')[0].spec == {'d': '1'}"}]`);
     expect(violations).toEqual([]);
-    expect(notices.filter((notice) => notice.includes('without server-side apply'))).toEqual([
+    expect(notices.filter((notice) => notice.includes('server-side apply'))).toEqual([
+      expect.stringMatching(/^s.yaml:4: .* is written without its null fields/),
       expect.stringMatching(/^s.yaml:6: .*spec.b in body must be of type object/),
       expect.stringMatching(/^s.yaml:8: .*spec.d: field not declared in schema/),
     ]);

@@ -1,5 +1,5 @@
 import { withoutNulls } from '../../../src/api/custom/nulls.ts';
-import { listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
+import { equalJson, listOf, mapOf, type JsonMap } from '../../../src/api/formats/json.ts';
 import { typedProblemOf } from '../../../src/api/managed/typed-validation.ts';
 import { ApiError } from '../../../src/api/meta/status.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
@@ -121,8 +121,7 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
     const namespace = resource.namespaced ? (ref.namespace ?? 'default') : undefined;
     uids.push((await get({ resource, name, namespace }, operator)).metadata.uid);
   }
-  // Charts often render nulls into custom resources, which only server-side apply would reject.
-  const given = withoutNulls(mapOf(withOwnerUids(manifest, uids)), manifest.resource.publishedSchema ?? {});
+  const given = withoutInvalidNulls(mapOf(withOwnerUids(manifest, uids)), manifest, operator);
   await retryConflicts(`applying ${titleOf(manifest.object)}`, operator, async () => {
     const current = isInstall ? undefined : await find(ref, operator);
     const isKept = current?.metadata.annotations?.[keptReplicasAnnotation] !== undefined;
@@ -146,6 +145,17 @@ async function apply(manifest: Manifest, operator: Operator, isInstall: boolean)
       else await client.patch(ref.name, withVersion(object, existing), { ...options, type: 'merge' });
     }
   });
+}
+
+/** Charts often render nulls into custom resources, which only server-side apply rejects. */
+function withoutInvalidNulls(object: JsonMap, manifest: Manifest, operator: Operator): JsonMap {
+  const schema = manifest.resource.publishedSchema ?? {};
+  const valid = withoutNulls(object, schema);
+  if (!equalJson(valid, withoutNulls(object, schema, true)))
+    operator.notice(
+      `${manifest.location}: ${titleOf(manifest.object)} is written without its null fields, which server-side apply rejects`,
+    );
+  return valid;
 }
 
 /** The errors for a custom resource in which an apply empties an object, or whose definition has changed. */
