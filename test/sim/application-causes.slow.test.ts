@@ -111,18 +111,55 @@ describe('waves', () => {
             container: { envFrom: [{ configMapRef: { name: 'shared' } }] },
           }),
         ),
+        inWave(0, workload('bare', { kind: 'ReplicaSet' })),
+        inWave(0, workload('agent', { kind: 'DaemonSet', spec: { replicas: undefined } })),
+        inWave(0, workload('store', { kind: 'StatefulSet', replicas: 2 })),
         inWave(1, workload('db', { container: graceful })),
         inWave(1, service('db')),
         inWave(0, configMap('shared'), 'Application argocd/other'),
       ],
       { faults: 'rollout' },
     );
-    expect(found).toEqual(['web: hook-dependency warning inferred']);
-    expect(report.coverage.tested).toHaveLength(2);
+    expect(found.filter((one) => !one.startsWith('agent'))).toEqual([
+      'web: hook-dependency warning inferred',
+    ]);
+    expect(report.problems).toEqual([]);
+    expect(report.coverage.tested).toContain('Deployment/default/db');
   });
 });
 
 describe('sim test', () => {
+  it('names the constraint or the quota that keeps a pod from starting', async () => {
+    const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '2Gi' } } };
+    const terms = [
+      { topologyKey: 'kubernetes.io/hostname', labelSelector: { matchLabels: { app: 'store' } } },
+    ];
+    const { report } = await run(
+      [
+        {
+          apiVersion: 'v1',
+          kind: 'ResourceQuota',
+          metadata: { name: 'disks' },
+          spec: { hard: { 'requests.storage': '1Gi' } },
+        },
+        workload('store', {
+          kind: 'StatefulSet',
+          spec: { volumeClaimTemplates: [{ metadata: { name: 'data' }, spec }] },
+        }),
+        workload('near', {
+          pod: { affinity: { podAffinity: { requiredDuringSchedulingIgnoredDuringExecution: terms } } },
+        }),
+        workload('port', { replicas: 2, container: { ports: [{ containerPort: 80, hostPort: 80 }] } }),
+      ],
+      { faults: 'rollout', wait: '20s' },
+    );
+    expect(report.findings.map(({ details }) => details.exceeded ?? details.constraint)).toEqual([
+      'requests.storage',
+      'pod-affinity',
+      'host-port',
+    ]);
+  });
+
   it('blames a slow registration and not the preStop hook, and warns if the Namespace is unknown', async () => {
     const target = { 'service.beta.kubernetes.io/aws-load-balancer-nlb-target-type': 'ip' };
     const objects = ['default', 'unknown'].flatMap((namespace) =>

@@ -86,7 +86,7 @@ function stepsToHealth(workload: ApiObject): number {
   if (count('observedGeneration') !== workload.metadata.generation) return Infinity;
   const wanted = Number(replicas ?? count('desiredNumberScheduled'));
   const kept =
-    fieldAt(updateStrategy, 'type') === 'OnDelete'
+    workload.kind === 'ReplicaSet' || fieldAt(updateStrategy, 'type') === 'OnDelete'
       ? wanted
       : Number(fieldAt(updateStrategy, 'rollingUpdate', 'partition') ?? 0);
   return (

@@ -41,7 +41,8 @@ export function awaits(later: Manifest, earlier: Manifest): boolean {
 /** Other objects count as healthy once they are applied, and hooks once they have run. */
 export function hasHealth({ object, resource, hook }: Manifest): boolean {
   const isWorkload =
-    resource.isCustom !== true && ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'].includes(object.kind);
+    resource.isCustom !== true &&
+    ['Deployment', 'StatefulSet', 'DaemonSet', 'ReplicaSet', 'Job'].includes(object.kind);
   return isWorkload && hook === undefined && object.metadata.name !== undefined;
 }
 
