@@ -163,12 +163,14 @@ class StatefulSetReconciler {
           return false;
       } catch (error) {
         if (!isApiError(error, 'NotFound')) throw error;
-        await this.#claimClient.create({
-          apiVersion: 'v1',
-          kind: 'PersistentVolumeClaim',
-          metadata: claimMetadata,
-          spec,
-        });
+        const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: claimMetadata, spec };
+        try {
+          await this.#claimClient.create(claim);
+        } catch (cause) {
+          if (isApiError(cause, 'Forbidden'))
+            this.#context.recorder.record(set, 'Warning', 'FailedCreate', `Error creating: ${cause.message}`);
+          throw cause;
+        }
       }
     }
     return true;
