@@ -16,10 +16,10 @@ describe('the manual', requires('bash'), () => {
   it('plans changes to a cluster, and tests a saved row', async () => {
     const { stdout, read } = await runLocally('cluster-plan', 'examples/cluster-plan');
     const shown = [...readPage('docs/guides/cluster-plan.md').matchAll(/^```text\n([^`]*)```/gm)];
-    expect(shown).toHaveLength(4);
+    expect(shown).toHaveLength(6);
     for (const line of shown.flatMap(([, text]) => text.split('\n'))) expect(stdout).toContain(line);
     expect(stdout).toContain('blocked-drain');
-    expect(read('plan/report.html')).toContain('Cost against risk');
+    expect(read('plan/report.html')).toMatch(/What it costs to survive a loss[^]*Cost against risk/);
   });
 
   it('explains the outages of an application', async () => {

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 
 import { renderPlanText } from '../../../bench/scheduling/report/plan/plan-text.ts';
 import { budget, fileOf, node, nodes, plan, pods, workload, zone } from './clusters.ts';
+import { rulesOf } from './exhaustive-search.ts';
 
 const topologySpreadConstraints = [
   {
@@ -116,6 +117,22 @@ describe('the steps of a shape', () => {
   it('get the nodes that they need to finish', async () => {
     const { most } = await plan([...spread, oneAtATime], { shapes: ['8c32g'] });
     expect(most).toMatchObject({ nodes: 3, blocked: 0 });
+  });
+
+  it('get another node if their steps would leave a pod without room', async () => {
+    const apps = [
+      [1, 'a1', 'b1', 'c1'],
+      [3, 'c2'],
+      [2, 'b3', 'c3'],
+      [2, 'a4', 'b4', 'c4'],
+    ];
+    const cluster = [
+      nodes(...apps.flatMap(([, ...names]) => names).toSorted()),
+      ...apps.map(([cpu, ...names], i) => pods(`app${i}`, cpu, names, { spec: rulesOf(`app${i}`).spread })),
+    ];
+    // The 16 cores of the pods would fit on four nodes.
+    const { most } = await plan(cluster, { shapes: ['4c16g,zones=2'], seeds: [1] });
+    expect(most).toMatchObject({ nodes: 5, unfit: 0, blocked: 0 });
   });
 
   it('direct the pods if a plain drain would strand one', async () => {

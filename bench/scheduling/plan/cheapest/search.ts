@@ -58,6 +58,7 @@ export class Search {
   improve(start: Route): Route {
     this.#best = start;
     this.#try(this.#offered.filter((node) => this.#podCounts.has(node)));
+    const unimproved = this.#best;
     const enough = findLeast((share) => this.#tryProposal(() => share, true));
     // With several types of nodes, it can be cheaper to have plenty of one resource and little of the other.
     for (const scarce of ['cpu', 'memory'])
@@ -65,6 +66,12 @@ export class Search {
         this.#tryProposal((resource) => (resource === scarce ? share : 1.5 * enough), true),
       );
     this.#tryProposal(() => 2 * enough, false);
+    // A rule that the needs lack defeats every proposal, unless some nodes of a qualifying cluster stay.
+    const spare = this.#best.change.nodes.toSorted((a, b) => this.#podsOn([b]) - this.#podsOn([a]));
+    if (this.#best === unimproved)
+      findLeast((share) =>
+        this.#tryProposal(() => headroomFirst, true, spare.slice(0, Math.ceil(share * spare.length))),
+      );
     this.#work = 0;
     while (distances.some((distance) => this.#tryNeighbours(distance)));
     return this.#best;
@@ -79,9 +86,10 @@ export class Search {
   }
 
   /** Reports whether more headroom is of no use. */
-  #tryProposal(headroom: Headroom, usesHints: boolean): boolean {
+  #tryProposal(headroom: Headroom, usesHints: boolean, spare: readonly Node[] = []): boolean {
     const counts = this.relaxation.propose(headroom, usesHints);
-    const nodes = this.relaxation.groups.flatMap((group, i) => group.nodes.slice(0, counts[i]));
+    const proposed = this.relaxation.groups.flatMap((group, i) => group.nodes.slice(0, counts[i]));
+    const nodes = [...new Set([...proposed, ...spare])];
     return !this.#isBetter(nodes) || this.#try(nodes);
   }
 
