@@ -76,9 +76,9 @@ export function createOffer(present: Alternative, options: PlanOptions, warn: Wa
   const { drains = [], additions = [] } = options.combine ? options : {};
   const inventory = withAdditions(present.inventory, additions, warn);
   const all = inventory.nodes;
-  const drained = drains.flatMap((text) => selectNodes('--drain', text, all));
+  const drained = new Set(drains.flatMap((text) => selectNodes('--drain', text, all)));
   const removable = options.replace === undefined ? all : selectNodes('--replace', options.replace, all);
-  const nodes = all.filter((node) => !drained.includes(node));
+  const nodes = all.filter((node) => !drained.has(node));
   const shapes = parseShapes(options, all, warn);
   return { inventory, nodes, shapes, fixed: nodes.filter((node) => !removable.includes(node)) };
 }

@@ -21,7 +21,7 @@ export function findKept(run: Run, offered: readonly Node[]): Kept {
   const { inventory } = run;
   const pods = findUnevictable(run, offered);
   for (const pod of inventory.pods.filter(({ view }) => view.nodeName !== undefined)) {
-    if (isProtected(pod.object)) pods.set(pod, 'autoscalers are told to leave it alone');
+    if (isProtected(pod.object)) pods.set(pod, 'it is protected from autoscalers');
     if (interruptionsOf(pod).includes('no-retry')) pods.set(pod, 'its Job would fail');
   }
   const byNode = groupedBy(pods.keys(), ({ view }) => view.nodeName);

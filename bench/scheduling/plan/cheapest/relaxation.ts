@@ -14,7 +14,7 @@ const integerGroupsMax = 60;
 const newNodeSurcharge = 1.005;
 const tolerance = 1e-6;
 
-/** Nodes that the needs do not tell apart. A cluster is described by a count for each group. */
+/** Nodes that the needs do not distinguish. A cluster is described by a count for each group. */
 interface Group {
   readonly nodes: readonly Node[];
   readonly countMin: number;
