@@ -44,7 +44,8 @@ async function updateTwice(namespace: Namespace, hasFault: boolean) {
     namespace.send('PATCH', 'deployments/shop', { spec: { template: templateOf(image) } });
   const strategy = { rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } };
   await namespace.send('POST', 'deployments', workloadOf({ replicas: 2, strategy }));
-  await namespace.startPods(2);
+  // The bug needs the first ReplicaSet to be the older one, and creation times have only whole seconds.
+  await inTurn(() => namespace.startPods(2));
   await setImage('shop:2');
   await inTurn(() => namespace.startPods(2, 'shop:2'));
   const release = hasFault ? proxy.holdRequests(statusWrites) : undefined;
