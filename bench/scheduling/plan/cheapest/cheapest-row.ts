@@ -39,7 +39,7 @@ export function findCheapest(
   };
   const largest = findRoute(goal, offered, 'all');
   const start = largest.obstacles.length === 0 ? largest : (new Search(goal, offered).findAny() ?? largest);
-  // One zonal volume is enough for no cluster to qualify. The cheapest that is no worse is still of use.
+  // One zonal volume can disqualify every cluster, so search for the cheapest one without further obstacles.
   const search = new Search(tolerating(goal, start.obstacles), offered);
   const lowerBound = search.relaxation.lowerBound();
   const { change } = search.improve(start);

@@ -67,7 +67,7 @@ export class Director {
     return this.#placement.trial(() => {
       this.#placement.evict(pod);
       const ranked = this.#rank(pod, this.#placement.feasibleNodes(pod.view));
-      // Packing is no reason to give up the last replica in another zone, unless only the cost counts.
+      // Keep a replica in another zone, unless only the cost counts.
       const zones = new Set(this.#nodesOfPeers(pod).map((node) => node && zoneOf(node)));
       const isSpread = (node: Node): boolean =>
         this.#goal.level === 'none' || zones.size > 1 || !zones.has(zoneOf(node));

@@ -21,7 +21,7 @@ export function applyPolicy(run: Run): Execution {
   const kept = findKept(run, inventory.nodes);
   const packed = repack(run, kept);
   const unfit = [...packed.unfit.keys()];
-  // A pending pod is no gain if it fits only in the place of a running one.
+  // Do not count a pending pod that fits only by displacing a running one.
   const pending = (unfit.every(isPending) ? unfit : [...unfit, ...inventory.pods]).filter(isPending);
   const goal = tolerating(
     { inventory, level: 'none', kept, seeds: [seed], tolerated: new Map(), withRun: (_, use) => use(run) },
