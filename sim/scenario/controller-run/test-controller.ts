@@ -12,7 +12,7 @@ import { changeActions, prepareChanges, type PreparedChange } from './prepare-te
 import { runPlan, symptomsOf } from './run-plan.ts';
 import type { RunRecord, RunRequest } from './run-record.ts';
 import { findStalledWork } from './stalled-work.ts';
-import { connectWebhooks, withConversions } from './webhooks.ts';
+import { connectWebhooks, keepingUrls, withConversions } from './webhooks.ts';
 import { GuestError } from '../../cluster/guests/guest-error.ts';
 import type { SimulatedAction, SimulationContext } from '../actions/action.ts';
 import { heal } from '../actions/heal.ts';
@@ -111,6 +111,7 @@ function clusterOf(
   context: SimulationContext,
 ): TestCluster {
   const { api, state, task } = context;
+  let address: Address | undefined;
   return {
     api,
     clock: task.clock,
@@ -118,14 +119,18 @@ function clusterOf(
       for (const object of state.all()) observer.objectChanged(object, false, 0);
       state.onObjectChanged = (object, isDeleted, revision) =>
         observer.objectChanged(object, isDeleted, revision);
-      guest.attach(observer);
+      guest.attach({
+        ...observer,
+        intercept: (request, send) =>
+          observer.intercept(address ? keepingUrls(request, webhooks!, { address }) : request, send),
+      });
       // The observer must see the requests of a process from its start.
       guest.kill();
     },
     async connectWebhooks() {
       if (webhooks === undefined) return undefined;
       const cluster = { api, clock: task.clock };
-      const address =
+      address =
         (await guest.expose(webhooks.port)) ??
         (await withConversions(webhooks, cluster, () => awaitServer(guest, webhooks.port, task.clock)));
       return connectWebhooks(webhooks, address && { address }, cluster);

@@ -8,7 +8,8 @@ import { builtinResources } from '../../../src/api/meta/resources.ts';
 import type { ApiObject, NewObject } from '../../../src/api/types/meta.ts';
 import { must } from '../../../src/base/assert.ts';
 import { encodeBase64 } from '../../../src/base/base64.ts';
-import { encodeUtf8 } from '../../../src/base/bytes.ts';
+import { decodeUtf8, encodeUtf8 } from '../../../src/base/bytes.ts';
+import type { HttpRequest } from '../../../src/platform/http.ts';
 import type { Address } from '../../../src/platform/network.ts';
 import { specOf, workloadsOf, type Workload } from '../../cluster/manifests/workloads.ts';
 import { webhooksOf } from '../../cluster/manifests/adapt.ts';
@@ -106,20 +107,44 @@ export async function connectWebhooks(
 ): Promise<string | undefined> {
   if (server === undefined)
     return `the webhooks of ${objects.map(titleOf).join(', ')} are not called, because no server of the controller was found on port ${port}; in the simulator, only a Go package can serve them`;
-  const { address, ca } = server;
-  const withUrl = (webhook: JsonMap): JsonMap => {
-    const path = textOf(mapOf(mapOf(webhook['clientConfig'])['service'])['path']);
-    const clientConfig = {
-      service: null,
-      url: `https://${address.host}:${address.port}${path}`,
-      ...(ca !== undefined && { caBundle: encodeBase64(encodeUtf8(ca)) }),
-    };
-    return { ...webhook, clientConfig };
-  };
+  const withUrl = (webhook: JsonMap): JsonMap => ({
+    ...webhook,
+    clientConfig: urlConfig(webhook['clientConfig'], server),
+  });
   for (const object of objects)
     await mergeInto(object, fieldsWith(object, webhooksOf(object).map(withUrl)), cluster);
   await cluster.clock.sleep(propagationMillis);
   return undefined;
+}
+
+function urlConfig(clientConfig: unknown, { address, ca }: WebhookServer): JsonMap {
+  return {
+    service: null,
+    url: `https://${address.host}:${address.port}${textOf(mapOf(mapOf(clientConfig)['service'])['path'])}`,
+    ...(ca !== undefined && { caBundle: encodeBase64(encodeUtf8(ca)) }),
+  };
+}
+
+/**
+ * Some controllers write their Service into their webhooks at each start. That is invalid next to a URL, so in a
+ * request with a JSON body, the URL replaces the Service.
+ */
+export function keepingUrls(
+  request: HttpRequest,
+  { objects }: ControllerWebhooks,
+  server: WebhookServer,
+): HttpRequest {
+  const name = /(?:definitions|webhookconfigurations)\/([^/?]+)/.exec(request.path)?.[1];
+  if (!objects.some(({ metadata }) => metadata.name === name)) return request;
+  try {
+    const body: unknown = JSON.parse(decodeUtf8(request.body), (key, value: unknown) =>
+      key === 'clientConfig' && mapOf(value)['service'] ? urlConfig(value, server) : value,
+    );
+    const { 'content-length': _, ...headers } = request.headers;
+    return { ...request, headers, body: encodeUtf8(JSON.stringify(body)) };
+  } catch {
+    return request;
+  }
 }
 
 /**

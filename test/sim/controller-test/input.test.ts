@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
+import { keepingUrls } from '../../../sim/scenario/controller-run/webhooks.ts';
 import { defaultChanges, placeController } from '../../../sim/search/controller-test/assemble-test.ts';
 import { parseBehaviours } from '../../../sim/search/application/parse-behaviours.ts';
 import { standInsFor, standInsForController } from '../../../sim/search/application/stand-ins.ts';
@@ -149,4 +150,20 @@ it("finds the webhooks that lead to the controller's container, and reports the 
       expect.stringContaining('some webhooks of ValidatingWebhookConfiguration checks are not called'),
     ],
   });
+});
+
+it('keeps the URL of a webhook into which the controller writes its Service', () => {
+  const webhooks = { port: 9443, objects: [{ metadata: { name: 'parts.example.com' } }] };
+  const patch = { webhook: { clientConfig: { service: { name: 'app', path: '/convert' } } } };
+  const sent = (name: string) => {
+    const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`;
+    const write = { method: 'PATCH', path, headers: {}, body: Buffer.from(JSON.stringify(patch)) };
+    const { body } = keepingUrls(write, webhooks, { address: { host: 'agent-1', port: 9443 } });
+    return JSON.parse(Buffer.from(body).toString());
+  };
+  expect(sent('parts.example.com').webhook.clientConfig).toEqual({
+    service: null,
+    url: 'https://agent-1:9443/convert',
+  });
+  expect(sent('others.example.com')).toEqual(patch);
 });
