@@ -198,7 +198,8 @@ export class FaultInjector {
     const { clock } = this.#cluster;
     if (fault.fault === 'hide' && fault.event === undefined) {
       this.#hide(fault, () => true);
-      void this.#during(this.#awaitNextChange().then(() => this.endHiding()));
+      const next = this.#awaitNextChange();
+      void this.#during(fault.only === undefined ? next.then(() => this.endHiding()) : next);
     } else if (fault.fault === 'lag') {
       this.markInjected(fault, false);
       void this.#during(this.#lag(fault));
@@ -213,8 +214,12 @@ export class FaultInjector {
     }
   }
 
-  #hide(fault: Fault, selects: (resource: string) => boolean): void {
+  #hide(fault: Fault & { readonly fault: 'hide' }, byDefault: (resource: string) => boolean): void {
     if (this.#hidden !== undefined) return;
+    const selects =
+      fault.only === undefined
+        ? byDefault
+        : (resource: string) => this.#objects.kindOf(resource) === fault.only;
     this.markInjected(fault, false);
     const deadline = this.#cluster.clock.setTimer(hideMillisMax, () => this.endHiding());
     const release = this.informers.hold(selects, () => this.effective.add(fault));

@@ -12,6 +12,8 @@ import type { ObjectEvent, Verb } from './run-record.ts';
 /** One object, from its creation to its removal. */
 interface Entry {
   object: ApiObject;
+  /** The version before the first change. */
+  installed?: ApiObject;
   /** Computed when first needed, because most installed objects never change. */
   fields: Fields | undefined;
   isInstalled: boolean;
@@ -68,6 +70,8 @@ export class ObjectTracker {
   readonly #removedByUid = new Map<string, ApiObject>();
   readonly #seen = new Set<ObjectKey>();
   readonly #pointCounts = new Map<string, number>();
+  /** The compared creations and deletions since the latest checkpoint. */
+  #turnover: { readonly event: ObjectEvent; readonly key: ObjectKey }[] = [];
   #checkpointRevision = 0;
 
   constructor(clock: Clock, ignore: readonly string[], scheduled: readonly string[] = []) {
@@ -106,7 +110,7 @@ export class ObjectTracker {
       atMillis,
       isByController: false,
     };
-    const entry = previous ?? {
+    const entry: Entry = previous ?? {
       object,
       fields: undefined,
       isInstalled: change === 0,
@@ -115,6 +119,7 @@ export class ObjectTracker {
     };
     const before = previous && change > 0 && !isDerived(entry) ? this.#fieldsOf(previous) : undefined;
     [entry.object, entry.fields] = [object, undefined];
+    if (change === 0) entry.installed = object;
     entry.events.push(event);
     if (isRemoval) this.#entries.delete(id);
     else this.#entries.set(id, entry);
@@ -127,6 +132,7 @@ export class ObjectTracker {
     this.changedAtMillis = atMillis;
     const isCompared = !isDerived(entry) && !this.#rules.ignores(kind, name);
     if (isCompared) {
+      if (verb === 'create' || verb === 'delete') this.#turnover.push({ event, key: keyOf(object) });
       const after = before && this.#fieldsOf(entry);
       const fields = after
         ? Object.keys({ ...before, ...after }).filter((path) => before[path] !== after[path])
@@ -188,7 +194,12 @@ export class ObjectTracker {
       changes,
       change: this.change,
       objects: [
-        ...current.filter(isListed).map((entry) => this.#stateOf(entry)),
+        ...current
+          .filter(isListed)
+          .map((entry) => ({
+            ...this.#stateOf(entry),
+            ...(isRestored(entry) && { isRestored: true as const }),
+          })),
         ...gone.filter(isListed).map((entry) => ({ ...this.#stateOf(entry), fields: { removed: 'true' } })),
       ],
       deletions: deleted.map(({ object }) => keyOf(object)),
@@ -197,10 +208,17 @@ export class ObjectTracker {
     };
   }
 
+  describeTurnover(): NonNullable<Checkpoint['turnover']> {
+    const keysOf = (verb: Verb): readonly ObjectKey[] =>
+      this.#turnover.filter(({ event }) => event.isByController && event.verb === verb).map(({ key }) => key);
+    return { create: keysOf('create'), delete: keysOf('delete') };
+  }
+
   /** Makes the present the latest checkpoint. */
   markCheckpoint(): void {
     this.#checkpointRevision = this.revision;
     this.activity = [];
+    this.#turnover = [];
     this.#removed = this.#removed.filter(({ isInstalled }) => isInstalled);
     for (const entry of this.#entries.values()) {
       entry.isOld = true;
@@ -276,6 +294,10 @@ function keyOf({ kind, metadata: { namespace, name, generateName } }: ApiObject)
 
 function isWritten({ events }: Entry): boolean {
   return events.some(({ isByController, verb }) => isByController && verb !== 'delete');
+}
+
+function isRestored({ object, installed, isInstalled }: Entry): boolean {
+  return isInstalled && equalJson(fieldsOf(object), fieldsOf(installed!));
 }
 
 function isDerived(entry: Entry): boolean {

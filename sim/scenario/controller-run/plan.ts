@@ -44,8 +44,11 @@ export type Fault = { readonly change: number; readonly unhurried?: boolean } &
         readonly restart: number;
         readonly only?: string;
       }
-    /** Hides a version of an object from the informers, or by default the user's whole change. */
-    | { readonly fault: 'hide'; readonly event?: Point }
+    /**
+     * Hides a version of an object from the informers, or by default the user's whole change. If `only` one kind
+     * misses the change, its informer stays behind while the controller reacts to the next one.
+     */
+    | { readonly fault: 'hide'; readonly event?: Point; readonly only?: string }
     /** Affects `count` write requests, starting with the `nth` of the change. */
     | { readonly fault: (typeof requestFaults)[number]; readonly nth: number; readonly count: number }
     /** Delivers the watch events of one kind in five batches, `millis` apart. */
@@ -76,7 +79,7 @@ const point: Schema = {
 const faultKeys: readonly (readonly [readonly string[], Schema, Schema?])[] = [
   [['crash', 'interrupt'], { after: point }],
   [['stale'], { restart: number }, { before: point, event: point, only: kind }],
-  [['hide'], {}, { event: point }],
+  [['hide'], {}, { event: point, only: kind }],
   [requestFaults, { nth: number, count: number }],
   [['lag'], { kind, millis }],
   [['kill'], { at: millis }],
@@ -102,6 +105,10 @@ export function faultText(fault: Fault): string {
   return `{${Object.entries(fault)
     .map(([key, value]) => `${key}: ${value}`)
     .join(', ')}}`;
+}
+
+export function onlyDelaysEvents(fault: Fault): boolean {
+  return fault.fault === 'lag' || (fault.fault === 'hide' && fault.event !== undefined);
 }
 
 /** Returns the changes that a plan with this fault must have. */

@@ -3,7 +3,7 @@ import type { UnscriptedCall } from '../../cluster/guests/unscripted-calls.ts';
 import { ScenarioError } from '../../cluster/input/scenario-error.ts';
 import { namespaceOf } from '../../cluster/manifests/manifest.ts';
 import type { TestCluster } from './executor.ts';
-import type { Fault } from './plan.ts';
+import { onlyDelaysEvents, type Fault } from './plan.ts';
 import type { Checkpoint } from './state/checkpoint.ts';
 import { compareCheckpoint } from './state/compare.ts';
 import { expectedAt } from './state/reference.ts';
@@ -269,6 +269,7 @@ class PlanRun {
       const checkpoint = {
         ...objects.describe(this.#unchecked, pauseMillis),
         ...(isBlocked && { isBlocked }),
+        ...(plan.faults.every(onlyDelaysEvents) && { turnover: objects.describeTurnover() }),
         ...(schedules.length > 0 && { schedules }),
       };
       const differences = reference && compareCheckpoint([...this.#checkpoints, checkpoint], reference);

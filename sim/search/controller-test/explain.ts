@@ -61,6 +61,8 @@ export function explainFault(
     case 'interrupt':
       return `the next change arrives ${between(fault.after)}`;
     case 'hide':
+      if (fault.only !== undefined)
+        return `the ${fault.only} informer falls behind${fault.event === undefined ? ', and the next change follows at once' : ` when ${describe(fault.event, eventText)}`}`;
       return fault.event === undefined
         ? 'the informers miss the change, because the next one follows at once'
         : `the informer misses that ${describe(fault.event, eventText)}, and sees only a later state`;

@@ -1,5 +1,6 @@
 /** Derives the faults to try from the history of a fault-free run. It knows nothing about particular bugs. */
 
+import { groupedBy } from '../../../src/base/lists.ts';
 import { RandomStreams } from '../../engine/core/random-streams.ts';
 import { disruptions, requestFaults, type Fault } from '../../scenario/controller-run/plan.ts';
 import type { ObjectEvent, RunRecord } from '../../scenario/controller-run/run-record.ts';
@@ -20,6 +21,8 @@ interface Candidate {
 const reconcileMillis = 100;
 /** A run that has reached the expected state proceeds after about this long. */
 const tailMillis = 1000;
+/** An event this long after the previous one has a cause of its own, such as a container that exits. */
+const reactionMillis = 3000;
 
 /** Returns the systematic faults. The likely ones come first, and each group gets a turn before any gets two. */
 export function systematicFaults(first: RunRecord): readonly Fault[] {
@@ -29,6 +32,7 @@ export function systematicFaults(first: RunRecord): readonly Fault[] {
   return [
     ...staleCandidates(record, changes),
     ...hideCandidates(record, changes),
+    ...predecessorCandidates(record),
     ...writeCandidates(record, changes),
   ]
     .toSorted((a, b) => a.rank - b.rank)
@@ -91,7 +95,17 @@ function* writeCandidates({ events }: RunRecord, changes: readonly number[]): It
       const next = writes[i + 1];
       const isMidway = next !== undefined && next.atMillis - write.atMillis < reconcileMillis;
       const group = `${typeOf(write)} ${typeOf(next)}`;
-      const rank = leadsTo(write, ticks) ? -1 : next === undefined ? 3 : isMidway ? 0 : 1;
+      // A creation that the status does not record yet is repeated after a crash.
+      const isUnrecorded = isMidway && write.verb === 'create' && next.verb === 'status';
+      const rank = leadsTo(write, ticks)
+        ? -1
+        : isUnrecorded
+          ? -0.5
+          : next === undefined
+            ? 3
+            : isMidway
+              ? 0
+              : 1;
       yield { fault: { fault: 'crash', change, after: write.point }, rank, group };
       if (change === changes.at(-1) || (next === undefined) !== isDeletion) continue;
       yield {
@@ -142,12 +156,51 @@ function* hideCandidates({ events, watched }: RunRecord, changes: readonly numbe
     const ofChange = events.filter((event) => event.change === change && watched.includes(event.kind));
     for (const [i, event] of ofChange.entries()) {
       const next = ofChange.slice(i + 1).find((one) => isSameObject(one, event));
-      const isIntermediate = next?.isByController === false;
+      const fault = { fault: 'hide', change, event: event.point } as const;
+      if (startsReaction(event, ofChange)) {
+        yield { fault, rank: 0, group: `first ${typeOf(event)}` };
+        continue;
+      }
+      // A controller that does not see its own update may undo it with the next one.
+      const isRewritten = [event, next].every((one) => one?.isByController && one.verb === 'update');
+      const isIntermediate = next?.isByController === false || isRewritten;
       // A controller that does not see the object that it has created may create another.
       if (!isIntermediate && !(event.isByController && event.verb === 'create')) continue;
       const rank = event.verb === 'delete' ? Number(event.isByController) : event.verb === 'status' ? 3 : 2;
-      yield { fault: { fault: 'hide', change, event: event.point }, rank, group: typeOf(event) };
+      yield { fault, rank, group: typeOf(event) };
     }
+  }
+}
+
+/**
+ * Reports whether an event ends a pause, and leads to a write of the controller. If it is hidden, the other informers
+ * show its effects without their cause, such as a complete Job whose pod still runs.
+ */
+function startsReaction(event: ObjectEvent, events: readonly ObjectEvent[]): boolean {
+  const near = events.filter(({ atMillis }) => Math.abs(atMillis - event.atMillis) < reactionMillis);
+  return (
+    event !== events[0] &&
+    event === near[0] &&
+    !event.isByController &&
+    near.some(({ isByController }) => isByController)
+  );
+}
+
+/** An informer that is behind shows a deleted object in place of the one that the next change needs. */
+function* predecessorCandidates({ events, watched }: RunRecord): Iterable<Candidate> {
+  const creations = events.filter(
+    ({ verb, isByController, kind }) => verb === 'create' && isByController && watched.includes(kind),
+  );
+  const replaced = events.filter(
+    (event) =>
+      event.verb === 'delete' &&
+      creations.some((one) => one.change === event.change + 1 && isSameObject(one, event)),
+  );
+  for (const [, [deletion]] of groupedBy(replaced, ({ change, kind }) => `${change} ${kind}`)) {
+    const { change, kind } = deletion!;
+    // The old object misleads most if it has a status.
+    const rank = events.some((one) => one.kind === kind && one.verb === 'status') ? 1 : 3;
+    yield { fault: { fault: 'hide', change, only: kind }, rank, group: `only ${kind}` };
   }
 }
 

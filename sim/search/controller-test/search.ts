@@ -13,6 +13,7 @@ import { randomFaults, systematicFaults, type Strategy } from './generate-plans.
 import { faultText, type Plan } from '../../scenario/controller-run/plan.ts';
 import { symptomsOf } from '../../scenario/controller-run/run-plan.ts';
 import type { RunRecord, RunRequest } from '../../scenario/controller-run/run-record.ts';
+import { findRace } from './races.ts';
 import type { DrydockViolation, Finding, SearchReport } from './search-report.ts';
 import { shrinkFailure, withoutUnreached, type Failure } from './shrink-failure.ts';
 import { signatureOf, type Symptom } from '../../scenario/controller-run/state/symptom.ts';
@@ -163,6 +164,7 @@ export class Search {
   /** Runs one plan instead of searching. @throws UserError */
   async replay(plan: Plan, onLog: (line: string) => void): Promise<SearchReport> {
     const request = await this.requestFor(plan);
+    if (plan.faults.length === 0) this.#addFaultFreeFindings();
     const record = await this.#executor.run(request, onLog);
     this.#noteRefusals(record);
     const [fault, another] = plan.faults.map((one) => one.fault);
@@ -213,6 +215,12 @@ export class Search {
       if (symptoms.length > 0)
         this.#addFinding(withoutUnreached({ plan: this.#baseline.planOf([], seed), record, symptoms }));
     }
+    // In real time, a run can also differ because the machine was slow.
+    const race = this.#executor.isSimulated ? findRace(this.#baseline.records) : undefined;
+    if (race === undefined) return;
+    const { seed, change, symptoms } = race;
+    const record = { ...this.#baseline.records.get(seed)!, change };
+    this.#addFinding(withoutUnreached({ plan: this.#baseline.planOf([], seed), record, symptoms }));
   }
 
   *#randomRuns(first: RunRecord, seeds: Iterable<number>): Iterator<PlannedRun, void> {

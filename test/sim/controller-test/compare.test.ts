@@ -4,6 +4,7 @@ import { ObjectTracker } from '../../../sim/scenario/controller-run/object-track
 import { compareCheckpoint } from '../../../sim/scenario/controller-run/state/compare.ts';
 import { learnNoise } from '../../../sim/scenario/controller-run/state/noise.ts';
 import { referenceOf } from '../../../sim/scenario/controller-run/state/reference.ts';
+import { findRace } from '../../../sim/search/controller-test/races.ts';
 
 const object = (name: string, fields: object = {}, metadata: object = {}, kind = 'ConfigMap') => ({
   apiVersion: 'v1',
@@ -126,4 +127,49 @@ describe('the comparison with fault-free runs', () => {
     expect(symptoms(runs, ['configmap/tmp-*', '*:data.count'])).toEqual([]);
     expect(symptoms(runs, ['ConfigMap:data.co'])).toHaveLength(2);
   });
+});
+
+const node = (name: string, ...keys: string[]) =>
+  object(name, { spec: { taints: keys.map((key) => ({ key, value: key })) } }, {}, 'Node');
+
+/** Returns the checkpoints of a run in which the controller makes `writes` to a cluster with two nodes. */
+function checkpointsAfter(...writes: object[]) {
+  const tracker = new ObjectTracker({ monotonicMillis: () => 0 }, []);
+  for (const name of ['a', 'b']) tracker.add(node(name), false, 0);
+  tracker.change = 1;
+  for (const [i, one] of writes.entries()) tracker.add(one, false, i + 1).event.isByController = true;
+  return [tracker.describe([1], 0)];
+}
+
+it('ignores the order of items without names, but not their content', () => {
+  expect(symptoms([[node('a', 'x', 'y')], [node('a', 'y', 'x')]])).toEqual([]);
+  expect(symptoms([[node('a', 'x', 'y')], [node('a', 'y', 'y')]])).toHaveLength(2);
+});
+
+it('takes an installed object that was restored for one that was never changed', () => {
+  const against = (run) => compareCheckpoint(checkpointsAfter(), referenceOf([run], learnNoise([run])));
+  expect(against(checkpointsAfter(node('a', 'x'), node('a')))).toEqual([]);
+  expect(against(checkpointsAfter(node('a', 'x')))).toMatchObject([{ type: 'differs' }]);
+});
+
+it.each([
+  ['random names', [object('p')], [object('q')], undefined],
+  ['a random choice of a node', [node('a', 'x')], [node('b', 'y')], undefined],
+  [
+    'a duplicate',
+    [object('p')],
+    [object('q'), object('r')],
+    'the number of ConfigMap objects is 2 with seed 2, but 1 with seed 1',
+  ],
+  [
+    'a leftover item',
+    [node('a')],
+    [node('a', 'x')],
+    'the number of items in spec.taints of all Node objects is 1 with seed 2, but 0 with seed 1',
+  ],
+])('looks for a race in fault-free runs with %s', (_, first, second, message) => {
+  const records = new Map(
+    [first, second].map((writes, i) => [i + 1, { checkpoints: checkpointsAfter(...writes) }]),
+  );
+  expect(findRace(records)?.symptoms[0].message).toBe(message);
 });

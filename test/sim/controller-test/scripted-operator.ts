@@ -107,7 +107,7 @@ export function searchOf(
   const executor = {
     concurrency: 1,
     // This gives the fewest fault-free runs.
-    isSimulated: false,
+    isSimulated: options.isSimulated ?? false,
     run: (run) => (last = last.then(() => simulateRequest(parsed.value, run))),
     close: async () => {},
   };

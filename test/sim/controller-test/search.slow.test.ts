@@ -80,6 +80,56 @@ describe('the controller search', () => {
     expect(findings).toMatchObject([{ type: 'leaked', object: 'ConfigMap default/scratch' }]);
   });
 
+  it('reports a race that needs no fault, also in its replay', async () => {
+    const script = operator(async (api, event) => {
+      if (event?.object.metadata.name !== 'app') return;
+      for (let i = api.environment.random.integer(10); i >= 0; i--) await api.create(`part-${i}`);
+    });
+    const search = () => searchOf(script, [create], { isSimulated: true });
+    const { findings } = await search().run();
+    expect(findings).toMatchObject([{ type: 'race', plan: { faults: [] } }]);
+    expect((await search().replay(findings[0].plan, () => {})).findings).toEqual(findings);
+  });
+
+  it.each([
+    [false, ['surplus']],
+    [true, []],
+  ])(
+    'reports removed duplicates unless the controller remembers its creation: %s',
+    async (remembers, types) => {
+      const script = async (environment) => {
+        let [api, hasCreated] = [undefined, false];
+        void operator(async (one) => void (api = one))(environment);
+        while (await environment.clock.sleep(300)) {
+          if (!api?.cache.has('app')) continue;
+          const [kept, ...others] = [...api.cache.keys()].filter((name) => name.startsWith('part-'));
+          for (const name of others) await api.delete(name);
+          if (kept !== undefined || (remembers && hasCreated)) continue;
+          await send(environment, 'POST', configMapsPath, { metadata: { generateName: 'part-' } });
+          hasCreated = true;
+        }
+      };
+      const plan = {
+        seed: 1,
+        changes: [1],
+        faults: [{ fault: 'lag', change: 1, kind: 'ConfigMap', millis: 900 }],
+      };
+      const { findings } = await searchOf(script, [create], { waitMillis: 20_000 }).replay(plan, () => {});
+      expect(findings.map(({ type }) => type)).toEqual(types);
+    },
+  );
+
+  it.each([
+    ['ConfigMap', []],
+    ['Secret', [0]],
+  ])('hides a change from only the %s informer', async (only, ineffective) => {
+    const plan = { seed: 1, changes: [1, 2, 3], faults: [{ fault: 'hide', change: 2, only }] };
+    expect(await runOnce(correct, [create, remove, create], plan)).toMatchObject({
+      ineffective,
+      checkpoints: [{ changes: [1] }, { changes: [2, 3] }],
+    });
+  });
+
   it('reports a panic and a loop without faults', async () => {
     const script = operator(async (api, event) => {
       if (!api.cache.has('app')) return;

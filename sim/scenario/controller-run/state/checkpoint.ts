@@ -12,6 +12,8 @@ export interface ObjectState {
   readonly isDerived: boolean;
   /** Whether it is older than the first change. Such an object is listed only if the controller has changed it. */
   readonly isInstalled: boolean;
+  /** Set for an installed object whose changes have all been undone. */
+  readonly isRestored?: true;
 }
 
 export interface Schedule {
@@ -33,6 +35,11 @@ export interface Checkpoint {
   readonly objects: readonly ObjectState[];
   /** The objects that existed at the previous checkpoint, and that the controller has deleted since. */
   readonly deletions: readonly ObjectKey[];
+  /**
+   * What the controller has created and deleted since the previous checkpoint, with one entry for each write.
+   * It is absent after a fault such as a crash, which can make any controller repeat a creation.
+   */
+  readonly turnover?: Readonly<Record<'create' | 'delete', readonly ObjectKey[]>>;
   /** Every object that has existed since the first change. */
   readonly seen: readonly ObjectKey[];
   /** The longest time without activity before the cluster settled. */

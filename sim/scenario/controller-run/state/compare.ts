@@ -1,7 +1,9 @@
 /** Compares the checkpoints of a run with those of the fault-free runs. */
 
+import { groupedBy } from '../../../../src/base/lists.ts';
+import { compareStrings } from '../../../../src/base/order.ts';
 import { kindOf, type Checkpoint, type ObjectKey } from './checkpoint.ts';
-import { isWithin, timeText } from './fields.ts';
+import { isWithin, timeText, type Fields } from './fields.ts';
 import { groupObjects, maskerOf, pathsOf, type ObjectGroup } from './noise.ts';
 import { expectedAt, type Reference } from './reference.ts';
 import { sortSymptoms, type Symptom } from './symptom.ts';
@@ -47,12 +49,27 @@ export function compareCheckpoint(
         );
       continue;
     }
+    if (groups.every(({ isRestored }) => isRestored)) continue;
     // Claims outlive the replicas that they were created for, so a run that skipped those replicas has none.
     const isLeftover = !isWritten || kindOf(object) === 'PersistentVolumeClaim';
     if (noise.counts.includes(object) || (hasSkippedState && isLeftover && !seen.has(object))) continue;
     symptoms.push(compareCounts(object, want, got));
   }
-  return sortSymptoms(symptoms);
+  return sortSymptoms([...symptoms, ...surplusOf(checkpoint, reference)]);
+}
+
+/** Finds duplicates that the controller has removed again. The state does not show them, but they may have run. */
+function* surplusOf({ change, turnover }: Checkpoint, reference: Reference): Iterable<Symptom> {
+  const { turnover: usual, objects } = expectedAt(reference, change)!;
+  if (turnover === undefined || usual === undefined) return;
+  const mask = maskerOf(reference.noise);
+  for (const object of Object.keys(objects).filter((key) => key.includes('*'))) {
+    const count = (keys: readonly ObjectKey[]): number => keys.filter((key) => mask(key) === object).length;
+    const [created, needed] = [count(turnover.create), count(usual.create)];
+    if (needed === 0 || created <= needed || count(turnover.delete) <= count(usual.delete)) continue;
+    const message = `the controller created ${created} of ${object}, but ${needed} without faults, and then deleted the surplus`;
+    yield { type: 'surplus', object, message };
+  }
 }
 
 /** Returns the fields such as `lastScaleTime`, which a run lacks if it has skipped the change that sets them. */
@@ -107,6 +124,7 @@ function compareFields(
 ): readonly Symptom[] {
   return pathsOf([want.fields, got.fields])
     .filter((path) => want.fields[path] !== got.fields[path] && !ignored.some((one) => isWithin(path, one)))
+    .filter((path) => !isReordered(path, want.fields, got.fields))
     .map((field) => {
       const isSecret = kindOf(object) === 'Secret' && isWithin(field, 'data');
       const [actual, usual] = [got.fields[field], want.fields[field]];
@@ -115,6 +133,22 @@ function compareFields(
         : `is ${excerpt(actual, usual)}, but ${excerpt(usual, actual)} without faults`;
       return { type: 'differs', object, field, message: `${field} of ${object} ${detail}` };
     });
+}
+
+/** Reports whether `path` is in a list, such as the taints of a node, that has the same items in another order. */
+function isReordered(path: string, want: Fields, got: Fields): boolean {
+  const list = /^.*?(?=\[\d+\]\.)/.exec(path)?.[0];
+  if (list === undefined) return false;
+  const textOf = (fields: Fields): string => {
+    const paths = Object.keys(fields)
+      .filter((one) => isWithin(one, list))
+      .toSorted(compareStrings);
+    return [...groupedBy(paths, (one) => one.slice(0, one.indexOf(']', list.length)))]
+      .map(([item, all]) => JSON.stringify(all.map((one) => [one.slice(item.length), fields[one]])))
+      .toSorted(compareStrings)
+      .join();
+  };
+  return textOf(want) === textOf(got);
 }
 
 /** Quotes a value. Of a long one, it shows the part where it starts to differ from `other`. */

@@ -50,6 +50,7 @@ export function groupObjects(
         isWritten: group.some(({ isWritten }) => isWritten),
         isDerived: group.every(({ isDerived }) => isDerived),
         isInstalled: group.every(({ isInstalled }) => isInstalled),
+        ...(group.every(({ isRestored }) => isRestored) && { isRestored: true as const }),
       },
     ]),
   );

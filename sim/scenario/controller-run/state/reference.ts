@@ -7,7 +7,7 @@ export interface Reference {
   readonly states: readonly ExpectedState[];
 }
 
-export interface ExpectedState extends Pick<Checkpoint, 'isBlocked' | 'schedules'> {
+export interface ExpectedState extends Pick<Checkpoint, 'isBlocked' | 'schedules' | 'turnover'> {
   readonly change: number;
   /** The longest time without activity before the cluster settled, rounded up. */
   readonly pauseMillis: number;
@@ -19,21 +19,24 @@ export interface ExpectedState extends Pick<Checkpoint, 'isBlocked' | 'schedules
 /** `runs` are the checkpoints of complete, fault-free runs of the same changes. */
 export function referenceOf(runs: readonly (readonly Checkpoint[])[], noise: Noise): Reference {
   const mask = maskerOf(noise);
-  const states = runs[0]!.map(({ change, objects, pauseMillis, isBlocked, schedules }, i): ExpectedState => {
-    const all = runs.map((run) => groupObjects(run[i]!.objects, mask));
-    const groups = Object.entries(groupObjects(objects, mask)).map(([key, group]) => {
-      const isWritten = all.some((state) => state[key]?.isWritten === true);
-      return [key, { ...group, isWritten, fields: group.isDerived && !isWritten ? {} : group.fields }];
-    });
-    return {
-      change,
-      ...(isBlocked && { isBlocked }),
-      ...(schedules && { schedules }),
-      pauseMillis: Math.ceil(pauseMillis / 100) * 100,
-      objects: Object.fromEntries(groups),
-      deletions: [...new Set(runs.flatMap((run) => run[i]!.deletions.map(mask)))],
-    };
-  });
+  const states = runs[0]!.map(
+    ({ change, objects, pauseMillis, isBlocked, schedules, turnover }, i): ExpectedState => {
+      const all = runs.map((run) => groupObjects(run[i]!.objects, mask));
+      const groups = Object.entries(groupObjects(objects, mask)).map(([key, group]) => {
+        const isWritten = all.some((state) => state[key]?.isWritten === true);
+        return [key, { ...group, isWritten, fields: group.isDerived && !isWritten ? {} : group.fields }];
+      });
+      return {
+        change,
+        ...(isBlocked && { isBlocked }),
+        ...(schedules && { schedules }),
+        ...(turnover && { turnover }),
+        pauseMillis: Math.ceil(pauseMillis / 100) * 100,
+        objects: Object.fromEntries(groups),
+        deletions: [...new Set(runs.flatMap((run) => run[i]!.deletions.map(mask)))],
+      };
+    },
+  );
   return { noise, states };
 }
 

@@ -1,7 +1,16 @@
 import { kindOf, type ObjectKey } from './checkpoint.ts';
 
 /** In order of importance. An earlier symptom often causes the later ones. */
-const symptomTypes = ['panic', 'wrongly-deleted', 'never-settles', 'leaked', 'missing', 'differs'] as const;
+const symptomTypes = [
+  'panic',
+  'wrongly-deleted',
+  'never-settles',
+  'race',
+  'leaked',
+  'missing',
+  'surplus',
+  'differs',
+] as const;
 
 /** Something that is wrong at the end of a run. */
 export interface Symptom {
