@@ -65,6 +65,7 @@ function keyOf({ metadata }: Lease): string {
 
 function isRenewal(stored: Lease, { metadata, spec }: Lease): boolean {
   return (
-    metadata === stored.metadata && equalJson({ ...spec, renewTime: stored.spec.renewTime }, stored.spec)
+    equalJson(metadata, stored.metadata) &&
+    equalJson({ ...spec, renewTime: stored.spec.renewTime }, stored.spec)
   );
 }
