@@ -35,7 +35,9 @@ async function runScenario(scenario: Scenario, options: Partial<RealOptions> = {
 
 describe('a scenario on real processes', { timeout: 120_000 }, () => {
   it('passes every checker under kills, pauses, partitions and connection resets', async () => {
-    const scenario = parse(readFileSync('scenarios/brief-outages.yaml', 'utf8'));
+    // On a busy machine, a cut of one second can end before the members have reconnected, and so hold no packet.
+    const text = readFileSync('scenarios/brief-outages.yaml', 'utf8');
+    const scenario = parse(text.replace('+1s, heal', '+5s, heal').replace('duration: 7s', 'duration: 11s'));
     const progress: string[] = [];
     const report = await runScenario(scenario, { onProgress: (line) => progress.push(line) });
     expect(report.violations).toEqual([]);
