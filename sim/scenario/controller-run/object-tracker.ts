@@ -194,12 +194,10 @@ export class ObjectTracker {
       changes,
       change: this.change,
       objects: [
-        ...current
-          .filter(isListed)
-          .map((entry) => ({
-            ...this.#stateOf(entry),
-            ...(isRestored(entry) && { isRestored: true as const }),
-          })),
+        ...current.filter(isListed).map((entry) => ({
+          ...this.#stateOf(entry),
+          ...(isRestored(entry) && { isRestored: true as const }),
+        })),
         ...gone.filter(isListed).map((entry) => ({ ...this.#stateOf(entry), fields: { removed: 'true' } })),
       ],
       deletions: deleted.map(({ object }) => keyOf(object)),

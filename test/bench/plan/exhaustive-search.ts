@@ -23,10 +23,15 @@ const types = [
 export function generateCluster(seed) {
   const random = new RandomStream(`cheapest/${seed}`);
   const machines = Array.from({ length: 4 + random.integer(5) }, (_, i) => ({
-    ...random.oneOf(types), name: `${'abc'[i % 3]}${i}`, pool: random.oneOf(['x', 'y']),
+    ...random.oneOf(types),
+    name: `${'abc'[i % 3]}${i}`,
+    pool: random.oneOf(['x', 'y']),
   }));
   const objects = machines.map(({ name, cpu, gib, pool }) =>
-    node(name, { labels: { pool }, status: { allocatable: { cpu: `${cpu}`, memory: `${gib}Gi`, pods: '110' } } }),
+    node(name, {
+      labels: { pool },
+      status: { allocatable: { cpu: `${cpu}`, memory: `${gib}Gi`, pods: '110' } },
+    }),
   );
   const hasRules = random.chance(0.5);
   const freeCpu = () => sum(machines.map(({ cpu }) => cpu));
@@ -37,7 +42,11 @@ export function generateCluster(seed) {
     const names = [];
     for (let left = 1 + random.integer(3); left > 0; left--) {
       const isAllowed = ({ name, pool }) =>
-        ({ pool: pool === 'x', apart: !names.includes(name), spread: names.every((each) => each[0] !== name[0]) })[rule] ?? true;
+        ({
+          pool: pool === 'x',
+          apart: !names.includes(name),
+          spread: names.every((each) => each[0] !== name[0]),
+        })[rule] ?? true;
       const fitting = machines.filter((each) => each.cpu >= cpu && each.gib >= gib && isAllowed(each));
       if (fitting.length === 0) break;
       const machine = random.oneOf(fitting);
@@ -46,9 +55,13 @@ export function generateCluster(seed) {
       names.push(machine.name);
     }
     const requests = { cpu: `${cpu}`, memory: `${gib}Gi` };
-    const spec = { containers: [{ name: 'main', image: 'app', resources: { requests } }], ...rulesOf(app)[rule] };
+    const spec = {
+      containers: [{ name: 'main', image: 'app', resources: { requests } }],
+      ...rulesOf(app)[rule],
+    };
     objects.push(workload('ReplicaSet', app, cpu, names.length, spec), ...pods(app, cpu, names, { spec }));
-    if (rule === 'budget' || rule === 'spread') objects.push(budget(app, { maxUnavailable: random.oneOf([0, 1, 1, 1]) }));
+    if (rule === 'budget' || rule === 'spread')
+      objects.push(budget(app, { maxUnavailable: random.oneOf([0, 1, 1, 1]) }));
   }
   const options = {
     prices: Object.fromEntries(machines.map(({ name, price }) => [name, price])),
@@ -74,19 +87,28 @@ export async function compareWithExhaustiveSearch(seed) {
   const { objects, options } = generateCluster(seed);
   const { rows, row, most, seeds } = await plan(objects, { ...options, cheapest: true });
   const { survive } = options;
-  const downIn = (losses) => losses.flatMap(({ down }) => down.filter(({ isSingle }) => !isSingle).map(({ application }) => application));
+  const downIn = (losses) =>
+    losses.flatMap(({ down }) =>
+      down.filter(({ isSingle }) => !isSingle).map(({ application }) => application),
+    );
   const downToday = downIn(rows[0][`${survive}Loss`]?.losses ?? []);
   const survives = (losses) =>
-    losses.every(({ unfit }) => unfit.length === 0) && downIn(losses).every((name) => downToday.includes(name));
+    losses.every(({ unfit }) => unfit.length === 0) &&
+    downIn(losses).every((name) => downToday.includes(name));
   const isClaimed = row.cheapest.obstacles.length === 0;
-  const isShown = most.blocked + most.unfit + (most[`${survive}LossUnfit`] ?? 0) === 0 && survives(row[`${survive}Loss`]?.losses ?? []);
+  const isShown =
+    most.blocked + most.unfit + (most[`${survive}LossUnfit`] ?? 0) === 0 &&
+    survives(row[`${survive}Loss`]?.losses ?? []);
 
   const [present] = await createAlternatives(await readCluster({ dump: fileOf(objects) }), options, () => {});
   const qualifies = ({ nodes }) =>
     seeds.every((each) =>
       withRun(present, each, (run) => {
         const execution = carryOut(run, { nodes });
-        return execution.blocked.size + execution.unfit.size === 0 && survives(assessLosses(run, execution, survive).losses);
+        return (
+          execution.blocked.size + execution.unfit.size === 0 &&
+          survives(assessLosses(run, execution, survive).losses)
+        );
       }),
     );
   const { cost = Infinity, moves } = listNodeSets(present.inventory, options).find(qualifies) ?? {};
@@ -103,15 +125,19 @@ function listNodeSets(inventory, { addedNodes, survive }) {
   const added = addedNodes.map((text) => parseShape(text, inventory.nodes, () => {}, new Set()));
   const all = [...inventory.nodes, ...added.flatMap((shape) => [0, 1, 2].map((i) => shape.nodeAt(i)))];
   const cores = sum(inventory.pods.map(({ view }) => view.shape.requests.milliCpu / 1000));
-  const coresOf = (nodes) => sum(nodes.map(({ status }) => listedAmounts(status.allocatable).milliCpu / 1000));
+  const coresOf = (nodes) =>
+    sum(nodes.map(({ status }) => listedAmounts(status.allocatable).milliCpu / 1000));
   const domainOf = ({ metadata }) => metadata.labels[survive === 'zone' ? zone : hostname];
-  const without = (nodes, lost) => nodes.filter((each) => survive === 'none' || domainOf(each) !== domainOf(lost));
+  const without = (nodes, lost) =>
+    nodes.filter((each) => survive === 'none' || domainOf(each) !== domainOf(lost));
   return Array.from({ length: 2 ** all.length }, (_, mask) => all.filter((_node, i) => mask & (1 << i)))
     .filter((nodes) => nodes.every((lost) => coresOf(without(nodes, lost)) >= cores))
     .map((nodes) => ({
       nodes,
       cost: sum(nodes.map(priceOf)),
-      moves: inventory.pods.filter(({ view }) => nodes.every(({ metadata }) => metadata.name !== view.nodeName)).length,
+      moves: inventory.pods.filter(({ view }) =>
+        nodes.every(({ metadata }) => metadata.name !== view.nodeName),
+      ).length,
     }))
     .toSorted((a, b) => a.cost - b.cost || a.moves - b.moves);
 }
