@@ -151,6 +151,7 @@ export function mutantBundle(dir, plugins) {
     input: {
       trial: 'bench/mutants/trial.ts',
       'blind-search': 'bench/mutants/blind/search.ts',
+      'condition-search': 'bench/mutants/conditions/search.ts',
       'sim-worker': 'bench/mutants/blind/worker.ts',
     },
     platform: 'node',

@@ -24,6 +24,7 @@ import { witnessTrial } from './witness.ts';
 
 interface Options {
   readonly blind?: true;
+  readonly conditions?: string;
   readonly list?: true;
   readonly witnessesOnly?: true;
   readonly searchOnly?: true;
@@ -54,6 +55,12 @@ const program = new Command('npm run mutants --')
       'jobs',
       'json',
     ]),
+  )
+  .addOption(
+    new Option(
+      '--conditions <components>',
+      'mutate the conditions of the source files given as names, and search with these components',
+    ).conflicts(['blind', 'list', 'witnessesOnly', 'scope', 'jobs', 'json']),
   )
   .option('--budget <seconds>', 'CPU time of each search', positiveInteger, 300)
   .addOption(new Option('--scope <scope>', 'search only with scenarios of this scope').choices(scopes))
@@ -128,6 +135,11 @@ async function main(): Promise<void> {
   if (options.blind) {
     const { firstSeed, budget: cpuSecondsMax, scope } = options;
     return runBlindSet(createBundleDirectory(), { names: program.args, firstSeed, cpuSecondsMax, scope });
+  }
+  if (options.conditions !== undefined) {
+    const { conditions: component, firstSeed, budget: cpuSecondsMax } = options;
+    const { runConditions } = await import('./conditions/run-conditions.ts');
+    return runConditions(createBundleDirectory(), program.args, { component, firstSeed, cpuSecondsMax });
   }
   const selected = program.args.length === 0 ? mutants : [...new Set(program.args.flatMap(select))];
   if (options.list) {

@@ -3,7 +3,7 @@ export interface Switches {
   readonly names: readonly string[];
   /** 1 for each bug that is on. */
   readonly enabled: Int32Array;
-  /** For each bug, the sequence number of the last time that it took effect in this run, or 0. */
+  /** For each bug, the sequence number of the last call of its guard in this run, or 0. */
   readonly lastEffects: Float64Array;
 }
 

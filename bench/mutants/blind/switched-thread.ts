@@ -1,0 +1,68 @@
+import { setEnvironmentData } from 'node:worker_threads';
+
+import { SimulationThread, type SimulationJob } from '../../../sim/runner/simulation-thread.ts';
+import { cpuSeconds } from '../trial-process.ts';
+import { switchesKey, type Switches } from './switches.ts';
+
+interface SwitchedRun {
+  /** Missing if the run was stopped, or if the thread threw. */
+  readonly report?: Awaited<ReturnType<SimulationThread['run']>>;
+  readonly failure?: string | undefined;
+  /** The bugs whose guards were called, whether they were on or not, the latest first. */
+  readonly reached: readonly string[];
+}
+
+/** Runs seeds with some of the planted bugs turned on. */
+export class SwitchedThread {
+  readonly #job: SimulationJob;
+  readonly #switches: Switches;
+  #thread: SimulationThread;
+
+  constructor(job: SimulationJob, names: readonly string[]) {
+    this.#job = job;
+    this.#switches = {
+      names,
+      enabled: new Int32Array(new SharedArrayBuffer(4 * names.length)),
+      lastEffects: new Float64Array(new SharedArrayBuffer(8 * names.length)),
+    };
+    setEnvironmentData(switchesKey, this.#switches);
+    this.#thread = new SimulationThread(job);
+  }
+
+  /** A bug may make a run loop forever. Such a run is stopped, and does not count as a failure. */
+  async run(seed: number, bugs: readonly string[], cpuSecondsMax: number): Promise<SwitchedRun> {
+    const { names, enabled, lastEffects } = this.#switches;
+    enabled.set(names.map((name) => Number(bugs.includes(name))));
+    lastEffects.fill(0);
+    const result = await this.#runUntil(seed, cpuSeconds() + cpuSecondsMax);
+    const reached = [...names.keys()]
+      .filter((i) => lastEffects[i]! > 0)
+      .toSorted((a, b) => lastEffects[b]! - lastEffects[a]!);
+    return { ...result, reached: reached.map((i) => names[i]!) };
+  }
+
+  terminate(): Promise<void> {
+    return this.#thread.terminate();
+  }
+
+  async #runUntil(seed: number, deadline: number): Promise<Omit<SwitchedRun, 'reached'>> {
+    let timer: NodeJS.Timeout | undefined;
+    const timeout = new Promise<undefined>((resolve) => {
+      timer = setInterval(() => cpuSeconds() > deadline && resolve(undefined), 1000);
+    });
+    try {
+      const report = await Promise.race([this.#thread.run(seed), timeout]);
+      if (report === undefined) {
+        await this.#thread.terminate();
+        this.#thread = new SimulationThread(this.#job);
+        return {};
+      }
+      const [violation] = report.violations;
+      return { report, failure: violation && `${violation.checker}: ${violation.message.split('\n')[0]}` };
+    } catch (error) {
+      return { failure: String(error) };
+    } finally {
+      clearInterval(timer);
+    }
+  }
+}
