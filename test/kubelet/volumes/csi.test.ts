@@ -94,6 +94,9 @@ describe('registration', () => {
           metadata: { ownerReferences: [{ uid: metadata.uid }] },
           spec: { drivers: [] },
         });
+        api.delete('csinodes', 'node-1', undefined, 0);
+        await world.platform.clock.sleep(120_000);
+        expect(api.get('csinodes', 'node-1')?.spec).toEqual({ drivers: [] });
       },
       { openCsi, providerId: 'mock:///a' },
     );

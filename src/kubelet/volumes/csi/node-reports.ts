@@ -42,10 +42,15 @@ export function reportVolumesInUse(context: CsiContext, list: () => readonly str
 
 /** Gives the Node a CSINode even if it has no drivers, because add-ons expect one. */
 export function ensureCsiNode(context: CsiContext): void {
-  let ownerUid: string | undefined;
+  const { clock } = context.platform;
+  let checked = { uid: '', untilMillis: 0 };
   startReport(context, 'CSINode', async (node) => {
-    if (node.metadata.uid !== ownerUid) await writeCsiNode(context, node, [], true);
-    ownerUid = node.metadata.uid;
+    // A kubelet may not watch CSINodes, so it finds a deletion by polling.
+    const { uid } = node.metadata;
+    const nowMillis = clock.monotonicMillis();
+    if (uid === checked.uid && nowMillis < checked.untilMillis) return;
+    await writeCsiNode(context, node, [], true);
+    checked = { uid, untilMillis: nowMillis + context.periodMillis };
   });
 }
 
