@@ -94,7 +94,7 @@ export const componentMutants: readonly Mutant[] = [
     edits: [
       {
         file: 'src/kubelet/pod/worker.ts',
-        find: 'isRunning ? whileRunning(status, this.#pod) : status',
+        find: 'isRunning ? whileRunning(status, this.#pod) : endingWaitingContainers(status)',
         replace: 'status',
       },
     ],

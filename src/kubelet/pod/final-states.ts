@@ -41,6 +41,26 @@ function endOf({ state, containerID }: ContainerStatus): Terminated | undefined 
 }
 
 /**
+ * Returns the status to report while no container runs. As upstream, the containers that a finished pod was waiting
+ * for count as terminated, because kubectl would otherwise show a reason such as ContainerCreating.
+ */
+export function endingWaitingContainers(status: PodStatus): PodStatus {
+  const { phase, conditions, initContainerStatuses: inits, containerStatuses } = status;
+  if ((phase !== 'Succeeded' && phase !== 'Failed') || containerStatuses === undefined) return status;
+  const message = 'The container could not be located when the pod was terminated';
+  const state = { terminated: { exitCode: 137, reason: 'ContainerStatusUnknown', message } };
+  const end = (one: ContainerStatus): ContainerStatus => (one.state?.waiting ? { ...one, state } : one);
+  const isInitialized = conditions?.some((one) => one.type === 'Initialized' && one.status === 'True');
+  // Those after the first incomplete init container were never due.
+  const due = inits?.find((one) => one.state?.terminated?.exitCode !== 0);
+  return {
+    ...status,
+    ...(inits && { initContainerStatuses: inits.map((one) => (one === due ? end(one) : one)) }),
+    ...((isInitialized === true || due === undefined) && { containerStatuses: containerStatuses.map(end) }),
+  };
+}
+
+/**
  * Returns the closest status to `desired` that the API server accepts after `stored`. Unless the pod's restart
  * policy is Always, an init container that has succeeded must stay terminated, even while it runs again in a new
  * sandbox. Otherwise every update would be rejected, and the pod could not be deleted.

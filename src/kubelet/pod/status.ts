@@ -111,8 +111,8 @@ export function buildPodStatus(input: PodStatusInput): PodStatus {
     : phaseOf(pod, containerStatuses, input.terminated, previous?.phase, initStatuses);
   const cause = failure ?? { reason: previous?.reason, message: previous?.message };
   // A rejected pod has no container statuses, because kubectl would show their reason instead of the pod's.
-  const isRejected =
-    phase === 'Failed' && cause.reason !== undefined && latest.size === 0 && !previous?.containerStatuses;
+  const hasOwnOutcome = phase === 'Succeeded' || (phase === 'Failed' && cause.reason !== undefined);
+  const isRejected = hasOwnOutcome && latest.size === 0 && !previous?.containerStatuses;
   const known = previous?.podIPs?.map(({ ip }) => ip) ?? [];
   const podIPs = input.podIPs.length > 0 ? input.podIPs : known;
   return {
@@ -149,8 +149,9 @@ function containerStatusOf(
   // Attempts are removed with their sandbox, so fall back to the previously reported status.
   const reported = allContainerStatuses(input.previous).find(({ name }) => name === container.name);
   // The containers of an evicted pod are removed, and their final status stays.
-  const hasExited = reported?.containerID !== undefined && reported.state?.running === undefined;
-  if (current === undefined && hasExited && isTerminal(input.previous)) return reported;
+  const hasExited = reported?.state?.waiting ? reported.containerID : reported?.state?.terminated;
+  if (current === undefined && reported && hasExited && isTerminal(input.previous)) return reported;
+  const isEnding = input.terminated || input.failure !== undefined || isTerminal(input.previous);
   const allocatedResources = resourcesIn(input.allocated, container.name)?.requests;
   const containerID = current === undefined ? reported?.containerID : containerIdOf(input, current);
   const reportedLastState =
@@ -171,7 +172,7 @@ function containerStatusOf(
     lastState = reported?.lastState ?? {};
   } else if (running) {
     state = { running: { startedAt: formatTime(current.startedAtMillis ?? current.createdAtMillis) } };
-  } else if (waiting !== undefined && !input.terminated) {
+  } else if (waiting !== undefined && !isEnding) {
     state = { waiting };
     if (current?.state === 'Exited') lastState = { terminated: terminatedState(input, current) };
   } else if (current?.state === 'Exited') {

@@ -23,7 +23,7 @@ import { checkPodSafety } from './admission.ts';
 import { PodCgroup, removePodCgroups } from './cgroups.ts';
 import type { PodEvents } from './events.ts';
 import { PodFiles } from './files.ts';
-import { lostContainers } from './final-states.ts';
+import { endingWaitingContainers, lostContainers } from './final-states.ts';
 import { ForcedRestarts } from './forced-restarts.ts';
 import type { PodObjects } from './objects.ts';
 import { uidSegmentOf } from './paths.ts';
@@ -393,7 +393,10 @@ export class PodWorker {
       this.#status = status;
       if (status.phase === 'Running' || status.phase === 'Succeeded') this.#observeStart();
       const isFinal = plan.terminated && !this.#volumes.isUnmounting;
-      this.#writer.report(isRunning ? whileRunning(status, this.#pod) : status, isFinal);
+      this.#writer.report(
+        isRunning ? whileRunning(status, this.#pod) : endingWaitingContainers(status),
+        isFinal,
+      );
     };
     const isDeferred = replacesImage(plan, now.containers);
     const timer = isDeferred

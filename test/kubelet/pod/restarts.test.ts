@@ -2,6 +2,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 
 import { EmbeddedRuntime } from '../../../src/kubelet/runtime/embedded-runtime.ts';
 import { withSimulatedKubelet } from '../kubelet-fixture.ts';
+import { openEmbedded } from '../runtime/embedded.ts';
 
 const runtime = EmbeddedRuntime.prototype;
 const { createContainer, listContainers } = runtime;
@@ -131,5 +132,43 @@ it.each([
       expect(each).toMatchObject({ restartCount: 1, lastState: { terminated: expect.anything() } });
     expect(conditions.find(({ type }) => type === 'AllContainersRestarting').status).toBe('False');
     expect(new Set(written.map(({ podIP }) => podIP).filter(Boolean)).size).toBe(1);
+  }),
+);
+
+it('starts a container that the previous agent recorded but never launched, and counts no restart', () =>
+  withSimulatedKubelet(async ({ world, apply, container, until, restart }) => {
+    await restart(async () => {
+      const earlier = await openEmbedded(world);
+      const launch = vi.spyOn(world.platform.processes, 'launch').mockReturnValueOnce(new Promise(() => {}));
+      const sandboxId = await earlier.runPodSandbox({ uid: 'u', name: 'job', namespace: 'default' });
+      const config = { name: 'main', attempt: 0, image: 'host', command: ['run'], args: [], environment: {} };
+      void earlier.startContainer(await earlier.createContainer(sandboxId, config));
+      await world.platform.clock.sleep(1000);
+      expect(launch).toHaveBeenCalledOnce();
+      apply('job', { does: 'run' }, { metadata: { uid: 'u' }, spec: { restartPolicy: 'Never' } });
+    });
+    await until('started', () => container('job')?.containerID);
+    expect(container('job')).toMatchObject({ restartCount: 0, state: { running: {} } });
+  }));
+
+const unknownEnd = { exitCode: 137, reason: 'ContainerStatusUnknown' };
+const lacksVolume = { volumes: [{ name: 'v', configMap: { name: 'missing' } }] };
+const mounting = { name: 'c', image: 'host', volumeMounts: [{ name: 'v', mountPath: '/v' }] };
+
+it.each([
+  ['a volume', { ...lacksVolume, containers: [mounting] }, unknownEnd],
+  ['an init container', { ...lacksVolume, initContainers: [mounting] }, unknownEnd],
+  ['an image', { containers: [{ name: 'c', image: 'missing' }] }, unknownEnd],
+  ['a restart', {}, { exitCode: 3, reason: 'Error' }],
+])('ends the container of a pod that fails while it waits for %s', (_, spec, terminated) =>
+  withSimulatedKubelet(async ({ world, apply, status, until, restart }) => {
+    const first = () => (status('a').initContainerStatuses ?? status('a').containerStatuses)[0];
+    apply('a', { does: 'exit', code: 3 }, { spec: { ...spec, activeDeadlineSeconds: 3 } });
+    await until('failed', () => status('a')?.phase === 'Failed');
+    const { state, lastState } = first();
+    expect(state).toMatchObject({ terminated });
+    await restart(() => {});
+    await world.platform.clock.sleep(2000);
+    expect([first().state, first().lastState]).toEqual([state, lastState]);
   }),
 );
