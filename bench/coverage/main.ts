@@ -51,6 +51,9 @@ const { loadAnyScenario, selectSource } = await import('../../sim/runner/source.
 const { runTimedSimulation } = await import('../../sim/runner/scenario-run.ts');
 const { orderSeeds } = await import('../../sim/runner/seed-order.ts');
 const { violationLines } = await import('../../sim/runner/report-text.ts');
+const { FieldCoverage } = await import('./fields.ts');
+
+const fields = new FieldCoverage();
 
 /** Returns the seeds that failed. */
 async function runSeeds(): Promise<readonly number[]> {
@@ -69,7 +72,9 @@ async function runSeeds(): Promise<readonly number[]> {
     const startMinutes = cpuMinutes();
     let report;
     try {
-      report = await runTimedSimulation(loadAnyScenario(source, seed), { seed });
+      const scenario = loadAnyScenario(source, seed);
+      fields.add(scenario);
+      report = await runTimedSimulation(scenario, { seed });
       if (report.verdict === 'failed') fail(seed, violationLines(report));
     } catch (error) {
       // A bug in a generator or a checker must not discard the coverage of the other seeds.
@@ -118,6 +123,7 @@ mkdirSync(dirname(listPath), { recursive: true });
 writeFileSync(listPath, renderMisses(files));
 if (options.catches) console.log(renderMissedCatches(files));
 console.log(`${renderShares(files, components)}\n${listPath} lists what never ran.`);
+console.log(fields.render());
 const unreached = options.scope === undefined ? findUnreachedDirectories(files) : [];
 if (options.scope !== undefined) console.log('Not checked with --scope: that every directory runs.');
 for (const directory of unreached) console.log(`No seed ran a function in ${directory}.`);

@@ -13,6 +13,7 @@ import type { Run } from './run.ts';
 import type { Supervisor } from './supervisor.ts';
 
 type OnObject<T> = T & { readonly resource: string; readonly object: Choice };
+type Patch = { readonly patch: object; readonly subresource?: string; readonly type?: 'strategic' };
 type OnInstance<T = unknown> = T & { readonly instance?: number };
 
 /** Returns the chosen object. Throws ApiError NotFound, which skips the step. */
@@ -37,9 +38,15 @@ export function commonActions({ api, faults, world }: Run, supervisors: readonly
         throw isApiError(error, 'Invalid') ? new ScenarioError(error.message) : error;
       }
     },
-    patch({ resource, object, patch, subresource }: OnObject<{ patch: object; subresource?: string }>) {
+    patch({ resource, object, patch, subresource, type }: OnObject<Patch>) {
       const ref = api.refOf(resource);
-      api.patch(ref, keyOf(choose(api, ref, object)), patch, subresource);
+      api.patch(ref, keyOf(choose(api, ref, object)), patch, subresource, type);
+    },
+    'set-owner'({ resource, object, owner, ...flags }: OnObject<{ owner: OnObject<unknown> }>) {
+      const ref = api.refOf(resource);
+      const { apiVersion, kind, metadata } = choose(api, api.refOf(owner.resource), owner.object);
+      const ownerReferences = [{ apiVersion, kind, name: metadata.name, uid: metadata.uid, ...flags }];
+      api.patch(ref, keyOf(choose(api, ref, object)), { metadata: { ownerReferences } }, '', 'strategic');
     },
     delete({ resource, object, ...options }: OnObject<Deletion>) {
       const ref = api.refOf(resource);

@@ -18,7 +18,9 @@ export function generateComponentScenario(component: Component, seed: number): C
   const instances = random.chance(twoInstancesShare) ? 2 : 1;
   const plan = new Plan(random, random.pick(durationsMillis));
   const settings = component.generate(plan);
-  if (random.chance(0.92)) addFaults(plan, component, instances);
+  const keepsRestarting = random.chance(0.1);
+  if (keepsRestarting) addRestarts(plan, instances);
+  if (random.chance(keepsRestarting ? 0.3 : 0.92)) addFaults(plan, component, instances);
   const share = random.pick([0, 0.1, 0.3, 0.6]);
   const changed = limits
     .filter(
@@ -36,6 +38,15 @@ export function generateComponentScenario(component: Component, seed: number): C
     timeline: plan.timeline,
     duration: `${plan.durationMillis}ms`,
   });
+}
+
+/** Spreads short restarts over the run, so that a timer which each start resets never expires. */
+function addRestarts(plan: Plan, instances: number): void {
+  const count = 3 + plan.random.integer(6);
+  for (let i = 1; i <= count; i++) {
+    const restart = { instance: i % instances, how: 'stop', after: `${plan.magnitude(100, 1000)}ms` };
+    plan.add((i * plan.durationMillis) / (count + 1), 'restart', restart);
+  }
 }
 
 function addFaults(plan: Plan, { calls, watches, crashPoints }: Component, instances: number): void {

@@ -35,7 +35,14 @@ const draft = { ...mapSchema, properties: { metadata: mapSchema }, required: ['m
 
 const commonActions = {
   create: keysSchema({ resource: textSchema, object: draft }),
-  patch: keysSchema({ ...chosen, patch: mapSchema }, { subresource: textSchema }),
+  patch: keysSchema(
+    { ...chosen, patch: mapSchema },
+    { subresource: textSchema, type: { const: 'strategic' } },
+  ),
+  'set-owner': keysSchema(
+    { ...chosen, owner: keysSchema(chosen) },
+    { controller: flagSchema, blockOwnerDeletion: flagSchema },
+  ),
   delete: keysSchema(chosen, deletion),
   fault: keysSchema(
     { effect: { enum: Object.keys(effects) }, for: durationSchema },

@@ -72,6 +72,12 @@ export class Plan {
     });
   }
 
+  /** Applies a strategic merge patch, which keeps the other items of a list, to the object or its status. */
+  merge(atMillis: number, { resource }: AnyRef, object: Choice, patch: object): void {
+    const part = 'status' in patch && { subresource: 'status' };
+    this.add(atMillis, 'patch', { resource, object, patch, type: 'strategic', ...part });
+  }
+
   delete(atMillis: number, { resource }: AnyRef, object: Choice, options: Deletion = {}): void {
     this.add(atMillis, 'delete', { resource, object, ...options });
   }

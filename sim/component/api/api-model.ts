@@ -10,7 +10,12 @@ import {
   rejectedPatch,
   unknownResource,
 } from '../../../src/api/meta/errors.ts';
-import { apiVersionOf, type Resource } from '../../../src/api/meta/resource.ts';
+import {
+  apiVersionOf,
+  type Resource,
+  type Strategy,
+  type WriteContext,
+} from '../../../src/api/meta/resource.ts';
 import { builtinResources, findResource } from '../../../src/api/meta/resources.ts';
 import { applyOperations } from '../../../src/api/patch/json-patch.ts';
 import { applyMergePatch } from '../../../src/api/patch/merge-patch.ts';
@@ -124,18 +129,8 @@ export class ApiModel {
     const metadata = preserveSystemMetadata(next.metadata, old.metadata);
     const given = this.admit(strategy.applyDefaults({ ...next, metadata }, old), old);
     const context = { nowMillis: this.wallMillis() };
-    let object: ApiObject;
-    if (subresource === '') {
-      object = strategy.prepareForUpdate(given, old);
-      this.#validate(ref, name, strategy.validateUpdate(object, old));
-    } else if (subresource === 'status') {
-      object = must(strategy.prepareForStatusUpdate?.(given, old, context));
-      this.#validate(ref, name, strategy.validateStatusUpdate?.(object, old) ?? []);
-    } else {
-      const part = must(strategy.updatePart?.(subresource, given, old, context));
-      object = part.object;
-      this.#validate(ref, name, part.problems);
-    }
+    const { object, problems } = prepareUpdate(strategy, given, old, subresource, context);
+    this.#validate(ref, name, problems);
     return equalJson(object, old) ? old : this.#store(ref, object, isReadyForRemoval(object));
   }
 
@@ -221,6 +216,28 @@ export class ApiModel {
     for (const listener of listeners) listener(change);
     return object as T;
   }
+}
+
+/** An object as a write would store it, and its validation errors. */
+export interface Prepared {
+  readonly object: ApiObject;
+  readonly problems: readonly FieldError[];
+}
+
+export function prepareUpdate(
+  strategy: Strategy,
+  given: ApiObject,
+  old: ApiObject,
+  subresource: string,
+  context: WriteContext,
+): Prepared {
+  if (subresource === '') {
+    const object = strategy.prepareForUpdate(given, old);
+    return { object, problems: strategy.validateUpdate(object, old) };
+  }
+  if (subresource !== 'status') return must(strategy.updatePart?.(subresource, given, old, context));
+  const object = must(strategy.prepareForStatusUpdate?.(given, old, context));
+  return { object, problems: strategy.validateStatusUpdate?.(object, old) ?? [] };
 }
 
 /** Returns a frozen copy of plain data, without undefined fields. It reuses the parts that are frozen already. */
