@@ -1,6 +1,7 @@
 import { mapOf, textOf, type JsonMap } from '../../src/api/formats/json.ts';
 import { decodeProtobuf, decodeProtobufObject } from '../../src/api/formats/protobuf.ts';
 import { startsWithMagic } from '../../src/api/schema/protobuf-envelope.ts';
+import type { ApiObject } from '../../src/api/types/meta.ts';
 import { unverifiedClaims } from '../../src/apiserver/authentication/tokens/json-web-token.ts';
 import { parseRequestInfo, type Verb } from '../../src/apiserver/requests/request-info.ts';
 import { decodeUtf8 } from '../../src/base/bytes.ts';
@@ -29,8 +30,20 @@ export interface ApiRequest extends RequestTarget {
    * time. For a guest, `GuestReconciles` also allows for waits inside its client.
    */
   readonly decidedAfterMillis: number;
+  readonly knowledge?: SenderKnowledge;
   /** Set when the exchange ends for the client. `status` is undefined if it received no response. */
   outcome?: { readonly atMillis: number; readonly status: number | undefined };
+}
+
+/** What the sender of a request had received, by resource. Only the run of a single component records it. */
+export interface SenderKnowledge {
+  /** Returns the revisions of its informers at each call of the reconcile. */
+  cached(resource: string): readonly number[];
+  respondedAtMillis(resource: string): number;
+  /** Returns the results of the reconcile's reads of one key, or of its lists. NotFound is an empty result. */
+  reads(resource: string, key?: string): (readonly ApiObject[])[];
+  /** Returns what it has received under an object's name, in order of arrival. */
+  received(resource: string, object: ApiObject): readonly { object: ApiObject; atMillis: number }[];
 }
 
 interface RequestTarget {

@@ -3,6 +3,7 @@ import type { ApiObject } from '../../src/api/types/meta.ts';
 import type { InspectedRejection } from '../../src/apiserver/admission/admission.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
 import { statefulSets } from '../../src/client/resources.ts';
+import type { ClusterModel } from './cluster-model.ts';
 import { ContactLog } from './contacts.ts';
 import { Exemptions } from './exemptions.ts';
 import { ObjectHistory, type Track } from './object-history.ts';
@@ -55,6 +56,8 @@ type GroupKind<T extends ApiObject> = Pick<ResourceRef<T>, 'group' | 'kind' | 't
  */
 export class ClusterState {
   readonly history = new ObjectHistory();
+  /** Undefined before the first tick, and in real runs. */
+  model: ClusterModel | undefined;
   readonly contacts = new ContactLog();
   readonly exemptions = new Exemptions();
   /** By `namespace/resource`, when a request last ended with a status that admission can cause. */

@@ -1,13 +1,33 @@
-/** The exemptions that checkers count. Reports list them among the probes. */
-type Exemption =
-  | 'exempt-failed-daemon-pod'
-  | 'exempt-missed-pod-event'
-  | 'exempt-missed-untaint'
-  | 'exempt-mutating-admission'
-  | 'exempt-rejected-write'
-  | 'exempt-reserved-volume'
-  | 'exempt-surplus-daemon-pod'
-  | 'exempt-untainted-pressure';
+/** The situations in which a rule accepts what it otherwise rejects. Reports count them among the probes. */
+export const exemptionTable = {
+  // Workloads
+  'exempt-failed-daemon-pod':
+    'A daemon pod that fails on a node under pressure may stay until it is 20 s old, or 15 minutes with a guest.',
+  'exempt-missed-pod-event':
+    "A controller may wait for 5 minutes if a relist skips a pod's deletion, or the pod loses its owner.",
+  'exempt-surplus-daemon-pod':
+    'An old daemon pod may be deleted if its node accepts no surge pod and enough others are available.',
+
+  // Other objects
+  'exempt-rejected-write':
+    'After a failed request in a namespace with admission rules, objects of that resource may be missing for 1,000 s.',
+
+  // Scheduling, nodes and volumes
+  'exempt-missed-untaint':
+    'A toleration may count from an earlier taint whose absence the controller has seen for less than 1 s.',
+  'exempt-reserved-volume':
+    'After an attachment with an unknown result, pods that use the volume on other nodes may wait for 150 s.',
+
+  // Kubelet
+  'exempt-untainted-pressure':
+    'Pods that a node rejects before it has its pressure taint may be replaced in a loop for 60 s.',
+
+  // API servers and credentials
+  'exempt-mutating-admission':
+    'The labels and data of an object that a mutating webhook or policy selects may differ from the request.',
+} satisfies Record<`exempt-${string}`, `${string}.`>;
+
+type Exemption = keyof typeof exemptionTable;
 
 /** Counts the distinct subjects, such as object UIDs, to which each exemption was granted in a run. */
 export class Exemptions {

@@ -37,6 +37,8 @@ export const retentionMillis = 600_000;
  * on which a controller can have based a decision.
  */
 export class ObjectHistory {
+  /** Set in the run of a component, which retains every version of all kinds except Events. */
+  isComplete = false;
   readonly #byUid = new Map<string, Version[]>();
   /** Tracks by kind, and by the UID of every owner that they have had. */
   readonly #indexed = new Map<string, Set<Track>>();
@@ -104,7 +106,8 @@ export class ObjectHistory {
   }
 
   addVersion(version: Version): void {
-    if (version.atMillis >= this.#prunedAtMillis + retentionMillis) this.#prune(version.atMillis);
+    if (!this.isComplete && version.atMillis >= this.#prunedAtMillis + retentionMillis)
+      this.#prune(version.atMillis);
     const { kind = '', metadata } = version.object;
     let track = this.#byUid.get(metadata.uid);
     if (track === undefined) {

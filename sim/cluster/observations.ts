@@ -15,6 +15,7 @@ import type {
   SnapshotMetadata,
   Term,
 } from '../../src/raft/types.ts';
+import type { LogLine } from '../engine/core/logger.ts';
 import type { KvOperation, KvOutcome } from './kv-history.ts';
 import type { ApiRequest } from './api-request.ts';
 import type { ClusterHealth } from './cluster-health.ts';
@@ -333,6 +334,8 @@ export type ClusterFact =
       readonly path: string;
       readonly status: number | undefined;
     }
+  /** A component logged a line, at any level. */
+  | { readonly type: 'logged'; readonly line: LogLine }
   /** Emitted every `tickMillis` in runs with API servers, for checkers that have deadlines. */
   | { readonly type: 'tick' }
   /** Follows every `tick`. */
@@ -420,7 +423,7 @@ export interface Checker {
   /** Processes one observation, and returns a violation as soon as one is certain. */
   observe(observation: Observation, state: ClusterState): Violation | undefined;
   /** Performs the checks that need the complete run. */
-  finish(atMillis: number, state: ClusterState): Violation | undefined;
+  finish?(atMillis: number, state: ClusterState): Violation | undefined;
   /** Whether the run contained anything that could have violated the property. */
   readonly exercised?: boolean;
 }
@@ -434,7 +437,7 @@ export interface FactSink {
 export class ObservationBus implements FactSink {
   readonly state = new ClusterState();
   readonly #now: () => number;
-  readonly #checkers: readonly Checker[];
+  readonly checkers: Checker[];
   readonly #subscribers = new Map<FactType, readonly Checker[]>();
   readonly #violations: Violation[] = [];
   readonly #silenced = new Set<Checker>();
@@ -442,7 +445,21 @@ export class ObservationBus implements FactSink {
   /** `now` returns the current virtual time. */
   constructor(now: () => number, checkers: readonly Checker[]) {
     this.#now = now;
-    this.#checkers = checkers;
+    this.checkers = [...checkers];
+  }
+
+  /** Adds checkers during a run. They first observe each existing object as a creation. */
+  add(checkers: readonly Checker[]): void {
+    this.checkers.push(...checkers);
+    this.#subscribers.clear();
+    for (const checker of checkers.filter((one) => one.factTypes?.includes('object-changed')))
+      for (const { metadata } of this.state.all()) {
+        const version = this.state.history.track(metadata.uid)!.at(-1)!;
+        this.#record(
+          checker,
+          checker.observe({ ...version, type: 'object-changed', change: 'ADDED' }, this.state),
+        );
+      }
   }
 
   get violations(): readonly Violation[] {
@@ -492,8 +509,8 @@ export class ObservationBus implements FactSink {
 
   /** Runs the checkers' final checks and returns all violations of the run. */
   finish(): readonly Violation[] {
-    for (const checker of this.#checkers) {
-      if (!this.#silenced.has(checker)) this.#record(checker, checker.finish(this.#now(), this.state));
+    for (const checker of this.checkers) {
+      if (!this.#silenced.has(checker)) this.#record(checker, checker.finish?.(this.#now(), this.state));
     }
     return this.#violations;
   }
@@ -501,7 +518,7 @@ export class ObservationBus implements FactSink {
   #subscribersOf(type: FactType): readonly Checker[] {
     let subscribers = this.#subscribers.get(type);
     if (subscribers === undefined) {
-      subscribers = this.#checkers.filter(
+      subscribers = this.checkers.filter(
         (one) => !this.#silenced.has(one) && (one.factTypes?.includes(type) ?? true),
       );
       this.#subscribers.set(type, subscribers);

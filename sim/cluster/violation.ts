@@ -8,6 +8,8 @@ export interface Violation {
   readonly where?: string;
   readonly atMillis: number;
   readonly message: string;
+  /** The sentence that states what a built-in rule requires. */
+  readonly requirement?: string;
   /** Set if a step waited in vain for a condition. */
   readonly isTimeout?: boolean;
   /** The API objects involved, as `objectLabel` names them. */

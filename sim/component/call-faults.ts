@@ -66,6 +66,8 @@ export class CallFaults {
   readonly compacted = new Set<string>();
   /** The `fault` and `stale` values that have hit a call or an event. */
   readonly used = new Set<unknown>();
+  /** The time until which a fault has held back a watch event. */
+  heldUntilMillis = -Infinity;
   readonly #world: World;
   readonly #endMillis: number;
   readonly #faults: ActiveFault[] = [];
@@ -112,6 +114,7 @@ export class CallFaults {
     const { fault, untilMillis = 0 } = this.#stale.get(resource) ?? {};
     if (fault === undefined || now >= untilMillis) return undefined;
     const millis = untilMillis - now;
+    this.heldUntilMillis = Math.max(this.heldUntilMillis, untilMillis);
     this.used.add(fault);
     hits.hit(fault.end === 'compact' ? 'events-skipped' : 'event-delayed');
     if (fault.end === 'break') return { millis, error: new NetworkError('ECONNRESET', injected) };

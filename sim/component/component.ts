@@ -46,8 +46,8 @@ export interface Contract {
   /** Runs the component, and resolves when it has stopped after `signal` aborted. */
   start(instance: Instance, signal: AbortSignal): Promise<void>;
   readonly actions?: Actions;
-  /** Describes each difference between the current state and the one that the component must reach. */
-  unsettled(): Iterable<string>;
+  /** Describes each difference from the final state that no goal can express. */
+  unsettled?(): Iterable<string>;
   /** Returns the time allowed for that after the faults, without retry backoff. Keep it below periodic resyncs. */
   settleMillis(): number;
   /** The longest retry backoff, which is granted only after enough failed calls. Defaults to a work queue's. */

@@ -1,8 +1,9 @@
 import type { ApiObject } from '../../src/api/types/meta.ts';
 import { assert } from '../../src/base/assert.ts';
 import type { ResourceRef } from '../../src/client/api-client.ts';
+import type { Rule } from '../checks/rules/rule.ts';
 import { durationMillis } from '../cluster/input/schema.ts';
-import type { Violation } from '../cluster/observations.ts';
+import { ObservationBus, type Violation } from '../cluster/observations.ts';
 import { worldStartMillis } from '../engine/core/clock.ts';
 import type { Host } from '../engine/host.ts';
 import { World } from '../engine/world.ts';
@@ -13,7 +14,10 @@ import type { Change } from './api/object-history.ts';
 import { CallFaults } from './call-faults.ts';
 import { Calls } from './calls.ts';
 import type { ComponentScenario } from './component-scenario.ts';
+import { generalRules } from './general-rules.ts';
 import type { Call, Instance } from './instance.ts';
+import { Requests } from './requests.ts';
+import { RunRules } from './run-rules.ts';
 import type { Sighting } from './seen.ts';
 
 export interface RunOptions extends SimulationOptions {
@@ -29,6 +33,10 @@ export class Run {
   readonly api: ApiModel;
   readonly faults: CallFaults;
   readonly calls: Calls;
+  readonly bus: ObservationBus = new ObservationBus(() => this.world.now, []);
+  readonly exemptions = this.bus.state.exemptions;
+  readonly requests: Requests;
+  readonly rules: RunRules;
   /** The hosts that run the component. */
   readonly hosts: readonly Host[];
   /** Every instance that has started, oldest first. */
@@ -63,13 +71,18 @@ export class Run {
     this.api = new ApiModel(() => worldStartMillis + Math.floor(world.now), world.random.stream('names'));
     this.faults = new CallFaults(world, durationMillis(scenario.duration));
     this.calls = new Calls(world, this.faults);
+    this.requests = new Requests(this);
+    this.rules = new RunRules(this);
+    this.bus.state.history.isComplete = true;
+    world.logs.inspect = (line) => this.bus.emit({ type: 'logged', line });
   }
 
   /** Fails the run unless the rule holds. */
-  check(rule: string, holds: boolean, message: () => string): void {
-    this.exercised.add(rule);
+  check(rule: Rule | string, holds: boolean, message: () => string): void {
+    const name = typeof rule === 'string' ? rule : rule.name;
+    this.exercised.add(name);
     if (!holds && this.violations.length === 0)
-      this.violations.push({ checker: rule, atMillis: this.world.now, message: message() });
+      this.violations.push({ checker: name, atMillis: this.world.now, message: message() });
   }
 
   /** Calls `listener` during each write to a resource. `call` is set if the component wrote. Do not write in it. */
@@ -84,9 +97,9 @@ export class Run {
   changed(what: () => string): void {
     this.changedAtMillis = this.world.now;
     if (this.phase === 'settled')
-      this.check('settles', false, () => `still changing after the bound: ${what()}`);
+      this.check(generalRules.settles, false, () => `still changing after the bound: ${what()}`);
     if (this.phase === 'fresh')
-      this.check('fresh-instance', false, () => `a fresh instance found work: ${what()}`);
+      this.check(generalRules['fresh-instance'], false, () => `a fresh instance found work: ${what()}`);
   }
 
   /** Runs `act` later, as part of the surroundings. */

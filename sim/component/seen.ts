@@ -29,7 +29,10 @@ export class Seen {
   }
 
   /** Returns everything received under a key, from watches, lists and responses, in order of arrival. */
-  history<T extends ApiObject>({ resource }: ResourceRef<T>, key: ObjectKey): readonly Sighting<T>[] {
+  history<T extends ApiObject>(
+    { resource }: Partial<ResourceRef<T>>,
+    key: ObjectKey,
+  ): readonly Sighting<T>[] {
     return (this.#sightings.get(`${resource}/${key}`) ?? []) as Sighting<T>[];
   }
 }

@@ -1,14 +1,15 @@
 import { ApiError } from '../../src/api/meta/status.ts';
 import { exponentialDelayMillis } from '../../src/base/exponential-delay.ts';
+import { withRequirement, type Rule } from '../checks/rules/rule.ts';
 import { ScenarioError } from '../cluster/input/scenario-error.ts';
 import { durationMillis } from '../cluster/input/schema.ts';
 import { endlessEventWatchdog } from '../engine/core/endless-event.ts';
 import type { World } from '../engine/world.ts';
-import { violationOfFailure, type SimulationReport } from '../scenario/report.ts';
+import { outcomesOf, violationOfFailure, type SimulationReport } from '../scenario/report.ts';
 import { commonActions } from './actions.ts';
 import type { ComponentScenario, Step } from './component-scenario.ts';
 import type { Actions, Component, Contract } from './component.ts';
-import { checkCaches, checkHotLoops } from './general-rules.ts';
+import { generalRules } from './general-rules.ts';
 import { changeText, logActivity } from './run-log.ts';
 import { Run, type RunOptions } from './run.ts';
 import { Supervisor } from './supervisor.ts';
@@ -16,6 +17,8 @@ import { Supervisor } from './supervisor.ts';
 const eventsMax = 1_000_000;
 /** The retry backoff of a work queue. */
 const backoff = { baseMillis: 5, maxMillis: 1_000_000 };
+/** What is due later than this after the settle time is not awaited. */
+const goalWaitMillisMax = 1_200_000;
 const defaultQuietMillis = 120_000;
 
 /** Performs one run: the timeline, the wait until the component has settled, and the comparison with a fresh one. */
@@ -36,7 +39,7 @@ export class ComponentSimulation {
 
   async run(): Promise<SimulationReport> {
     const run = this.#run;
-    const { world, violations } = run;
+    const { world, bus } = run;
     const { seed, onLog, reseed, untilMillis = Infinity } = this.#options;
     let isOver = false;
     world.loop.watchdog = endlessEventWatchdog;
@@ -50,26 +53,21 @@ export class ComponentSimulation {
     });
     const result = await world.run({
       eventsMax,
-      until: () => isOver || violations.length > 0 || world.now >= untilMillis,
+      until: () => isOver || run.violations.length + bus.violations.length > 0 || world.now >= untilMillis,
     });
     run.policy?.dispose();
     this.#notices.push(...(run.policy?.notices ?? []));
-    if (result.failure !== undefined) violations.push(violationOfFailure(result.failure));
-    run.check(
-      'no-hot-loop',
-      result.reason !== 'events',
-      () => `the run did not end within ${eventsMax} events`,
-    );
-    if (result.reason === 'idle') run.check('settles', false, () => 'the set-up never finished');
+    if (result.failure !== undefined) run.violations.push(violationOfFailure(result.failure));
+    if (result.reason === 'events' || result.reason === 'idle')
+      run.check(generalRules.settles, false, () => `the run had not ended after ${result.events} events`);
+    const violations = [...(isOver ? bus.finish() : bus.violations), ...run.violations].map(withRequirement);
     return {
       scenario: run.scenario.name,
       component: run.scenario.component,
       seed,
       verdict: violations.length === 0 ? 'passed' : 'failed',
       violations,
-      checkers: Object.fromEntries(
-        [...run.exercised].map((rule) => [rule, violations[0]?.checker === rule ? 'violated' : 'held']),
-      ),
+      checkers: outcomesOf([...bus.checkers, ...[...run.exercised].map((name) => ({ name }))], violations),
       simulatedMillis: result.nowMillis,
       events: result.events,
       traceHash: result.traceHash,
@@ -77,7 +75,7 @@ export class ComponentSimulation {
       faults: Object.fromEntries(world.hits.counts),
       points: Object.fromEntries(world.hits.points),
       branches: Object.fromEntries(world.hits.branches),
-      probes: {},
+      probes: run.exemptions.counts,
       notices: this.#notices,
       podProblems: [],
     };
@@ -87,7 +85,7 @@ export class ComponentSimulation {
     const run = this.#run;
     const { world, scenario } = run;
     const contract = await this.#component.setUp(run, scenario.settings);
-    checkHotLoops(run);
+    run.rules.start({ ...backoff, maxMillis: contract.backoffMillisMax ?? backoff.maxMillis });
     run.api.listeners.add((change) => {
       world.trace('change', undefined, change.key);
       if (run.calls.current === undefined || ['events', 'leases'].includes(change.resource)) return;
@@ -109,17 +107,18 @@ export class ComponentSimulation {
     for (const host of run.hosts) world.clearFaults(host);
     const { quietMillis = defaultQuietMillis } = contract;
     await this.#settle(contract, quietMillis);
-    this.#checkSettled('settles', contract);
+    await this.#awaitGoals();
+    this.#checkSettled(generalRules.settles, contract);
     this.#enter('settled');
     if (contract.settlesEarly !== true) await run.sleep(quietMillis);
-    checkCaches(run);
+    run.rules.sample();
 
     this.#enter('fresh');
     const started = run.instances.length;
     for (const supervisor of supervisors) supervisor.restart('stop');
     while (run.instances.length < started + supervisors.length) await run.sleep(1000);
     await run.sleep(quietMillis);
-    this.#checkSettled('fresh-instance', contract);
+    this.#checkSettled(generalRules['fresh-instance'], contract);
     this.#notices.push(...(contract.notices?.() ?? []));
   }
 
@@ -153,12 +152,34 @@ export class ComponentSimulation {
       if (leftMillis < 1) return;
       await run.sleep(settlesEarly ? Math.min(leftMillis, quietMillis) : leftMillis);
       const isQuiet = world.now - run.changedAtMillis >= quietMillis;
-      if (settlesEarly && isQuiet && [...contract.unsettled()].length === 0) return;
+      if (settlesEarly && isQuiet && [...(contract.unsettled?.() ?? []), ...run.rules.sample()].length === 0)
+        return;
     }
   }
 
-  #checkSettled(rule: string, contract: Contract): void {
-    const problems = [...contract.unsettled()];
+  /** Waits for the goals that are in progress or have timers. Failing calls extend this wait no further. */
+  async #awaitGoals(): Promise<void> {
+    const run = this.#run;
+    const startMillis = run.world.now;
+    let excusedUntilMillis = startMillis;
+    for (let dues = run.rules.sample(); dues.length > 0; dues = run.rules.sample()) {
+      const { now } = run.world;
+      for (const { discrepancy: one } of dues)
+        excusedUntilMillis = Math.max(
+          excusedUntilMillis,
+          one.isProgress ? now : (one.excusedUntilMillis ?? 0),
+        );
+      for (const { goal, discrepancy, waitMillis, withinMillis } of dues) {
+        const isInTime = now <= Math.max(excusedUntilMillis, run.changedAtMillis) + waitMillis + withinMillis;
+        run.check(goal, isInTime, () => `${discrepancy.label} ${discrepancy.problem}`);
+      }
+      if (now > startMillis + goalWaitMillisMax) return;
+      await run.sleep(10_000);
+    }
+  }
+
+  #checkSettled(rule: Rule, contract: Contract): void {
+    const problems = [...(contract.unsettled?.() ?? [])];
     this.#run.check(rule, problems.length === 0, () => problems.join('; '));
   }
 

@@ -1,9 +1,10 @@
 import type { InspectedInformer } from '../../src/client/shared-informer.ts';
 import type { Platform } from '../../src/platform/platform.ts';
+import { observeApiClient } from '../cluster/cluster-observations.ts';
 import type { Host } from '../engine/host.ts';
 import { createModelClient } from './api/model-client.ts';
 import type { Contract } from './component.ts';
-import { checkedLogger } from './general-rules.ts';
+import { generalRules } from './general-rules.ts';
 import type { Instance } from './instance.ts';
 import type { Run } from './run.ts';
 import { Seen } from './seen.ts';
@@ -49,7 +50,11 @@ export class Supervisor {
     run.calls.faultyUntilMillis = Math.max(run.calls.faultyUntilMillis, run.world.now + stopMillisMax);
     run.after(stopMillisMax, () => {
       if (!incarnation.alive) return;
-      run.check('stops', !mustStop, () => `still running ${stopMillisMax} ms after the request to stop`);
+      run.check(
+        generalRules.stops,
+        !mustStop,
+        () => `still running ${stopMillisMax} ms after the request to stop`,
+      );
       host.kill();
     });
   }
@@ -65,10 +70,14 @@ export class Supervisor {
       // Responses that are in flight may still cancel their timers.
       await run.sleep(restartMillis);
       const dueMillis = run.world.loop.findPending(instance.incarnation, 'timer');
-      run.check('stops', dueMillis === undefined, () => `a timer for ${dueMillis} ms is left after the stop`);
+      run.check(
+        generalRules.stops,
+        dueMillis === undefined,
+        () => `a timer for ${dueMillis} ms is left after the stop`,
+      );
     }
     run.check(
-      'stops',
+      generalRules.stops,
       signal.aborted || run.calls.failures > 0,
       () => 'the component stopped without a cause',
     );
@@ -78,26 +87,29 @@ export class Supervisor {
   #createInstance(platform: Platform): Instance {
     const run = this.#run;
     const seen = new Seen();
+    const host = this.host.name;
+    const client = createModelClient(run.api, {
+      send: (request, perform) => run.calls.send(instance, request, perform),
+      awaitDelivery: (resource, deliver) => run.calls.awaitDelivery(instance, resource, deliver),
+      received(ref, object, via) {
+        const sighting = { object, via, atMillis: run.world.now };
+        seen.add(ref, sighting);
+        for (const listener of run.onSeen) listener(instance, sighting);
+      },
+    });
     const instance: Instance = {
       host: this.host,
       incarnation: this.host.incarnation,
       platform: {
         ...platform,
-        logger: checkedLogger(run, platform.logger),
         inspect(cache) {
-          if (cache.type === 'informer') seen.informers.push(cache as unknown as InspectedInformer);
           platform.inspect?.(cache);
+          if (cache.type !== 'informer') return;
+          seen.informers.push(cache as unknown as InspectedInformer);
+          run.bus.emit({ type: 'cache-created', host, cache, isAlive: () => instance.incarnation.alive });
         },
       },
-      client: createModelClient(run.api, {
-        send: (request, perform) => run.calls.send(instance, request, perform),
-        awaitDelivery: (resource, deliver) => run.calls.awaitDelivery(instance, resource, deliver),
-        received(ref, object, via) {
-          const sighting = { object, via, atMillis: run.world.now };
-          seen.add(ref, sighting);
-          for (const listener of run.onSeen) listener(instance, sighting);
-        },
-      }),
+      client: observeApiClient(client, run.bus, { host, component: run.rules.process }),
       seen,
       calls: [],
       startedAtMillis: run.world.now,

@@ -148,22 +148,25 @@ export function missedProbes(
 
 /** Formats each violation with its time and the objects and operations involved. */
 export function violationLines({ violations }: Pick<TimedReport, 'violations'>): readonly string[] {
-  return violations.flatMap(({ checker, atMillis, where, message, objects = [], operations = [] }) => {
-    const place = where === undefined ? '' : ` on ${where}`;
-    return [
-      stdoutColors.red(
-        `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
-      ),
-      ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
-      ...labelled(
-        'operations',
-        operations.map(
-          (one) =>
-            `${secondsText(one.atMillis, 3)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
+  return violations.flatMap(
+    ({ checker, atMillis, where, message, requirement, objects = [], operations = [] }) => {
+      const place = where === undefined ? '' : ` on ${where}`;
+      return [
+        stdoutColors.red(
+          `  violated   ${currentName('checkers', checker)} at ${secondsText(atMillis, 3)}${place}: ${message}`,
         ),
-      ),
-    ];
-  });
+        ...labelled('requires', requirement === undefined ? [] : [requirement]),
+        ...labelled('objects', objects.length === 0 ? [] : [objects.join(', ')]),
+        ...labelled(
+          'operations',
+          operations.map(
+            (one) =>
+              `${secondsText(one.atMillis, 3)}  ${one.actor === undefined ? '' : `${one.actor}: `}${one.description}`,
+          ),
+        ),
+      ];
+    },
+  );
 }
 
 function outcomeLines({ checkers }: TimedReport): readonly string[] {

@@ -1,5 +1,6 @@
 /** Released names that have been replaced. Scenarios accept them and JSON keeps them, but text omits them. */
 
+import { withRequirement } from '../checks/rules/rule.ts';
 import type { SimulationReport } from './report.ts';
 
 /** The current name of each alias, by the field of a report in which it occurs. */
@@ -30,7 +31,7 @@ export function aliasesOf(field: Field, name: string): readonly string[] {
   return [...aliases[field].keys()].filter((alias) => currentName(field, alias) === name);
 }
 
-/** Repeats each entry under its alias. A violation has only one name, so it keeps the released one. */
+/** Repeats each entry under its alias. A violation has only one name, so it keeps the released one, and gains its sentence. */
 export function withAliases<R extends Pick<SimulationReport, Field | 'violations'>>(report: R): R {
   const repeat = (field: Field) =>
     Object.fromEntries(
@@ -39,7 +40,7 @@ export function withAliases<R extends Pick<SimulationReport, Field | 'violations
       ),
     );
   const violations = report.violations.map((one) => ({
-    ...one,
+    ...withRequirement(one),
     checker: aliasesOf('checkers', one.checker)[0] ?? one.checker,
   }));
   return {

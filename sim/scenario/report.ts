@@ -52,11 +52,11 @@ export interface SimulationReport extends ApplicationReport {
 
 /** Returns the outcome of each checker of a finished run. */
 export function outcomesOf(
-  checkers: readonly Checker[],
+  checkers: readonly Pick<Checker, 'name' | 'exercised'>[],
   violations: readonly Violation[],
   emptySelections?: ReadonlyMap<string, string>,
 ): SimulationReport['checkers'] {
-  const outcomeOf = ({ name, exercised }: Checker): CheckerOutcome => {
+  const outcomeOf = ({ name, exercised }: (typeof checkers)[number]): CheckerOutcome => {
     if (violations.some(({ checker }) => checker === name)) return 'violated';
     return exercised === false || emptySelections?.has(name) === true ? 'not-exercised' : 'held';
   };

@@ -66,6 +66,7 @@ export class SettlePhase {
   /** Called at every tick. */
   sample(state: ClusterState): void {
     const model = this.#model;
+    state.model = model;
     const known = this.#settings.given.suspicion === true && {
       contacts: this.#contacts.sample(state, model.timing),
     };
@@ -76,13 +77,7 @@ export class SettlePhase {
   /** Returns the present, for a cluster that has been quiet for so long that no container is still starting. */
   snapshot(state: ClusterState): Snapshot {
     const health = this.#sampler.sample();
-    return new Snapshot({
-      state,
-      health,
-      model: this.#model,
-      nowMillis: this.#world.now,
-      startedAt: new Map(),
-    });
+    return new Snapshot({ state, health, model: this.#model, nowMillis: this.#world.now });
   }
 
   start(state: ClusterState): void {

@@ -165,6 +165,8 @@ class Simulation {
       observers.push(this.recorder);
     }
     this.#bus = new ObservationBus(() => this.world.now, [...this.#checkers, ...observers]);
+    if (this.#bus.wants('logged'))
+      this.world.logs.inspect = (line) => this.#bus.emit({ type: 'logged', line });
     this.#policy = scenario.cluster.policy && trackProfiles(scenario.cluster.policy);
     this.#guests = new Guests(this.world, guests, () => this.#cluster, this.#bus);
     const cloud = new Cloud(this.world, this.#bus.state, scenario.cluster.provider);
@@ -351,6 +353,5 @@ function observeOnly(checker: Checker): Checker {
       checker.observe(observation, state);
       return undefined;
     },
-    finish: () => undefined,
   };
 }

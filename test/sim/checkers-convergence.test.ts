@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 
 import { ClusterConverges } from '../../sim/checks/checkers/cluster/cluster-converges.ts';
-import { discrepanciesOf } from '../../sim/checks/checkers/cluster/convergence/discrepancies.ts';
+import { discrepanciesOf } from '../../sim/checks/rules/registry.ts';
 import { restlessNamespaces } from '../../sim/checks/checkers/cluster/convergence/restless.ts';
 import { Snapshot } from '../../sim/checks/checkers/cluster/convergence/snapshot.ts';
 import { ClusterState } from '../../sim/cluster/cluster-state.ts';

@@ -1,4 +1,5 @@
 import type { ClusterModel } from '../../cluster/cluster-model.ts';
+import { AllWriteRules } from '../rules/registry.ts';
 import { ApiAdmission } from './api/api-admission.ts';
 import { ApiAuthorization } from './api/api-authorization.ts';
 import { FieldOwnership } from './api/field-ownership.ts';
@@ -10,6 +11,7 @@ import { LeaderLeases } from './cluster/leader-leases.ts';
 import { NoStalls } from './cluster/no-stalls.ts';
 import { QueueOrder } from './cluster/queue-order.ts';
 import { UniqueAddresses } from './cluster/unique-addresses.ts';
+import { NoRepeatedCalls, NoSwallowedError } from './general-checkers.ts';
 import { AutoscalerRules } from './workloads/autoscaler-rules.ts';
 import { IntendedObjects } from './workloads/intended-objects.ts';
 
@@ -27,6 +29,9 @@ export const componentCheckers = {
     new QueueOrder(model?.hasOwnSchedulingRules),
   'leader-leases': () => new LeaderLeases(),
   'no-stalls': () => new NoStalls(),
+  'no-swallowed-error': () => new NoSwallowedError(),
+  'no-repeated-calls': () => new NoRepeatedCalls(),
+  'component-rules': () => new AllWriteRules(),
   'unique-addresses': () => new UniqueAddresses(),
   'autoscaler-rules': () => new AutoscalerRules(),
 };

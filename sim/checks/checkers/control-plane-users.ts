@@ -1,11 +1,23 @@
+import { managerAccount } from '../../../src/controllers/controller.ts';
+import { controllers } from '../../../src/controllers/registry.ts';
 import { controllerUser, electedComponentOf, type ApiRequest } from '../../cluster/api-request.ts';
-import { controllerAccounts } from '../../cluster/perturbations/selection.ts';
 
-const controlPlaneUsers: ReadonlySet<string> = new Set([
-  'system:kube-controller-manager',
-  'system:kube-scheduler',
-  ...[...controllerAccounts.values()].map(controllerUser),
+/** The users of the built-in controllers and the scheduler, by their names. */
+export const usersOfActors: ReadonlyMap<string, string> = new Map([
+  ['kube-scheduler', 'system:kube-scheduler'],
+  ...controllers.map(({ name, account = name }): [string, string] => [
+    name,
+    account === managerAccount ? 'system:kube-controller-manager' : controllerUser(account),
+  ]),
 ]);
+const controlPlaneUsers: ReadonlySet<string> = new Set(usersOfActors.values());
+
+/** Reports whether drydock's own actor sent a request. `*` is the component that runs alone. */
+export function isFromActor({ user, guest, knowledge }: ApiRequest, actor: string): boolean {
+  if (actor === '*') return knowledge !== undefined;
+  if (guest !== undefined) return false;
+  return actor === 'kubelet' ? user.startsWith('system:node:') : user === usersOfActors.get(actor);
+}
 
 /** Reports whether a built-in controller, the scheduler, or a guest with the account of either sent a request. */
 export function isFromControlPlane(request: ApiRequest): boolean {

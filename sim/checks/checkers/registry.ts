@@ -1,5 +1,7 @@
 import type { ClusterModel } from '../../cluster/cluster-model.ts';
 import type { Checker } from '../../cluster/observations.ts';
+import { checkerTable } from '../rules/checker-table.ts';
+import type { Rule } from '../rules/rule.ts';
 import { ApiConsistent } from './api-consistent.ts';
 import { ApiResponses } from './api/api-responses.ts';
 import { AtMostOneRunning } from './at-most-one-running.ts';
@@ -97,6 +99,9 @@ export const checkers = {
 } satisfies Readonly<Record<string, () => Checker & { readonly exercised: boolean }>>;
 
 export type CheckerName = keyof typeof checkers;
+
+/** Its type makes the compiler reject a checker that has no sentence. */
+export const checkerRules: Readonly<Record<CheckerName, Rule>> = checkerTable;
 
 /** All checkers that apply to the store. */
 export const storeCheckers: readonly CheckerName[] = [

@@ -9,6 +9,8 @@ export interface Request {
   readonly verb: string;
   /** Identifies the object. For a creation with `generateName`, it ends with that prefix. */
   readonly key: string;
+  /** Set for a call to a resource of the API. */
+  readonly ref?: ResourceRef<ApiObject>;
   readonly isWrite: boolean;
   readonly subresource?: string | undefined;
   /** The object, the patch, the options of a deletion, or the arguments of a dependency's method. */

@@ -61,7 +61,7 @@ function resourceClientOf<T extends ApiObject>(
   ): Promise<R> => {
     const isWrite = !['get', 'list', 'watch'].includes(verb);
     const body = freeze(given);
-    const request = { target: ref.resource, verb, key, isWrite, subresource, body, timeoutMillis };
+    const request = { ref, target: ref.resource, verb, key, isWrite, subresource, body, timeoutMillis };
     const result = await connection.send(request, () => {
       if (isWrite && token !== undefined) checkFence(api, token);
       return perform(body);

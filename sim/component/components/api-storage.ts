@@ -164,7 +164,7 @@ export const apiStorage: Component<{ readonly resource: string; readonly memoryB
       ...contract,
       actions: { ...contract.actions, damage: (duration: string) => servers.damage(duration) },
       *unsettled() {
-        yield* contract.unsettled();
+        yield* contract.unsettled!();
         const stored = servers.objects.get(definitionKey);
         if (stored && !hasCondition(stored, 'Established')) yield 'the definition is not established';
         const isHeld = [...servers.objects.values()].some(
@@ -300,7 +300,7 @@ export const apiAggregation: Component<null> = {
     return {
       ...contract,
       *unsettled() {
-        yield* contract.unsettled();
+        yield* contract.unsettled!();
         const stored = servers.objects.get('apiregistration.k8s.io/apiservices/v1.sim.test');
         if (
           stored &&

@@ -6,11 +6,12 @@ import type { Controller } from '../../../src/controllers/controller.ts';
 import type { RandomStream } from '../../engine/core/random-streams.ts';
 import type { Component, Contract } from '../component.ts';
 import { controllerContract, controllerDefaults } from '../controller-contract.ts';
+import { generalRules } from '../general-rules.ts';
 import type { Plan } from '../plan.ts';
 import type { Run } from '../run.ts';
 import { widgets } from '../stand-ins/widgets.ts';
 import { countSchema, keysSchema, positiveSchema } from '../value-schemas.ts';
-import { Decisions, firstSeenMillis } from './decisions.ts';
+import { Decisions } from './decisions.ts';
 import { populate, type Operation, type Population } from './population.ts';
 import { armRace, type Race, raceKinds } from './race.ts';
 
@@ -40,7 +41,7 @@ interface ReconcilerContract extends Partial<Contract> {
   readonly options?: Partial<ControllerManagerOptions>;
   /** The time that the controllers wait on purpose. */
   waitMillis?(): number;
-  settled(expect: Expect): void;
+  settled?(expect: Expect): void;
 }
 
 /** Returns the component for controllers whose users are described by populations. It adds races with other clients. */
@@ -76,13 +77,16 @@ export function defineReconciler(reconciler: Reconciler): Component<{ readonly v
       if (watches.includes(widgets.resource)) run.api.resources = [...run.api.resources, widgets];
       const decisions = new Decisions(run);
       for (const ref of writes)
-        decisions.rule('writes-what-it-read', ref, ({ before }, { call }) => {
-          if (before === undefined) return undefined;
+        run.rules.onWrite(generalRules['writes-what-it-read'], ref, ({ previous, request, view }) => {
+          if (previous === undefined) return undefined;
           // A deletion can store the object and then remove it.
-          const isRemoval = call.verb === 'delete' && isTerminating(before);
+          const isRemoval = request.verb === 'delete' && isTerminating(previous);
           const field =
-            isRemoval || unversioned.includes(`${call.target}:${call.verb}`) ? 'uid' : 'resourceVersion';
-          return firstSeenMillis(call, ref, before, field) <= call.sentAtMillis;
+            isRemoval || unversioned.includes(`${request.resource}:${request.verb}`)
+              ? 'uid'
+              : 'resourceVersion';
+          if (view.firstSeenMillis(ref, previous, field) <= request.sentAtMillis) return undefined;
+          return `changed ${previous.kind} ${keyOf(previous)}, whose ${field} it had not received`;
         });
       const contract = reconciler.setUp(run, decisions, variant);
       const manager = controllerContract(run, contract.controllers, contract.options);
@@ -92,8 +96,8 @@ export function defineReconciler(reconciler: Reconciler): Component<{ readonly v
         ...contract,
         actions: { ...contract.actions, race: (race: Race) => armRace(run, race) },
         unsettled() {
-          const problems: string[] = [];
-          contract.settled((object, aspect, ...values) => {
+          const problems: string[] = [...(contract.unsettled?.() ?? [])];
+          contract.settled?.((object, aspect, ...values) => {
             const [actual, expected] = values.map((value) =>
               JSON.stringify(Array.isArray(value) ? value.toSorted() : value),
             );
@@ -105,6 +109,11 @@ export function defineReconciler(reconciler: Reconciler): Component<{ readonly v
       };
     },
   };
+}
+
+/** Returns a random number below 12, by which a seed selects a configuration. */
+export function variantOf({ scenario }: Run): number {
+  return (scenario.settings as { readonly variant: number }).variant;
 }
 
 export function isTerminating({ metadata }: ApiObject): boolean {

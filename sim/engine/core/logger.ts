@@ -14,6 +14,8 @@ export interface LogLine {
  * `level`.
  */
 export class LogBuffer {
+  /** Receives the lines of all levels. */
+  inspect: ((line: LogLine) => void) | undefined;
   readonly #level: LogLevel;
   readonly #linesMax: number;
   readonly #onLine: ((line: string) => void) | undefined;
@@ -31,10 +33,12 @@ export class LogBuffer {
   }
 
   isEnabled(level: LogLevel): boolean {
-    return isLevelEnabled(level, this.#level);
+    return this.inspect !== undefined || isLevelEnabled(level, this.#level);
   }
 
   add(line: LogLine): void {
+    this.inspect?.(line);
+    if (!isLevelEnabled(line.level, this.#level)) return;
     this.#lines.push(line);
     this.#onLine?.(this.format(line));
     // Trim in batches so that adding a line takes amortized constant time.

@@ -1,6 +1,6 @@
 import { builtinResources } from '../../../src/api/meta/resources.ts';
 import type { ApiObject } from '../../../src/api/types/meta.ts';
-import { discrepanciesOf } from '../../checks/checkers/cluster/convergence/discrepancies.ts';
+import { discrepanciesOf } from '../../checks/rules/registry.ts';
 import type { Snapshot } from '../../checks/checkers/cluster/convergence/snapshot.ts';
 import { objectLabel } from '../../cluster/cluster-state.ts';
 import { groupOf, withoutUids } from './state/fields.ts';

@@ -4,7 +4,7 @@ import { groupOf, type ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
 import { selectionOf } from '../api/call.ts';
 
-/** The history lacks Events, node Leases and encrypted Secrets. */
+/** A cluster's history lacks Events, node Leases and encrypted Secrets. */
 const unknownKinds = new Set(['Event', 'Lease', 'Secret']);
 
 /** Checks at each tick that every informer equals the store at its revision. */
@@ -45,7 +45,8 @@ function checkInformer(informer: InspectedInformer, { history }: ClusterState): 
     selection: { namespace, labelSelector = '', fieldSelector = '' },
   } = informer;
   const revision = informer.revision();
-  if (unknownKinds.has(ref.kind) || !history.isRetained(ref.kind, revision)) return undefined;
+  const isUnknown = history.isComplete ? ref.kind === 'Event' : unknownKinds.has(ref.kind);
+  if (isUnknown || !history.isRetained(ref.kind, revision)) return undefined;
   const selects = selectionOf({
     namespace,
     name: undefined,

@@ -14,7 +14,8 @@ import type {
   Violation,
 } from '../../../cluster/observations.ts';
 import { secondsText } from '../../../engine/core/seconds-text.ts';
-import { discrepanciesOf, identityOf } from './convergence/discrepancies.ts';
+import { identityOf } from '../../rules/goal.ts';
+import { discrepanciesOf } from '../../rules/registry.ts';
 import { restlessNamespaces } from './convergence/restless.ts';
 import { Snapshot, waitMillisMax, type Discrepancy } from './convergence/snapshot.ts';
 import { RetryBackoffs, retryMillisMax } from './retry-backoffs.ts';
@@ -149,7 +150,7 @@ export class ClusterConverges implements Checker {
       if (nowMillis - calmSinceMillis > periodMillis) this.#waitedAtMillis = nowMillis;
       // A backoff is at most the time for which attempts can have failed, unless events have caused more attempts.
       const backoffMillis = Math.max(calmSinceMillis, this.#retries.dueMillis('all') - calmSinceMillis);
-      const timeoutMillis = timeoutOf(model, backoffMillis) + extraMillis;
+      const timeoutMillis = timeoutOf(model, backoffMillis) + extraMillis + (discrepancy.withinMillis ?? 0);
       if (nowMillis > Math.max(calmSinceMillis, excusedUntilMillis) + timeoutMillis)
         overdue.push(discrepancy);
     }

@@ -2,22 +2,17 @@ import type { ClusterHealth } from '../../../cluster/cluster-health.ts';
 import type { ClusterModel } from '../../../cluster/cluster-model.ts';
 import type { ClusterState } from '../../../cluster/cluster-state.ts';
 import type { Checker, FactType, Observation, Violation } from '../../../cluster/observations.ts';
-import { secondsText } from '../../../engine/core/seconds-text.ts';
-import { derivedDiscrepancies } from './convergence/derived-state.ts';
-import { identityOf, rules, type Rule } from './convergence/discrepancies.ts';
+import { Deadlines } from '../../rules/deadlines.ts';
+import { duesOf, overdueText, type DueGoal } from '../../rules/goal.ts';
+import { goals } from '../../rules/registry.ts';
 import { Snapshot } from './convergence/snapshot.ts';
 import { RetryBackoffs } from './retry-backoffs.ts';
 
-/** How long a component may take to act. It covers the rechecks and fixed retry delays of up to 10 s. */
-const reactionMillis = 13_000;
 const intervalMillis = 2000;
 /** An informer's delay before it reconnects. */
 const informerMillis = { first: 800, most: 30_000 };
 /** How long a client takes to notice that its server has vanished without closing the connection. */
 const detectionMillis = 10_000;
-
-/** The rules that `cluster-converges` does not wait for. */
-const ownRules: readonly Rule[] = [{ find: derivedDiscrepancies }];
 
 /**
  * Checks throughout a run that each discrepancy is removed promptly, unless a fault or a failed request explains
@@ -28,8 +23,7 @@ export class NoStalls implements Checker {
   readonly factTypes: readonly FactType[] = ['health-sampled', 'request-ended'];
   exercised = false;
   readonly #retries = new RetryBackoffs();
-  /** Since when each discrepancy has existed. */
-  #open = new Map<string, { readonly sinceMillis: number; readonly rule: Rule }>();
+  readonly #deadlines = new Deadlines<DueGoal>();
   #assessedAtMillis = -Infinity;
   #sampledAtMillis = 0;
   #outageMillis = 0;
@@ -37,8 +31,8 @@ export class NoStalls implements Checker {
 
   /** Reports whether a discrepancy from before `millis` is open that only this checker waits for. */
   awaits(millis: number): boolean {
-    return [...this.#open.values()].some(
-      ({ sinceMillis, rule }) => sinceMillis <= millis && ownRules.includes(rule),
+    return [...this.#deadlines.open.values()].some(
+      ({ sinceMillis, due }) => sinceMillis <= millis && !due.goal.isPublic && !due.discrepancy.isProgress,
     );
   }
 
@@ -47,10 +41,9 @@ export class NoStalls implements Checker {
     if (observation.type !== 'health-sampled') return undefined;
     const { health, model, atMillis: nowMillis } = observation;
     this.#trackRecovery(health, model, nowMillis);
-    if (health.fault !== undefined) this.#open.clear();
-    if (health.fault !== undefined || nowMillis < this.#assessedAtMillis + intervalMillis) return undefined;
+    if (nowMillis < this.#assessedAtMillis + intervalMillis) return undefined;
     this.#assessedAtMillis = nowMillis;
-    return this.#assess(new Snapshot({ state, health, model, nowMillis, startedAt: new Map() }), nowMillis);
+    return this.#assess(new Snapshot({ state, health, model, nowMillis }), nowMillis);
   }
 
   finish(): undefined {
@@ -70,28 +63,15 @@ export class NoStalls implements Checker {
   #assess(snapshot: Snapshot, nowMillis: number): Violation | undefined {
     const { disturbedAtMillis = 0, informersLagUntilMillis } = snapshot.health;
     const calmAtMillis = Math.max(disturbedAtMillis, informersLagUntilMillis, this.#recoveredAtMillis);
-    const earlier = this.#open;
-    this.#open = new Map();
-    // While every wait is excused, it does not matter since when a discrepancy has existed.
-    for (const rule of calmAtMillis < nowMillis ? [...rules, ...ownRules] : ownRules) {
-      const retryAtMillis = this.#retries.dueMillis(
-        rule.needsNoController ? 'kubelets and scheduler' : 'all',
-      );
-      for (const discrepancy of rule.find(snapshot)) {
-        const { label, problem, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
-        if (isProgress === true) continue;
-        this.exercised = true;
-        const key = identityOf(discrepancy);
-        const sinceMillis = earlier.get(key)?.sinceMillis ?? nowMillis;
-        this.#open.set(key, { sinceMillis, rule });
-        const waitedMillis =
-          nowMillis - Math.max(sinceMillis, calmAtMillis, retryAtMillis, excusedUntilMillis);
-        if (waitedMillis <= reactionMillis + extraMillis + (rule.waitMillis?.(snapshot.model.timing) ?? 0))
-          continue;
-        const message = `${label} ${problem}; no fault or failed request explains the last ${secondsText(waitedMillis, 0)} of this wait`;
-        return { checker: this.name, atMillis: nowMillis, message, objects: [label] };
-      }
-    }
-    return undefined;
+    const dues = goals.flatMap((goal) => {
+      const needsController = !goal.of.includes('kubelet') || goal.of.length > 1;
+      const retryAtMillis = this.#retries.dueMillis(needsController ? 'all' : 'kubelets and scheduler');
+      return duesOf(goal, snapshot, Math.max(calmAtMillis, retryAtMillis));
+    });
+    this.exercised ||= dues.length > 0;
+    const late = this.#deadlines.sample(nowMillis, dues);
+    if (late === undefined) return undefined;
+    const [objects, requirement] = [[late.discrepancy.label], late.goal.requires];
+    return { checker: this.name, atMillis: nowMillis, message: overdueText(late), objects, requirement };
   }
 }

@@ -11,6 +11,9 @@ import { controllerUidOf } from './objects.ts';
 /** A kind and the name of its informer's resource. */
 type CachedKind = Pick<ResourceRef<ApiObject>, 'kind' | 'resource'>;
 
+/** The revisions of a cache during a reconcile, and when the author last received a response for its resource. */
+type Bounds = Readonly<Record<'oldest' | 'newest' | 'respondedAtMillis', number>>;
+
 /** Kubernetes' controllers stop waiting to observe their own writes after 5 minutes. A clock may run twice as fast. */
 const expectationMillis = 150_000;
 /** Allows for the drift and the rounding of a clock that has no faults. */
@@ -28,6 +31,7 @@ export class AuthorView {
   isUnbounded = false;
   readonly #history: ObjectHistory;
   readonly #request: ApiRequest;
+  #bounds: Map<string, Bounds | undefined> | undefined;
 
   constructor(history: ObjectHistory, request: ApiRequest) {
     this.#history = history;
@@ -38,7 +42,10 @@ export class AuthorView {
   oldestRevision({ kind, resource }: CachedKind): number {
     const { decidedAfterMillis, sentAtMillis } = this.#request;
     const cache = cacheNameOf(this.#request, resource);
-    const oldest = this.#history.oldestPosition(cache, decidedAfterMillis, sentAtMillis) ?? 0;
+    const oldest =
+      this.#boundsOf(resource)?.oldest ??
+      this.#history.oldestPosition(cache, decidedAfterMillis, sentAtMillis) ??
+      0;
     if (oldest === 0 && this.#request.guest !== undefined) this.isUnbounded = true;
     if (!this.#history.isRetained(kind, oldest)) this.isIncomplete = true;
     return oldest;
@@ -62,9 +69,9 @@ export class AuthorView {
   versionsOf<T extends ApiObject>(kind: CachedKind, track: Track<T>): readonly (T | undefined)[] {
     const oldest = this.oldestRevision(kind);
     const seen: (T | undefined)[] = [];
-    for (const { object, isRemoval, revision, atMillis } of track.toReversed()) {
-      if (atMillis <= this.#request.sentAtMillis) seen.push(isRemoval ? undefined : object);
-      if (revision <= oldest) return seen;
+    for (const version of track.toReversed()) {
+      if (this.#canHaveArrived(kind, version)) seen.push(version.isRemoval ? undefined : version.object);
+      if (version.revision <= oldest) return seen;
     }
     return [...seen, undefined];
   }
@@ -123,6 +130,52 @@ export class AuthorView {
     return this.#snapshots(ref, tracks, () => false, 0);
   }
 
+  /** Returns each content that the author's cache of a kind can have had, newest first. */
+  lists<T extends ApiObject>(ref: ResourceRef<T>): (readonly T[])[] {
+    return Array.from(
+      this.snapshots(ref, () => true),
+      ({ objects }) => objects,
+    );
+  }
+
+  /** Returns what that cache can have held under a name, newest first. */
+  named<T extends ApiObject>(ref: ResourceRef<T>, namespace: string | undefined, name = '') {
+    return Array.from(this.snapshots(ref, isNamed(ref, namespace, name)), ({ objects }) => objects.at(0));
+  }
+
+  /** Returns the results of the reconcile's live reads of an object, or all possible ones if they are unknown. */
+  read<T extends ApiObject>(ref: ResourceRef<T>, namespace: string | undefined, name = '') {
+    const key = ref.namespaced ? `${namespace}/${name}` : name;
+    return this.listed(ref, key).map((objects) => objects.find(isNamed(ref, namespace, name)));
+  }
+
+  /** Like `read`, but returns the results of live lists, unless `key` is set. */
+  listed<T extends ApiObject>(ref: ResourceRef<T>, key?: string): (readonly T[])[] {
+    const { knowledge, decidedAfterMillis, sentAtMillis } = this.#request;
+    if (knowledge !== undefined) return knowledge.reads(ref.resource, key) as (readonly T[])[];
+    const versions = this.tracks(ref)
+      .flat()
+      .toSorted((a, b) => a.revision - b.revision);
+    const first = versions.findLast(({ atMillis }) => atMillis < decidedAfterMillis)?.revision ?? 0;
+    const later = versions.filter(({ revision, atMillis }) => revision > first && atMillis <= sentAtMillis);
+    return [first, ...later.map(({ revision }) => revision)].map((revision) =>
+      this.#history.versionsAt<T>(ref.kind, revision).map(({ object }) => object),
+    );
+  }
+
+  /** Returns the earliest time at which the author can have received an object with the same value of a field. */
+  firstSeenMillis(
+    { resource }: { readonly resource: string },
+    object: ApiObject,
+    field: 'uid' | 'resourceVersion',
+  ): number {
+    const received = this.#request.knowledge?.received(resource, object);
+    const versions = received ?? this.#history.track(object.metadata.uid) ?? [];
+    return (
+      versions.find((one) => one.object.metadata[field] === object.metadata[field])?.atMillis ?? Infinity
+    );
+  }
+
   tracks<T extends ApiObject>(ref: ResourceRef<T>): readonly Track<T>[] {
     return tracksOfKind(this.#history.ofKind(ref.kind), ref);
   }
@@ -166,6 +219,23 @@ export class AuthorView {
     const { user, host, sentAtMillis } = this.#request;
     if (other?.user !== user || other.host !== host || other.outcome === undefined) return false;
     return (other.outcome.status ?? 500) < 300 && other.outcome.atMillis <= sentAtMillis;
+  }
+
+  #boundsOf(cache: string): Bounds | undefined {
+    const { knowledge } = this.#request;
+    if (knowledge === undefined || this.#bounds?.has(cache)) return this.#bounds?.get(cache);
+    const resource = cache.split(' ')[0]!;
+    const [revisions, respondedAtMillis] = [
+      knowledge.cached(resource),
+      knowledge.respondedAtMillis(resource),
+    ];
+    const bounds = { oldest: Math.min(...revisions), newest: Math.max(...revisions), respondedAtMillis };
+    return (this.#bounds ??= new Map()).set(cache, revisions.length > 0 ? bounds : undefined).get(cache);
+  }
+
+  #canHaveArrived({ resource }: CachedKind, { revision, atMillis }: Version): boolean {
+    const { newest = 0, respondedAtMillis = this.#request.sentAtMillis } = this.#boundsOf(resource) ?? {};
+    return revision <= newest || atMillis <= respondedAtMillis;
   }
 
   #positions(resource: string): readonly CachePosition[] {
@@ -212,11 +282,10 @@ export class AuthorView {
     notBeforeRevision: number,
   ): Generator<Snapshot<T>> {
     const oldest = Math.max(this.oldestRevision(kind), notBeforeRevision);
-    const { sentAtMillis } = this.#request;
     const revisions = new Set([oldest]);
     for (const track of tracks) {
       for (let i = track.length - 1; i >= 0 && track[i]!.revision > oldest; i--)
-        if (track[i]!.atMillis <= sentAtMillis) revisions.add(track[i]!.revision);
+        if (this.#canHaveArrived(kind, track[i]!)) revisions.add(track[i]!.revision);
     }
     for (const revision of [...revisions].toSorted((a, b) => b - a)) {
       const objects: T[] = [];
@@ -247,4 +316,9 @@ function isAwaited({ guest, user, verb }: ApiRequest): boolean {
 function readySince(pod: Pod): number | undefined {
   const ready = readyCondition(pod);
   return ready?.status === 'True' ? (parseTime(ready.lastTransitionTime ?? '') ?? 0) : undefined;
+}
+
+function isNamed({ namespaced }: ResourceRef<ApiObject>, namespace: string | undefined, name: string) {
+  return ({ metadata }: ApiObject) =>
+    metadata.name === name && (!namespaced || metadata.namespace === namespace);
 }

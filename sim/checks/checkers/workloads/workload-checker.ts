@@ -54,7 +54,8 @@ export abstract class WorkloadChecker implements Checker {
     const wasExercised = this.exercised;
     const write = { object, previous, isRemoval, isDeletion, request, view, state };
     const problem = unlessAny(intentionsOf(write), (one) => this.check(one));
-    const isUnknown = view.isIncomplete || request.decidedAfterMillis < atMillis - retentionMillis;
+    const isOld = !state.history.isComplete && request.decidedAfterMillis < atMillis - retentionMillis;
+    const isUnknown = view.isIncomplete || isOld;
     if (isUnknown || view.isUnbounded) this.exercised = wasExercised;
     if (problem === undefined || isUnknown) return undefined;
     const ownerUid = controllerUidOf(object);

@@ -1,3 +1,4 @@
+import { sortedJson } from '../../../../../src/api/formats/json.ts';
 import { parseTime } from '../../../../../src/api/formats/time.ts';
 import { isNodeSuspect } from '../../../../../src/api/nodes/node-state.ts';
 import { isPodReady, readyCondition } from '../../../../../src/api/pods/state.ts';
@@ -18,8 +19,10 @@ export interface Discrepancy {
   readonly namespace: string | undefined;
   /** Continues a sentence whose subject is the object. */
   readonly problem: string;
-  /** A wait that Kubernetes' rules allow in addition to the usual timeout. */
+  /** A wait that Kubernetes' rules allow in addition to the usual timeout, and again after each restart. */
   readonly extraMillis?: number;
+  /** Additional working time, which no restart resets. */
+  readonly withinMillis?: number;
   /** The usual timeout starts no earlier than this time, because a fault explains the wait until then. */
   readonly excusedUntilMillis?: number;
   /** Set for normal progress, which is awaited but is never a violation. */
@@ -32,10 +35,19 @@ export const waitMillisMax = 60_000;
 export function discrepancy(
   object: ApiObject,
   problem: string,
-  rest: Pick<Discrepancy, 'extraMillis' | 'excusedUntilMillis' | 'isProgress'> = {},
+  rest: Pick<Discrepancy, 'extraMillis' | 'withinMillis' | 'excusedUntilMillis' | 'isProgress'> = {},
 ): Discrepancy {
   const { uid, namespace } = object.metadata;
   return { label: objectLabel(object), uid, namespace, problem, ...rest };
+}
+
+/** Compares one aspect of an object with the value that it must reach. The order of an array does not matter. */
+export function* mismatch(object: ApiObject, aspect: string, actual: unknown, expected: unknown) {
+  if (actual === expected) return;
+  const [is, must] = [actual, expected].map((value) =>
+    Array.isArray(value) ? `[${value.map((one) => sortedJson(one)).toSorted()}]` : sortedJson(value),
+  );
+  if (is !== must) yield discrepancy(object, `differs in ${aspect}: ${is} instead of ${must}`);
 }
 
 /** Compares the counts in an object's status with the actual ones. An undefined actual count is not compared. */
@@ -56,7 +68,9 @@ interface SnapshotInputs {
   readonly model: ClusterModel;
   readonly nowMillis: number;
   /** The start times of the running containers, by node and PID. */
-  readonly startedAt: ReadonlyMap<string, number>;
+  readonly startedAt?: ReadonlyMap<string, number>;
+  /** The actors of a component's run. A cluster has all. */
+  readonly actors?: readonly string[];
 }
 
 /** The ground truth at one time, indexed for the convergence rules. */
@@ -67,12 +81,12 @@ export class Snapshot {
   readonly nowMillis: number;
   readonly pods: readonly Pod[];
   readonly nodes: ReadonlyMap<string, Node>;
-  readonly #startedAt: SnapshotInputs['startedAt'];
+  readonly #inputs: SnapshotInputs;
   /** By owner UID. */
   readonly #dependents = new Map<string, ApiObject[]>();
 
   constructor(inputs: SnapshotInputs) {
-    this.#startedAt = inputs.startedAt;
+    this.#inputs = inputs;
     this.state = inputs.state;
     this.health = inputs.health;
     this.model = inputs.model;
@@ -86,6 +100,10 @@ export class Snapshot {
         dependents.push(object);
       }
     }
+  }
+
+  runs(actor: string): boolean {
+    return this.#inputs.actors?.includes(actor) ?? true;
   }
 
   dependentsOf({ metadata }: ApiObject): readonly ApiObject[] {
@@ -114,7 +132,7 @@ export class Snapshot {
   }
 
   ageOf({ node, pid }: ContainerProcess): number {
-    return this.nowMillis - (this.#startedAt.get(`${node}/${pid}`) ?? 0);
+    return this.nowMillis - (this.#inputs.startedAt?.get(`${node}/${pid}`) ?? 0);
   }
 
   /** Returns the time that has passed since a timestamp on every host's clock, or undefined if it is invalid. */

@@ -1,0 +1,43 @@
+/** Checkers that apply to every component, whatever its job. */
+
+import type { FactType, Observation } from '../../cluster/observations.ts';
+import { FactChecker } from './store/fact-checker.ts';
+
+/** The messages of V8's errors for mistakes in a program. */
+const programmingError =
+  /(Type|Reference|Assertion)Error|Cannot (read|set) properties|Cannot (assign to read only|add|delete) property|is not (a function|iterable|defined)$/;
+
+export class NoSwallowedError extends FactChecker {
+  readonly name = 'no-swallowed-error';
+  readonly factTypes: readonly FactType[] = ['logged'];
+
+  protected check({ line: { host, message, fields } }: Observation & { type: 'logged' }): string | undefined {
+    this.exercised = true;
+    const error = Object.values(fields).find((one) => typeof one === 'string' && programmingError.test(one));
+    return error === undefined ? undefined : `${host} logged ${message}: ${error}`;
+  }
+}
+
+const callsMax = 400;
+const windowMillis = 10_000;
+
+/** Detects the loops that store nothing, which `no-hot-loop` cannot observe. */
+export class NoRepeatedCalls extends FactChecker {
+  readonly name = 'no-repeated-calls';
+  readonly factTypes: readonly FactType[] = ['request-ended'];
+  readonly #counts = new Map<string, number>();
+  #windowEndMillis = 0;
+
+  protected check(fact: Observation & { type: 'request-ended' }): string | undefined {
+    if (fact.guest !== undefined || !fact.user.startsWith('system:')) return undefined;
+    this.exercised = true;
+    if (fact.atMillis >= this.#windowEndMillis) {
+      this.#counts.clear();
+      this.#windowEndMillis = fact.atMillis + windowMillis;
+    }
+    const call = `${fact.method} ${fact.path} by ${fact.user}`;
+    const count = (this.#counts.get(call) ?? 0) + 1;
+    this.#counts.set(call, count);
+    return count > callsMax ? `${count} calls within ${windowMillis} ms: ${call}` : undefined;
+  }
+}

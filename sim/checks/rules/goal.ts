@@ -1,0 +1,50 @@
+import type { Timing } from '../../../src/cluster/timing.ts';
+import { secondsText } from '../../engine/core/seconds-text.ts';
+import type { Discrepancy, Snapshot } from '../checkers/cluster/convergence/snapshot.ts';
+import type { Due } from './deadlines.ts';
+import { declareRule, type Rule, type SharedRule } from './rule.ts';
+
+/** How long a component may take to act. It covers the rechecks and fixed retry delays of up to 10 s. */
+const reactionMillis = 13_000;
+
+/**
+ * A state that components must reach, and restore within a deadline. A goal compares objects with their direct
+ * inputs, so that a workload is not blamed for pods that cannot be scheduled or do not become ready.
+ */
+export interface Goal extends Rule {
+  readonly find: (snapshot: Snapshot) => Iterable<Discrepancy>;
+  /** Returns the longest timer for which the component waits by design, and again after each restart. */
+  readonly waitMillis?: (timing: Timing) => number;
+  /** Set if `cluster-converges` waits for it, so that it also applies to users' scenarios and to guests. */
+  readonly isPublic?: true;
+}
+
+export function defineGoal(goal: Goal & SharedRule): Goal & SharedRule {
+  return declareRule('Goals', goal);
+}
+
+export type DueGoal = Required<Due> & { readonly goal: Goal; readonly discrepancy: Discrepancy };
+
+/** Returns a goal's discrepancies with their deadlines. No fault explains a wait after `calmAtMillis`. */
+export function duesOf(goal: Goal, snapshot: Snapshot, calmAtMillis: number): DueGoal[] {
+  return Array.from(goal.find(snapshot), (discrepancy) => {
+    const { uid, withinMillis = 0, extraMillis = 0, excusedUntilMillis = 0, isProgress } = discrepancy;
+    return {
+      goal,
+      discrepancy,
+      key: `${uid} ${identityOf(discrepancy)}`,
+      withinMillis: reactionMillis + withinMillis,
+      workingSinceMillis: isProgress === true ? Infinity : Math.max(calmAtMillis, excusedUntilMillis),
+      waitMillis: extraMillis + (goal.waitMillis?.(snapshot.model.timing) ?? 0),
+    };
+  });
+}
+
+export function overdueText({ discrepancy: { label, problem }, withinMillis, waitMillis }: DueGoal): string {
+  return `${label} ${problem}; no fault or failed request explains ${secondsText(withinMillis + waitMillis, 0)} of this wait`;
+}
+
+/** Identifies a discrepancy across samples. Its counts may change while it stays. */
+export function identityOf({ label, problem }: Discrepancy): string {
+  return `${label} ${problem.replaceAll(/\b\d+\b/g, '')}`;
+}
