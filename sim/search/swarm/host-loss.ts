@@ -70,7 +70,7 @@ export function generateHostLoss(seed: number): RawScenario {
   const [isPlanned, isMixed] = [random.chance(0.1), random.chance(0.2)];
   // These upgrades kill the processes, so they are not planned.
   const upgraded = [...servers, ...agents].filter(() => isMixed && !isPlanned && random.chance(0.7));
-  const steps = upgraded.map((upgrade) => step(startMillis, { upgrade }));
+  const steps = upgraded.map((upgrade) => step(random.between(1000, startMillis), { upgrade }));
   let [atMillis, endMillis] = [startMillis + (upgraded.length > 0 ? 4000 : 0), 0];
   for (let i = count(random, 2, 5); i > 0; i--) {
     const [server, agent] = [random.pick(['leader', 'controller-leader', ...servers]), random.pick(agents)];
