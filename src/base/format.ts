@@ -10,7 +10,7 @@ export function unchanged<T>(data: T): T {
 
 /**
  * A versioned format of stored or transmitted data. To change a format, append a migration, and describe the new
- * version in docs/guides/upgrading.md#format-versions.
+ * version in docs/design/formats.md.
  */
 export class Format<T> {
   /** The newest version that this release reads. */

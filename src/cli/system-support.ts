@@ -1,4 +1,4 @@
-/** Rejects what cannot work on this operating system. docs/guides/installation.md has the same list. */
+/** Rejects what cannot work on this operating system. docs/reference/support.md summarizes the list. */
 
 import { UserError } from '../base/user-error.ts';
 

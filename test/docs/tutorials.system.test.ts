@@ -1,4 +1,4 @@
-/** Runs the tutorial for three hosts and the guides that continue it, as they are written, with the release archive. */
+/** Runs the tutorials for real hosts and the guides that continue them, as they are written, with the release archive. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
 
@@ -13,7 +13,22 @@ import { expectSuccess } from './run-guide.ts';
 const runOn = async (host, script) =>
   expectSuccess(await host.run('bash', ['-c', `mkdir -p ~ && cd\n${script}`]));
 
+const setPath = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+
+async function prepare(host, release) {
+  copyRelease(host, release);
+  expectSuccess(await host.run('ln', ['-sf', findTool('kubectl'), '/usr/local/bin/kubectl']));
+}
+
 describe('the manual', { timeout: 900_000 }, () => {
+  it('runs a web server on one host', requires('systemd-hosts', 'archive', 'kubectl'), async () => {
+    await using hosts = await TestHosts.create(1, { init: 'systemd' });
+    const [host] = hosts.all;
+    await prepare(host, await currentArchive());
+    const script = setPath + joinSteps(readSteps('docs/guides/one-host.md'));
+    expect(await runOn(host, script)).toMatch(/^hello$/m);
+  });
+
   it(
     'builds, operates and restores a cluster on three hosts',
     requires('systemd-hosts', 'archive', 'kubectl'),
@@ -22,13 +37,10 @@ describe('the manual', { timeout: 900_000 }, () => {
       await using hosts = await TestHosts.create(3, { init: 'systemd' });
       const [h1, , h3] = hosts.all;
       const hostNamed = (name) => hosts.all.find((host) => host.name === name);
-      for (const host of hosts.all) {
-        copyRelease(host, release);
-        expectSuccess(await host.run('ln', ['-sf', findTool('kubectl'), '/usr/local/bin/kubectl']));
-      }
+      for (const host of hosts.all) await prepare(host, release);
       // The first server's token, until a step creates another.
       let token = '';
-      let exports = 'export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n';
+      let exports = setPath;
       const run = (host, script) => runOn(host, exports + script);
 
       const manualActions = {

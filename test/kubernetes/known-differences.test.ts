@@ -43,7 +43,7 @@ it.each(Object.entries(upstreamChanges))(
   'the change %s is cited and documented',
   (gate, { pull, release, isOn }) => {
     expect(new KnownDifferences('responses').cases.some(({ reason }) => reason === gate)).toBe(true);
-    const page = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../docs/design/compatibility-tests.md', import.meta.url), 'utf8');
     expect(page).toContain(`/pull/${pull}) | ${release} | \`${gate}\`, ${isOn ? 'on' : 'off'} |`);
   },
 );
