@@ -57,7 +57,7 @@ export class Requests {
     if (ref === undefined || !call.isWrite) return;
     this.#requests.set(call, {
       ...this.#requestOf(verb, ref.resource, key),
-      ...(verb === 'delete' && { deletion: body as object }),
+      ...(verb === 'delete' && { deletion: { ...(body as object), preconditions: body as object } }),
       subresource,
       user: this.users.get(ref) ?? this.user,
       host: instance.host.name,
