@@ -172,12 +172,19 @@ class Autoscaler {
       conditions.push({ type: 'ScalingLimited', status: isLimited ? 'True' : 'False', ...reason });
     }
     const observed = { currentReplicas: current, ...(currentMetrics !== undefined && { currentMetrics }) };
+    const remember = (reached: number): void => {
+      if (this.#autoscalers.get(key)?.metadata.uid !== object.metadata.uid) return;
+      const evaluation = { current, desired, replicas: reached, nowMillis };
+      this.#histories.set(key, updateHistory(limitsOf(object), history, evaluation));
+    };
     if (replicas !== current) {
       try {
         const body = { ...scale, spec: { ...scale.spec, replicas } };
         await target.subresource('PUT', scaleTargetRef.name, 'scale', { namespace, body });
       } catch (error) {
         if (!isRequestError(error)) throw error;
+        // The recommendation holds for the stabilization window, even if it could not be followed.
+        remember(current);
         const failed = unableToScale('FailedUpdateScale', 'update the target scale', error);
         const { desiredReplicas = 0 } = object.status ?? {};
         return {
@@ -198,11 +205,7 @@ class Autoscaler {
         `New size: ${replicas}; reason: ${rescaleReason}`,
       );
     }
-    if (this.#autoscalers.get(key)?.metadata.uid === object.metadata.uid)
-      this.#histories.set(
-        key,
-        updateHistory(limitsOf(object), history, { current, desired, replicas, nowMillis }),
-      );
+    remember(replicas);
     const lastScaleTime = formatTime(platform.clock.wallMillis());
     const status = { ...observed, desiredReplicas: replicas, ...(replicas !== current && { lastScaleTime }) };
     return { conditions, status };
@@ -268,8 +271,8 @@ class Autoscaler {
   #pathOf(namespace: string, object: ObjectName): string | undefined {
     const ref = this.#refOf(object);
     if (ref === undefined) return undefined;
-    // A namespace's own metrics have a special path, without a resource and object name.
-    if (ref.resource === 'namespaces') return `namespaces/${object.name}/metrics`;
+    // A namespace's own metrics have a special path. The name is ignored, so that no other namespace can be read.
+    if (ref.resource === 'namespaces') return `namespaces/${namespace}/metrics`;
     const resource = ref.group === '' ? ref.resource : `${ref.resource}.${ref.group}`;
     return `namespaces/${namespace}/${resource}/${object.name}`;
   }

@@ -1,5 +1,7 @@
+import { mapOf } from '../../api/formats/json.ts';
 import { formatQuantity, mustParseQuantity, quantityMilliValue } from '../../api/formats/quantity.ts';
 import { isSidecar } from '../../api/pods/all-containers.ts';
+import { amountsOf, podTotals } from '../../api/pods/totals.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { MetricSpec, MetricTarget, ObjectName } from '../../api/types/autoscaling.ts';
 import { NoMetricsError, type MetricsApis } from './metrics-apis.ts';
@@ -107,7 +109,7 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
     if (path === undefined) return `no matches for kind "${describedObject.kind}"`;
     const proposal = proposeFromTotal(await apis.object(path, metric), target, context);
     const name = `${describedObject.kind} metric ${metric.name}`;
-    if (proposal === undefined) return missingSourceMessage;
+    if (typeof proposal === 'string') return proposal;
     const { replicas, current } = proposal;
     return { replicas, name, status: { type: 'Object', object: { describedObject, metric, current } } };
   },
@@ -115,7 +117,7 @@ const sources: Readonly<Record<MetricSpec['type'], Source>> = {
     if (external === undefined) return missingSourceMessage;
     const { metric, target } = external;
     const proposal = proposeFromTotal(await apis.external(context.namespace, metric), target, context);
-    if (proposal === undefined) return missingSourceMessage;
+    if (typeof proposal === 'string') return proposal;
     const { replicas, current } = proposal;
     const name = `external metric ${metric.name}`;
     return { replicas, name, status: { type: 'External', external: { metric, current } } };
@@ -167,7 +169,7 @@ function proposeFromTotal(
   value: number,
   target: MetricTarget,
   context: MetricContext,
-): MetricProposal | undefined {
+): MetricProposal | string {
   if (target.averageValue !== undefined) {
     const share = Math.ceil(value / Math.max(1, context.statusReplicas));
     const scaleState = { ...context, currentReplicas: context.statusReplicas };
@@ -176,31 +178,35 @@ function proposeFromTotal(
       current: { averageValue: milliText(share) },
     };
   }
-  if (target.value === undefined) return undefined;
-  return {
-    replicas: replicasForValue(value, milli(target.value), context),
-    current: { value: milliText(value) },
-  };
+  if (target.value === undefined) return missingSourceMessage;
+  const replicas = replicasForValue(value, milli(target.value), context);
+  return typeof replicas === 'string' ? replicas : { replicas, current: { value: milliText(value) } };
 }
 
 /**
- * Sums the requests of the pod's containers and sidecars for a resource. Returns an error message if one has
- * none.
+ * Returns the pod-level request for a resource, or else the sum over the containers and sidecars. Returns an error
+ * message if one has none.
  */
 function requestOf(
   { spec, metadata }: Pod,
   resource: string,
   containerName: string | undefined,
 ): number | string {
-  let sum = 0;
+  if (containerName === undefined && amountsOf(spec, 'requests').size > 0) {
+    const total = podTotals(mapOf(spec), 'requests').get(resource);
+    return total
+      ? quantityMilliValue(total)
+      : `missing pod-level request for ${resource} in Pod ${metadata.name}`;
+  }
+  let sum: number | undefined;
   for (const { name, resources } of [...spec.containers, ...(spec.initContainers ?? []).filter(isSidecar)]) {
     if (containerName !== undefined && name !== containerName) continue;
     const request = resources?.requests?.[resource];
     if (typeof request !== 'string')
       return `missing request for ${resource} in container ${name} of Pod ${metadata.name}`;
-    sum += milli(request);
+    sum = (sum ?? 0) + milli(request);
   }
-  return sum;
+  return sum ?? `container ${containerName} not found in Pod ${metadata.name}`;
 }
 
 function resourceText(name: string, { averageValue }: MetricTarget): string {

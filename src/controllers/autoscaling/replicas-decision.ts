@@ -15,6 +15,8 @@ const cpuInitializationPeriodMillis = 300_000;
  */
 const initialReadinessDelayMillis = 30_000;
 
+const noPodsMessage = 'no pods returned by selector while calculating replica count';
+
 /** The fractional deviation from the target that causes no scaling. */
 export interface Tolerances {
   readonly up: number;
@@ -62,7 +64,7 @@ export interface Proposal {
  */
 export function replicasForPods(metric: PodsMetric, state: ScaleState): Proposal | string {
   const { currentReplicas, pods, tolerances } = state;
-  if (pods.length === 0) return 'no pods returned by selector while calculating replica count';
+  if (pods.length === 0) return noPodsMessage;
   const { readyCount, unready, missing, ignored } = groupPods(metric, state);
   const values = new Map<string, number>();
   for (const [name, { value }] of metric.samples)
@@ -94,10 +96,11 @@ export function replicasForValue(
   value: number,
   target: number,
   { currentReplicas, pods, tolerances }: ScaleState,
-): number {
+): number | string {
   const ratio = value / target;
   if (currentReplicas === 0) return Math.ceil(ratio);
   if (isWithinTolerance(ratio, tolerances)) return currentReplicas;
+  if (pods.length === 0) return noPodsMessage;
   const ready = pods.filter((pod) => pod.status?.phase === 'Running' && isPodReady(pod));
   return Math.ceil(ratio * ready.length);
 }
@@ -125,8 +128,10 @@ function usageOf(
   values: ReadonlyMap<string, number>,
   target: PodsTarget,
 ): (Omit<Proposal, 'replicas'> & { readonly ratio: number }) | string {
-  const sum = sumOf(values.values());
-  const averageValue = Math.trunc(sum / values.size);
+  // The metrics can include a pod that is already gone, whose usage has no request to compare with.
+  const known = [...values].filter(([name]) => 'averageValue' in target || target.requests.has(name));
+  const sum = sumOf(known.map(([, value]) => value));
+  const averageValue = Math.trunc(sum / known.length);
   if ('averageValue' in target) return { averageValue, ratio: averageValue / target.averageValue };
   const requested = sumOf([...values.keys()].map((name) => target.requests.get(name) ?? 0));
   if (requested === 0) return 'no metrics returned matched known pods';

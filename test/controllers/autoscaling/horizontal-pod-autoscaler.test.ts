@@ -2,10 +2,11 @@ import { afterEach, beforeEach, expect, it } from 'vitest';
 
 import type { Deployment } from '../../../src/api/types/apps.ts';
 import type { HorizontalPodAutoscaler } from '../../../src/api/types/autoscaling.ts';
+import { namespaces } from '../../../src/client/resources.ts';
 import { horizontalPodAutoscaler } from '../../../src/controllers/autoscaling/horizontal-pod-autoscaler.ts';
 import { failure, json } from '../../client/fake-api-server.ts';
 import { meta, pod } from '../builders.ts';
-import { ControllerHarness } from '../controller-harness.ts';
+import { ControllerHarness, withContext } from '../controller-harness.ts';
 
 let lab: ControllerHarness;
 /** CPU usage of each pod in millicores. Undefined means that the metrics API is not served. */
@@ -137,3 +138,62 @@ it.each([{}, { value: 'NaN' }, { value: '9'.repeat(400) }, { value: 'a', windowS
     expect(condition('ScalingActive')).toMatchObject({ status: 'False', reason: 'FailedGetPodsMetric' });
   },
 );
+
+it('compares the usage with pod-level requests', async () => {
+  for (const one of lab.pods())
+    lab.server.put('/api/v1/pods', { ...one, spec: { ...one.spec, resources: { requests: { cpu: '1' } } } });
+  await lab.advanceSeconds(17);
+  expect(storedStatus().currentMetrics).toMatchObject([
+    { resource: { current: { averageUtilization: 10 } } },
+  ]);
+});
+
+it('ignores the usage of a pod that it does not know', async () => {
+  await lab.advanceSeconds(2);
+  lab.server.holdEvents('pods');
+  lab.server.put('/api/v1/pods', pod('c', { ready: true }));
+  await lab.advanceSeconds(15);
+  expect(replicas()).toBe(2);
+});
+
+it('keeps a recommendation that it failed to follow', async () => {
+  updateSpec({ behavior: { scaleDown: { stabilizationWindowSeconds: 40 } } });
+  await lab.advanceSeconds(2);
+  const { intercept } = lab.server;
+  lab.server.intercept = (request) =>
+    request.method === 'PUT' && request.path.endsWith('/scale')
+      ? failure(403, 'Forbidden', 'no')
+      : intercept(request);
+  usage = 190;
+  await lab.advanceSeconds(45);
+  lab.server.intercept = intercept;
+  usage = 10;
+  await lab.advanceSeconds(15);
+  expect(replicas()).toBe(2);
+});
+
+it('reads the metric of a Namespace only from its own namespace', async () => {
+  const paths: string[] = [];
+  const { intercept } = lab.server;
+  const objects = [
+    '/api/v1/pods',
+    '/apis/apps/v1/deployments',
+    '/apis/autoscaling/v2/horizontalpodautoscalers',
+  ].map((collection) => [collection, lab.server.objects(collection)[0]] as const);
+  await lab.advanceSeconds(1);
+  await lab.stop();
+  lab = new ControllerHarness(withContext(horizontalPodAutoscaler, { served: { refOf: () => namespaces } }));
+  for (const [collection, object] of objects) lab.server.put(collection, object);
+  lab.server.intercept = (request) => {
+    paths.push(request.path);
+    return request.path.includes('custom.metrics') ? json(200, { items: [] }) : intercept(request);
+  };
+  const describedObject = { kind: 'Namespace', name: 'other' };
+  updateSpec({
+    metrics: [
+      { type: 'Object', object: { describedObject, metric: { name: 'load' }, target: { value: '1' } } },
+    ],
+  });
+  await lab.advanceSeconds(2);
+  expect(paths).toContain('/apis/custom.metrics.k8s.io/v1beta2/namespaces/default/metrics/load');
+});

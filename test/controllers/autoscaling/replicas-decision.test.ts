@@ -83,6 +83,7 @@ it('a total value scales by ready pods, and an average value by the per-pod targ
   const { pods } = scenarioOf([0, 0, 'starting'], false);
   const state = { currentReplicas: 3, pods, tolerances, nowMillis };
   expect(replicasForValue(30_000, 10_000, state)).toBe(6);
+  expect(replicasForValue(30_000, 10_000, { ...state, pods: [] })).toContain('no pods');
   expect(replicasForValue(10_500, 10_000, state)).toBe(3);
   expect(replicasForValue(30_000, 10_000, { ...state, currentReplicas: 0 })).toBe(3);
   expect(replicasForAverageValue(70_000, 10_000, state)).toBe(7);
