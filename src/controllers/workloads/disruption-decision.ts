@@ -24,8 +24,11 @@ export function disruptionStatus(
   const currentHealthy = pods.filter(
     (pod) => isPodReady(pod) && !isPodTerminating(pod) && !names.includes(pod.metadata.name),
   ).length;
-  const desiredHealthy = desiredHealthyOf(budget, expectedCount);
-  const disruptionsAllowed = expectedCount === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
+  // As in Kubernetes, a budget without a limit expects no pods, and so allows no disruption.
+  const hasLimit = (budget.spec.minAvailable ?? budget.spec.maxUnavailable) !== undefined;
+  const expectedPods = hasLimit ? expectedCount : 0;
+  const desiredHealthy = hasLimit ? desiredHealthyOf(budget, expectedCount) : 0;
+  const disruptionsAllowed = expectedPods === 0 ? 0 : Math.max(0, currentHealthy - desiredHealthy);
   const isAllowed = disruptionsAllowed > 0;
   return {
     ...observedGenerationOf(budget),
@@ -33,7 +36,7 @@ export function disruptionStatus(
     disruptionsAllowed,
     currentHealthy,
     desiredHealthy,
-    expectedPods: expectedCount,
+    expectedPods,
     conditions: [
       allowedCondition(budget, isAllowed, isAllowed ? 'SufficientPods' : 'InsufficientPods', '', nowMillis),
     ],

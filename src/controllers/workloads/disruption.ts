@@ -122,6 +122,8 @@ class DisruptionReconciler {
         : failedStatus(current, expectedCount, clock.wallMillis());
     // After a conflict, recompute from the newer budget, which includes the evictions since.
     await writeStatus(this.#client, budget, (current) => {
+      // The pods and their count belong to the previous spec. The event of the new one requeues the budget.
+      if (current.metadata.generation !== budget.metadata.generation) return undefined;
       const status = statusOf(current);
       return equalJson(status, current.status) ? undefined : { ...current, status };
     });
@@ -162,7 +164,8 @@ class DisruptionReconciler {
     if (!this.#owners.has(kindNameOf(owner))) return this.#getScale(owner, namespace);
     const set = this.#cachedOwner(owner, namespace);
     const parentRef = set && controllerOf(set);
-    const scaled = (parentRef && this.#cachedOwner(parentRef, namespace)) ?? set;
+    const isRollout = owner.kind === replicaSets.kind && parentRef?.kind === deployments.kind;
+    const scaled = (isRollout ? this.#cachedOwner(parentRef, namespace) : undefined) ?? set;
     return scaled && { uid: scaled.metadata.uid, replicas: scaled.spec.replicas ?? 1 };
   }
 

@@ -3,6 +3,7 @@ import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Pod } from '../../../src/api/types/pod.ts';
 import type { PodDisruptionBudget } from '../../../src/api/types/policy.ts';
 import { WorkQueue } from '../../../src/client/work-queue.ts';
+import { controllerReference } from '../../../src/controllers/ownership.ts';
 import { disruption } from '../../../src/controllers/workloads/disruption.ts';
 import { replicationController as controller } from '../../../src/controllers/workloads/replicaset.ts';
 import { meta, replicationController } from '../builders.ts';
@@ -55,6 +56,48 @@ describe('a disruption budget', () => {
       });
     },
   );
+
+  it('allows no disruption without a limit', async () => {
+    await withWeb(4);
+    budget({});
+    await lab.advanceSeconds(2);
+    expect(stored().status).toMatchObject({ currentHealthy: 4, expectedPods: 0, disruptionsAllowed: 0 });
+  });
+
+  it('does not apply the pods of its previous selector after a conflict', async () => {
+    const [first] = await withWeb(4);
+    budget({ minAvailable: 1 });
+    await lab.advanceSeconds(2);
+    lab.server.holdEvents('poddisruptionbudgets');
+    lab.server.put('/apis/policy/v1/poddisruptionbudgets', {
+      ...stored(),
+      metadata: { ...stored().metadata, generation: 2 },
+      spec: { minAvailable: 1, selector: { matchLabels: { app: 'db' } } },
+    });
+    lab.server.remove(`/api/v1/namespaces/default/pods/${first.metadata.name}`);
+    await lab.advanceSeconds(2);
+    expect(stored().status.observedGeneration).toBe(1);
+  });
+
+  it("takes the scale of a controller's owner only from a Deployment", async () => {
+    await withWeb(2);
+    const parent = {
+      apiVersion: 'apps/v1',
+      kind: 'StatefulSet',
+      metadata: meta('db'),
+      spec: { replicas: 9 },
+    };
+    lab.server.put('/apis/apps/v1/statefulsets', parent);
+    const [child] = lab.server.objects('/api/v1/replicationcontrollers');
+    const ownerReferences = lab.server.objects('/apis/apps/v1/statefulsets').map(controllerReference);
+    lab.server.put('/api/v1/replicationcontrollers', {
+      ...child,
+      metadata: { ...child.metadata, ownerReferences },
+    });
+    budget({ maxUnavailable: 1 });
+    await lab.advanceSeconds(2);
+    expect(stored().status.expectedPods).toBe(2);
+  });
 
   it('follows the scale of a workload that cannot create its pods', async () => {
     await withWeb(2);
