@@ -7,11 +7,10 @@ import { inheritedLabels } from '../../api/services/endpoint-slices.ts';
 import type { NewObject } from '../../api/types/meta.ts';
 import type { Pod } from '../../api/types/pod.ts';
 import type { Endpoints, EndpointSubset, Service } from '../../api/types/service.ts';
-import { keyOf } from '../../client/informer.ts';
 import { endpoints as resource } from '../../client/resources.ts';
 import type { Controller } from '../controller.ts';
 import { reconcilingController } from '../reconcile-loop.ts';
-import { recheckCreation } from '../triggers.ts';
+import { enqueueFrom, recheckCreation } from '../triggers.ts';
 import { hasOwnName, podsToAvoid, portsOf } from './endpointslice-decision.ts';
 import { ServiceTracker } from './service-tracker.ts';
 
@@ -30,17 +29,8 @@ export const endpoints: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const services = new ServiceTracker(context, queue, (key) => queue.add(key));
-    const informer = context.informers.get(resource);
     // A reconcile that compared with a cache without the previous write may have skipped a necessary one.
-    const recheck = (written: Endpoints): void => {
-      if (isManaged(written)) queue.add(keyOf(written));
-    };
-    informer.addHandler({
-      added: recheck,
-      updated: (_before, after) => recheck(after),
-      deleted: (deleted) => queue.add(keyOf(deleted)),
-    });
-    const { lister } = informer;
+    const lister = enqueueFrom(context.informers.get(resource), queue);
     const client = context.client.resource(resource);
     return async (key) => {
       const service = services.get(key);

@@ -45,7 +45,7 @@ export const endpointSliceMirroring: Controller = reconcilingController(
         endpoints.metadata.labels?.[skipLabel] !== 'true' &&
         endpoints.metadata.labels?.[endpointsManagedByLabel] !== endpointsManagedBy &&
         endpoints.metadata.annotations?.[leaderAnnotation] === undefined;
-      if (isMirrored) await slices.write(key, mirror(endpoints, existing));
+      if (isMirrored) await slices.write(key, mirror(endpoints, existing), endpoints);
       else await slices.write(key, { create: [], update: [], delete: existing });
     };
   },

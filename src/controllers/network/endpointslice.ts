@@ -16,7 +16,7 @@ export const endpointSlice: Controller = reconcilingController(
   workers,
   (context, queue) => {
     const slices = new ManagedSlices(context, queue, managedBy);
-    // Only Services with `topology-mode: Auto` follow the nodes, because a node's zone almost never changes.
+    // Only Services with `topology-mode: Auto` depend on nodes that run none of their pods.
     const autoServices = new Set<ObjectKey>();
     const services = new ServiceTracker(context, queue, (key) => {
       slices.forget(key);
@@ -50,7 +50,7 @@ export const endpointSlice: Controller = reconcilingController(
       };
       const pods = services.podsOf(service);
       const changes = reconcileSlices(service, pods, existing, zoneOf, assignZones, services.isOnSuspectNode);
-      await slices.write(key, changes);
+      await slices.write(key, changes, service);
     };
   },
 );

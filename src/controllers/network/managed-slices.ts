@@ -1,5 +1,6 @@
 import { isApiError } from '../../api/meta/status.ts';
 import { suspectEndpointsAnnotation } from '../../api/services/suspect-addresses.ts';
+import type { ApiObject } from '../../api/types/meta.ts';
 import type { EndpointSlice } from '../../api/types/service.ts';
 import { keyOf, type Indexer, type ObjectKey } from '../../client/informer.ts';
 import { endpointSlices } from '../../client/resources.ts';
@@ -30,7 +31,10 @@ export class ManagedSlices {
     this.#lister = informer.lister;
     informer.addHandler({
       added: (slice) => this.#onSliceEvent(slice, (key) => this.#expectations.creationObserved(key)),
-      updated: (_before, slice) => this.#onSliceEvent(slice, () => {}),
+      updated: (before, slice) => {
+        if (this.#serviceOf(before) !== this.#serviceOf(slice)) this.#onSliceEvent(before, () => {});
+        this.#onSliceEvent(slice, () => {});
+      },
       deleted: (slice) =>
         this.#onSliceEvent(slice, (key) => this.#expectations.deletionObserved(key, slice.metadata.uid)),
     });
@@ -44,7 +48,7 @@ export class ManagedSlices {
     if (!this.#expectations.satisfied(key)) return undefined;
     const [namespace = '', name = ''] = key.split('/');
     const slices = findCandidates(this.#lister, namespace, name === '' ? {} : { [serviceNameLabel]: name });
-    return slices.filter((slice) => this.#serviceOf(slice) === key);
+    return slices.filter((slice) => this.#serviceOf(slice) === key && !slice.metadata.deletionTimestamp);
   }
 
   /**
@@ -66,7 +70,9 @@ export class ManagedSlices {
     this.#expectations.forget(key);
   }
 
-  async write(key: ObjectKey, changes: SliceChanges): Promise<void> {
+  async write(key: ObjectKey, wanted: SliceChanges, owner?: ApiObject): Promise<void> {
+    // The garbage collector may be deleting the slices of a terminating owner.
+    const changes = owner?.metadata.deletionTimestamp === undefined ? wanted : { ...wanted, create: [] };
     const client = this.#context.client.resource(endpointSlices);
     // Suspect endpoints leave only after their substitutes have been written.
     const emptied = changes.update.filter(hasOnlySuspectEndpoints);

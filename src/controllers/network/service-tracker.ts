@@ -10,12 +10,13 @@ import type { ControllerContext } from '../controller.ts';
 import { byNode, bySelector, findCandidates, findSelectors } from '../indexes.ts';
 import { selectsLabels } from '../ownership.ts';
 import { equalJson } from '../../api/formats/json.ts';
+import { zoneLabel } from './zone-allocation.ts';
 
 const byPodSelector = bySelector<Service>(({ spec }) => spec.selector);
 
 /**
  * Tracks the Services that select pods. A Service is enqueued when it changes, and when a pod changes that it
- * selects or used to select, or the suspicion of that pod's node.
+ * selects or used to select, or the zone or suspicion of that pod's node.
  */
 export class ServiceTracker {
   readonly #services: Indexer<Service>;
@@ -47,13 +48,15 @@ export class ServiceTracker {
     });
     const nodeInformer = informers.get(nodes);
     this.#nodes = nodeInformer.lister;
-    const nodeChanged = ({ metadata }: Node, affectsSuspicion: boolean): void => {
-      if (affectsSuspicion) for (const pod of this.#pods.byIndex(byNode, metadata.name)) addServicesOf(pod);
+    const nodeChanged = (node: Node, other?: Node): void => {
+      const isSameZone = node.metadata.labels?.[zoneLabel] === other?.metadata.labels?.[zoneLabel];
+      if (isSameZone && isNodeSuspect(node) === isNodeSuspect(other ?? {})) return;
+      for (const pod of this.#pods.byIndex(byNode, node.metadata.name)) addServicesOf(pod);
     };
     nodeInformer.addHandler({
-      added: (node) => nodeChanged(node, isNodeSuspect(node)),
-      updated: (before, node) => nodeChanged(node, isNodeSuspect(before) !== isNodeSuspect(node)),
-      deleted: (node) => nodeChanged(node, isNodeSuspect(node)),
+      added: (node) => nodeChanged(node),
+      updated: nodeChanged,
+      deleted: (node) => nodeChanged(node),
     });
   }
 
@@ -64,8 +67,7 @@ export class ServiceTracker {
   get(key: ObjectKey): Service | undefined {
     const service = this.#services.get(key);
     if (service === undefined || service.spec.selector === undefined) return undefined;
-    const isTerminating = service.metadata.deletionTimestamp !== undefined;
-    return isTerminating || service.spec.type === 'ExternalName' ? undefined : service;
+    return service.spec.type === 'ExternalName' ? undefined : service;
   }
 
   has(key: ObjectKey): boolean {

@@ -4,6 +4,7 @@ import type { Endpoints, EndpointSlice } from '../../../src/api/types/service.ts
 import { endpoints } from '../../../src/controllers/network/endpoints.ts';
 import { reconcileSlices } from '../../../src/controllers/network/endpointslice-decision.ts';
 import { endpointSliceMirroring } from '../../../src/controllers/network/endpointslice-mirroring.ts';
+import { endpointSlice } from '../../../src/controllers/network/endpointslice.ts';
 import { meta, node, pod, service } from '../builders.ts';
 import { ControllerHarness } from '../controller-harness.ts';
 
@@ -109,4 +110,40 @@ it('user-managed Endpoints of a Service without a selector are mirrored to slice
   server.remove('/api/v1/namespaces/default/endpoints/web');
   await lab.advanceSeconds(2);
   expect(mirrored()).toEqual([]);
+});
+
+it('slices follow the zone of a node, their own labels, and the pods of a terminating Service', async () => {
+  lab = new ControllerHarness(endpointSlice);
+  const { server } = lab;
+  const path = '/apis/discovery.k8s.io/v1/endpointslices';
+  const deletionTimestamp = '2026-01-01T00:00:00Z';
+  const live = () =>
+    server
+      .objects<EndpointSlice>(path)
+      .filter(({ metadata }) => metadata.labels && !metadata.deletionTimestamp);
+  const change = async (collection: string, object, metadata = {}) => {
+    server.put(collection, { ...object, metadata: { ...object.metadata, ...metadata } });
+    await lab!.advanceSeconds(7);
+    return live().flatMap((slice) => slice.endpoints);
+  };
+  server.put('/api/v1/pods', pod('a', { node: 'n1', ready: true, ip: '10.0.0.1' }));
+  await change('/api/v1/services', service());
+  const labels = { 'topology.kubernetes.io/zone': 'z' };
+  expect(await change('/api/v1/nodes', node('n1'), { labels })).toMatchObject([{ zone: 'z' }]);
+  expect(await change(path, live()[0], { labels: undefined })).toHaveLength(1);
+  expect(await change(path, live()[0], { deletionTimestamp })).toHaveLength(1);
+  await change('/api/v1/services', service(), { deletionTimestamp });
+  expect(await change('/api/v1/pods', pod('b', { node: 'n1', ip: '10.0.0.2' }))).toHaveLength(2);
+  expect(await change(path, live()[0], { deletionTimestamp })).toEqual([]);
+});
+
+it('Endpoints are restored after a client has replaced their labels and addresses', async () => {
+  lab = new ControllerHarness(endpoints);
+  const { server } = lab;
+  server.put('/api/v1/services', service());
+  server.put('/api/v1/pods', pod('a', { node: 'n1', ready: true, ip: '10.0.0.1' }));
+  await lab.advanceSeconds(15);
+  server.put('/api/v1/endpoints', { apiVersion: 'v1', kind: 'Endpoints', metadata: meta('web') });
+  await lab.advanceSeconds(2);
+  expect(server.get<Endpoints>('/api/v1/namespaces/default/endpoints/web').subsets).toHaveLength(1);
 });
