@@ -38,6 +38,8 @@ export const bootstrapSigner: Controller = reconcilingController(
         .list()
         .flatMap((secret) => readBootstrapToken(secret) ?? [])
         .filter(({ signs, expiryMillis = Infinity }) => signs && expiryMillis > nowMillis);
+      // No event reports the expiry of a token that a finalizer holds.
+      for (const { expiryMillis } of signing) if (expiryMillis) queue.addAfter(key, expiryMillis - nowMillis);
       const kept = Object.entries(info.data ?? {}).filter(([field]) => !field.startsWith(signaturePrefix));
       const signatures = signing.map((token) => [signaturePrefix + token.id, signatureOf(kubeconfig, token)]);
       const data = Object.fromEntries([...kept, ...signatures]) as Record<string, string>;

@@ -35,6 +35,7 @@ export const ttl: Controller = reconcilingController('ttl-controller', 5, ({ cli
       updateSize();
       queue.add(keyOf(node));
     },
+    updated: (_before, node) => queue.add(keyOf(node)),
     deleted(node) {
       nodeNames.delete(keyOf(node));
       updateSize();

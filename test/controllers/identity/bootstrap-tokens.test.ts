@@ -52,3 +52,12 @@ it('cluster-info is signed with each signing token, until the token expires and 
   expect(lab.server.get('/api/v1/namespaces/kube-system/secrets/bootstrap-token-silent')).toBeDefined();
   expect(Object.keys(info())).not.toContain('jws-kubeconfig-brief1');
 });
+
+it('a token that expires loses its signature even if it is not deleted', async () => {
+  lab = new ControllerHarness(bootstrapSigner);
+  const metadata = meta('cluster-info', { namespace: 'kube-public' });
+  lab.server.put('/api/v1/configmaps', { kind: 'ConfigMap', metadata, data: { kubeconfig: 'a' } });
+  token('brief1', { expiration: new Date(lab.platform.clock.wallMillis() + 5000).toISOString() });
+  await lab.advanceSeconds(7);
+  expect(lab.server.objects<ConfigMap>('/api/v1/configmaps')[0].data).toEqual({ kubeconfig: 'a' });
+});

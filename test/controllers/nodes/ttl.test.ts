@@ -16,6 +16,9 @@ it('nodes are annotated with the cache TTL', async () => {
   const annotations = () => lab.server.get('/api/v1/nodes/n0')?.metadata.annotations;
   await lab.advanceSeconds(2);
   expect(annotations()).toEqual({ 'node.alpha.kubernetes.io/ttl': '0' });
+  lab.server.put('/api/v1/nodes', node('n0'));
+  await lab.advanceSeconds(2);
+  expect(annotations()).toEqual({ 'node.alpha.kubernetes.io/ttl': '0' });
   for (let i = 1; i <= 100; i++) lab.server.put('/api/v1/nodes', node(`n${i}`));
   await lab.advanceSeconds(2);
   expect(annotations()).toEqual({ 'node.alpha.kubernetes.io/ttl': '15' });
