@@ -8,8 +8,6 @@ import { goText } from '../patch/strategic-merge-patch.ts';
 import { pathText } from './field-set.ts';
 import { defaultKey, shapeOf } from './shape.ts';
 
-const duplicateKey = 'duplicate entries for key';
-
 /**
  * Validates an applied object against its schema, with the errors of structured-merge-diff. It is stricter
  * than decoding, because it also rejects unknown fields and duplicate list keys.
@@ -20,27 +18,26 @@ export function typedProblemOf(
   { allowsDuplicates = false } = {},
 ): string | undefined {
   const errors = new BoundedErrorList();
-  checkStruct(object, struct, [], errors, false);
-  const problems = errors.list.filter((one) => !allowsDuplicates || !one.includes(duplicateKey));
+  checkStruct(object, struct, [], { errors, allowsDuplicates }, false);
+  const problems = errors.list;
   const [only] = problems;
   return problems.length < 2 ? only : ['errors:', ...problems.map((one) => `  ${one}`)].join('\n');
 }
 
 type Path = readonly string[];
 
+interface Check {
+  readonly errors: BoundedErrorList;
+  readonly allowsDuplicates: boolean;
+}
+
 /**
  * `isOpen` is true if an ancestor preserves unknown fields. Unknown fields can then be applied, although they
  * are pruned.
  */
-function checkStruct(
-  value: unknown,
-  struct: Struct,
-  path: Path,
-  problems: BoundedErrorList,
-  isOpen: boolean,
-): void {
+function checkStruct(value: unknown, struct: Struct, path: Path, check: Check, isOpen: boolean): void {
   if (!isMap(value)) {
-    addProblem(problems, path, `expected map, got &{${goText(value)}}`);
+    addProblem(check, path, `expected map, got &{${goText(value)}}`);
     return;
   }
   const allowsUnknown = isOpen || struct.keepsUnknown || struct.fields.length === 0;
@@ -49,50 +46,37 @@ function checkStruct(
     const field = struct.byName.get(key);
     const below = [...path, `f:${key}`];
     const isMetadata = struct.embedded && key === 'metadata';
-    if (field !== undefined) checkValue(item, field.type, below, problems, allowsUnknown && !isMetadata);
-    else if (!allowsUnknown) addProblem(problems, below, 'field not declared in schema');
+    if (field !== undefined) checkValue(item, field.type, below, check, allowsUnknown && !isMetadata);
+    else if (!allowsUnknown) addProblem(check, below, 'field not declared in schema');
   }
 }
 
-function checkValue(
-  value: unknown,
-  type: FieldType,
-  path: Path,
-  problems: BoundedErrorList,
-  isOpen: boolean,
-): void {
+function checkValue(value: unknown, type: FieldType, path: Path, check: Check, isOpen: boolean): void {
   if (value === null) return;
   switch (type.kind) {
     case 'scalar': {
       const problem = scalarProblem(value, type);
-      if (problem !== undefined) addProblem(problems, path, problem);
+      if (problem !== undefined) addProblem(check, path, problem);
       return;
     }
     case 'struct':
-      return checkStruct(value, type.struct, path, problems, isOpen);
+      return checkStruct(value, type.struct, path, check, isOpen);
     case 'variant':
-      if (isMap(value)) checkStruct(value, type.object.struct, path, problems, isOpen);
+      if (isMap(value)) checkStruct(value, type.object.struct, path, check, isOpen);
       return;
     case 'map':
-      if (!isMap(value)) addProblem(problems, path, `expected map, got &{${goText(value)}}`);
+      if (!isMap(value)) addProblem(check, path, `expected map, got &{${goText(value)}}`);
       else
-        for (const key in value)
-          checkValue(value[key], type.element, [...path, `f:${key}`], problems, isOpen);
+        for (const key in value) checkValue(value[key], type.element, [...path, `f:${key}`], check, isOpen);
       return;
     case 'list':
-      return checkList(value, type, path, problems, isOpen);
+      return checkList(value, type, path, check, isOpen);
   }
 }
 
-function checkList(
-  value: unknown,
-  type: ListType,
-  path: Path,
-  problems: BoundedErrorList,
-  isOpen: boolean,
-): void {
+function checkList(value: unknown, type: ListType, path: Path, check: Check, isOpen: boolean): void {
   if (!Array.isArray(value)) {
-    addProblem(problems, path, `expected list, got &{${goText(value)}}`);
+    addProblem(check, path, `expected list, got &{${goText(value)}}`);
     return;
   }
   const shape = shapeOf(type, value);
@@ -100,13 +84,14 @@ function checkList(
   for (const [index, item] of (value as readonly unknown[]).entries()) {
     const problem = shape.kind === 'list' ? itemProblem(item, type) : undefined;
     if (problem !== undefined) {
-      addProblem(problems, path, `element ${index}: ${problem}`);
+      addProblem(check, path, `element ${index}: ${problem}`);
       continue;
     }
     const step = shape.kind === 'list' ? (shape.step(item) ?? `i:${index}`) : `i:${index}`;
-    if (seen.has(step)) addProblem(problems, path, `${duplicateKey} ${pathText([step])}`);
+    if (seen.has(step) && !check.allowsDuplicates)
+      addProblem(check, path, `duplicate entries for key ${pathText([step])}`);
     seen.add(step);
-    checkValue(item, type.element, [...path, step], problems, isOpen);
+    checkValue(item, type.element, [...path, step], check, isOpen);
   }
 }
 
@@ -152,8 +137,8 @@ function scalarProblem(value: unknown, { scalar }: ScalarType): string | undefin
   }
 }
 
-function addProblem(problems: BoundedErrorList, path: Path, problem: string): void {
-  if (!problems.isFull) problems.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
+function addProblem({ errors }: Check, path: Path, problem: string): void {
+  if (!errors.isFull) errors.add(path.length === 0 ? problem : `${pathText(path)}: ${problem}`);
 }
 
 /** Formats a value like Go's %#v. */
