@@ -10,6 +10,8 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
+import picomatch from 'picomatch';
+
 import { describeEscapes, findEscapes } from '../../kubelet/runtime/oci/oci-versions.ts';
 import { packageComponent, programComponents, sbomFile, writeSbom } from '../build/sbom.js';
 import { endOfLifeWarning } from './node-support.js';
@@ -77,15 +79,15 @@ function readJson(path) {
 }
 
 /**
- * Expands an entry of `files` in package.json, whose last segment may start with `*`.
+ * Expands an entry of `files` in package.json.
  *
  * @param {string} pattern
  */
 function expandPattern(pattern) {
-  const [directory = '', suffix] = pattern.split('/*');
-  if (suffix === undefined) return [pattern];
-  const names = fs.readdirSync(join(root, directory)).filter((name) => name.endsWith(suffix));
-  return names.map((name) => join(directory, name));
+  const { base, isGlob } = picomatch.scan(pattern);
+  if (!isGlob) return [pattern];
+  const names = fs.readdirSync(join(root, base), { recursive: true, encoding: 'utf8' });
+  return names.map((name) => join(base, name)).filter((path) => picomatch.isMatch(path, pattern));
 }
 
 /**
