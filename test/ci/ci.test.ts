@@ -79,6 +79,11 @@ it('shards have each file once, and equal costs', () => {
   for (const shard of shards) expect(costOf(shard) / costOf(files)).toBeCloseTo(1 / 3, 2);
 });
 
+it('only the first shard runs npm test', () => {
+  const scopes = ['1/10', '10/10'].map((shard) => planRun(['--shard', shard], { failed: [] }).scope);
+  expect(scopes).toEqual(['shard', 'files']);
+});
+
 it('a test is related to a change by its own file, its imports or its name', () => {
   const [dns, helm, store] = ['multi-host/dns', 'e2e/helm', 'upgrade/store'].map(
     (name) => `test/${name}.test.ts`,

@@ -13,7 +13,7 @@ export const usage = `Usage: .ci/run [--all | --shard I/N | --failed | FILE...] 
 Installs the test tools, and runs npm test, npm start and one rotation of the system and slow test files.
 
   --all          run every file
-  --shard I/N    run one of N parts of --all, which have equal cost
+  --shard I/N    run one of N equal parts of the files; only the first also runs npm test and npm start
   --failed       run only the files that failed when they last ran
   FILE...        run only these files
   --rotation N   use the files and samples of this rotation
@@ -65,7 +65,8 @@ export function planRun(args: readonly string[], history: History): Plan {
 
   if (named.length > 0) return plan('files', named);
   if (values.failed) return plan('files', failed);
-  if (shard !== undefined) return plan('shard', selectShard(readCosts(), shard));
+  if (shard !== undefined)
+    return plan(Number.parseInt(shard) === 1 ? 'shard' : 'files', selectShard(readCosts(), shard));
   if (all) return plan('all', candidates);
   return plan('rotation', selectRotation(readCosts(), { rotation, failed, related }));
 }
