@@ -6,7 +6,7 @@ import type { CommandText } from './command-text.ts';
  * services`.
  */
 export interface NftObjects {
-  /** Set declarations, by set name. */
+  /** Set declarations, by set name. One name must always have the same declaration. */
   readonly sets: ReadonlyMap<CommandText, CommandText>;
   /** The ordered rules of each chain, by chain name. */
   readonly chains: ReadonlyMap<CommandText, readonly CommandText[]>;
@@ -30,9 +30,7 @@ export class ScriptLines {
   /** Adds the commands that turn `before` into `after`. Returns the chains that are no longer referenced. */
   change(before: NftObjects, after: NftObjects): readonly CommandText[] {
     for (const [name, declaration] of after.sets) {
-      if (before.sets.get(name) === declaration) continue;
-      if (before.sets.has(name)) this.#declared.push(cmd`delete set ${name}`);
-      this.#declared.push(cmd`add set ${name} ${declaration}`);
+      if (!before.sets.has(name)) this.#declared.push(cmd`add set ${name} ${declaration}`);
     }
     for (const [name, rules] of after.chains) {
       const old = before.chains.get(name);

@@ -31,7 +31,8 @@ export function nftObjectsOf(rule: ProxyRule, podCidrs: readonly IpPrefix[]): Nf
       if (isLocal === true) shared.add(cmd`${name(cmd`hairpins`)} { ${ip} . ${ip}`);
       const to = cmd`meta l4proto ${protocol} dnat to ${isIpv6(ip) ? cmd`[${ip}]` : ip}:${target}`;
       if (affinitySeconds === undefined) return { known: [], to };
-      const clients = cmd`clients-${id}/${addressInName(ip)}/${target}`;
+      // The name has the timeout, because the kernel cannot replace a set that rules still use.
+      const clients = cmd`clients-${id}/${addressInName(ip)}/${target}/${affinitySeconds}s`;
       sets.set(
         name(clients),
         cmd`{ type ${address}; size 65535; flags dynamic,timeout; timeout ${affinitySeconds}s; }`,

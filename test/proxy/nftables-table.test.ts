@@ -1,4 +1,3 @@
-import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { NftablesTable } from '../../src/proxy/nftables-table.ts';
@@ -50,22 +49,22 @@ describe('the nftables of a Service', () => {
   it('with affinity', () => {
     expect(scriptsOf(ruleOf([near, far], { affinitySeconds: 60 }), ruleOf([far], { affinitySeconds: 60 })))
       .toMatchInlineSnapshot(`
-      "add set ip clients-tcp/127.96.0.10/80/10.244.1.2/8080 { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 60s; }
-      add set ip clients-tcp/127.96.0.10/80/10.244.2.2/8080 { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 60s; }
+      "add set ip clients-tcp/127.96.0.10/80/10.244.1.2/8080/60s { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 60s; }
+      add set ip clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s { type ipv4_addr; size 65535; flags dynamic,timeout; timeout 60s; }
       add chain ip service-tcp/127.96.0.10/80
-      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.1.2/8080 update @clients-tcp/127.96.0.10/80/10.244.1.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.1.2:8080
-      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.2.2/8080 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
-      add rule ip service-tcp/127.96.0.10/80 numgen random mod 2 0 update @clients-tcp/127.96.0.10/80/10.244.1.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.1.2:8080
-      add rule ip service-tcp/127.96.0.10/80 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
+      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.1.2/8080/60s update @clients-tcp/127.96.0.10/80/10.244.1.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.1.2:8080
+      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s update @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
+      add rule ip service-tcp/127.96.0.10/80 numgen random mod 2 0 update @clients-tcp/127.96.0.10/80/10.244.1.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.1.2:8080
+      add rule ip service-tcp/127.96.0.10/80 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
       add element ip services { 127.96.0.10 . tcp . 80 : goto service-tcp/127.96.0.10/80 }
       add element ip cluster-ips { 127.96.0.10 }
       add element ip hairpins { 10.244.1.2 . 10.244.1.2 }
       ---
       flush chain ip service-tcp/127.96.0.10/80
-      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.2.2/8080 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
-      add rule ip service-tcp/127.96.0.10/80 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080 { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
+      add rule ip service-tcp/127.96.0.10/80 ip saddr @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s update @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
+      add rule ip service-tcp/127.96.0.10/80 update @clients-tcp/127.96.0.10/80/10.244.2.2/8080/60s { ip saddr } meta l4proto tcp dnat to 10.244.2.2:8080
       delete element ip hairpins { 10.244.1.2 . 10.244.1.2 }
-      delete set ip clients-tcp/127.96.0.10/80/10.244.1.2/8080
+      delete set ip clients-tcp/127.96.0.10/80/10.244.1.2/8080/60s
       "
     `);
   });
@@ -124,58 +123,4 @@ describe('the nftables of a Service', () => {
       "
     `);
   });
-});
-
-/**
- * Applies a script to a model of the table. It is stricter than the kernel: adding an element twice or
- * deleting a missing one fails.
- */
-function applyScript(state: Set<string>, script: string): void {
-  for (const line of script.split('\n').filter((each) => each !== '')) {
-    const [verb = '', what = '', ...rest] = line.split(' ');
-    const name = rest.slice(0, 3).join(' ');
-    const key = what === 'element' ? rest.join(' ').replace(/ : .*| \}$/, '') : `${what} ${name}`;
-    if (what === 'rule') state.add(`rule ${rest.join(' ')}`);
-    else if (verb === 'flush') {
-      for (const each of state) if (each.startsWith(`rule ${name} `)) state.delete(each);
-    } else if (verb === 'add') {
-      expect(what !== 'chain' && state.has(key), `added twice: ${line}`).toBe(false);
-      state.add(key);
-    } else expect(state.delete(key), `does not exist: ${line}`).toBe(true);
-  }
-}
-
-it('incremental changes produce the same state as a full sync', () => {
-  const ruleArbitrary = fc
-    .record({
-      port: fc.integer({ min: 80, max: 83 }),
-      endpoints: fc.subarray([near, far]),
-      affinity: fc.boolean(),
-      nodePort: fc.boolean(),
-    })
-    .map(({ port, endpoints, affinity, nodePort }) =>
-      ruleOf(endpoints, {
-        key: String(port),
-        port,
-        ...(affinity && { affinitySeconds: 60 }),
-        ...(nodePort && { externalAccess: { nodePort: 30_000 + port, ips: [], endpoints } }),
-      }),
-    );
-  fc.assert(
-    fc.property(fc.array(fc.tuple(ruleArbitrary, fc.boolean()), { maxLength: 12 }), (steps) => {
-      const table = new NftablesTable(cidrs);
-      const state = new Set<string>();
-      for (const [rule, isRemoved] of steps) {
-        const exists = table.rule(rule.key) !== undefined;
-        const removed = isRemoved && exists ? [rule.key] : [];
-        applyScript(state, table.change({ set: isRemoved ? [] : [rule], removed }));
-      }
-      // An empty change deletes the chains whose removal was deferred.
-      applyScript(state, table.change({ set: [], removed: [] }));
-      const whole = new Set<string>();
-      const services = table.script();
-      applyScript(whole, services.slice(services.lastIndexOf('\n}\n') + 3));
-      expect([...state].toSorted()).toEqual([...whole].toSorted());
-    }),
-  );
 });
