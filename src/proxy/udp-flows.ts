@@ -17,19 +17,19 @@ export function staleUdpFlows(
     if (before?.protocol !== 'UDP') return [];
     const [previous, remaining] = [targetsOf(before), targetsOf(after)];
     const removed = [...previous].filter(([key]) => !remaining.has(key));
-    const isNewlyServed = previous.size === 0 && remaining.size > 0;
-    return [
-      ...destinationFiltersOf(before).flatMap((filter) =>
-        removed.map(([, { ip, port }]) => [
-          ...filter,
-          cmd`--reply-src`,
-          ip,
-          cmd`--reply-port-src`,
-          cmd`${port}`,
-        ]),
-      ),
-      ...(isNewlyServed ? destinationFiltersOf(before) : []),
-    ];
+    const served = new Set(after && destinationFiltersOf(after).map(String));
+    return destinationFiltersOf(before).flatMap((filter) => {
+      if (previous.size === 0 && remaining.size > 0) return [filter];
+      // No later change would find the flows to an address or node port that the Service has given up.
+      const stale = served.has(String(filter)) ? removed : [...previous];
+      return stale.map(([, { ip, port }]) => [
+        ...filter,
+        cmd`--reply-src`,
+        ip,
+        cmd`--reply-port-src`,
+        cmd`${port}`,
+      ]);
+    });
   });
   const early = changes.flatMap(({ before, after }) => earlyFlows(before, after));
   return [...(searches.length > searchesMax ? [[cmd`--dst-nat`]] : searches), ...early];
@@ -55,9 +55,8 @@ function earlyFlows(
 /** Returns the endpoints by address and port, because a change of the target port keeps the address. */
 function targetsOf(rule: ProxyRule | undefined): ReadonlyMap<string, ProxyRule['endpoints'][number]> {
   const { endpoints = [], externalAccess } = rule ?? {};
-  return new Map(
-    [...endpoints, ...(externalAccess?.endpoints ?? [])].map((each) => [`${each.ip} ${each.port}`, each]),
-  );
+  const all = [...endpoints, ...(externalAccess?.endpoints ?? []), ...(externalAccess?.localEndpoints ?? [])];
+  return new Map(all.map((each) => [`${each.ip} ${each.port}`, each]));
 }
 
 function destinationFiltersOf({
