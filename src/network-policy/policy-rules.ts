@@ -1,4 +1,5 @@
 import { matchesLabelSelector } from '../api/meta/selector.ts';
+import { isSidecar } from '../api/pods/all-containers.ts';
 import type { Namespace } from '../api/types/core.ts';
 import type { Pod } from '../api/types/pod.ts';
 import type { NetworkPolicy, PolicyPeer, PolicyPort } from '../api/types/networking.ts';
@@ -168,7 +169,8 @@ function allowances(
             ...peers.flatMap(({ ipBlock }) => blockMatch(side, family, ipBlock, skip)),
           ];
     // A named port is resolved on the destination: the selected pods for ingress, and the peers for egress.
-    const listeners = direction === 'ingress' ? selected : peers.length === 0 ? index.all : pods;
+    const mayReachAnyPod = peers.length === 0 || peers.some(({ ipBlock }) => ipBlock !== undefined);
+    const listeners = direction === 'ingress' ? selected : mayReachAnyPod ? index.all : pods;
     const portMatches =
       ports.length === 0 ? [cmd``] : ports.flatMap((port) => portMatch(port, family, listeners, skip));
     return { peerMatches, portMatches };
@@ -224,7 +226,7 @@ function portMatch(
     return [first === last ? cmd`${field} ${first} ` : cmd`${field} ${first}-${last} `];
   }
   const destinations = listeners.flatMap(({ pod, ips }) =>
-    pod.spec.containers
+    [...pod.spec.containers, ...(pod.spec.initContainers ?? []).filter(isSidecar)]
       .flatMap(({ ports = [] }) => ports)
       .filter((each) => each.name === port && (each.protocol ?? 'TCP') === protocol)
       .flatMap(
