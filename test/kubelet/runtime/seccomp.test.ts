@@ -1,3 +1,4 @@
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 import { must } from '../../../src/base/assert.ts';
@@ -80,6 +81,34 @@ describe('a seccomp filter', () => {
         }
       }
     }
+  });
+
+  it('returns the action of the first rule that matches a call', () => {
+    // These calls have consecutive numbers, which the compiler merges into ranges.
+    const calls = ['read', 'write', 'open', 'close'];
+    const values = fc.constantFrom(0, 1, 2 ** 32, 2 ** 32 + 1);
+    const argument = fc.record({
+      index: fc.nat(1),
+      op: fc.constantFrom(...comparisons),
+      value: values,
+      valueTwo: values,
+    });
+    const rule = fc.record({
+      names: fc.subarray(calls),
+      action: fc.constantFrom('SCMP_ACT_ALLOW', 'SCMP_ACT_TRAP'),
+      args: fc.array(argument, { maxLength: 2 }),
+    });
+    fc.assert(
+      fc.property(fc.array(rule), fc.tuple(values, values), (syscalls, given) => {
+        const filter = compileFilter({ defaultAction: 'SCMP_ACT_LOG', syscalls }, amd64);
+        const matching = syscalls.filter(({ args }) => args.every((each) => holds(each, given[each.index])));
+        expect(calls.map((call) => evaluate(filter, call, given))).toEqual(
+          calls.map(
+            (call) => actions[matching.find(({ names }) => names.includes(call))?.action ?? 'SCMP_ACT_LOG'],
+          ),
+        );
+      }),
+    );
   });
 
   it('cannot be bypassed with calls of other architectures', () => {

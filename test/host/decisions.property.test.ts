@@ -1,0 +1,271 @@
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+
+import * as fc from 'fast-check';
+import { afterAll, describe, expect, it } from 'vitest';
+
+import {
+  findExpired,
+  formatSnapshotName,
+  parseSnapshotName,
+} from '../../src/cluster/backup/snapshot-names.ts';
+import { findClockProblems } from '../../src/host/admin/clock-problems.ts';
+import { commandLine } from '../../src/host/command-line.ts';
+import { applyRetention, backupPathOf } from '../../src/host/files/log-backups.ts';
+import { tracePacket } from '../../src/host/firewall/filter-rules.ts';
+import { readIptablesRules } from '../../src/host/firewall/iptables-rules.ts';
+import { readNftablesRules } from '../../src/host/firewall/nftables-rules.ts';
+import { quorumOf } from '../../src/host/store/quorum.ts';
+import { renderUnit } from '../../src/host/systemd.ts';
+import { readEnvironment, renderEnvironment, selectVariables } from '../../src/host/unit-environment.ts';
+import { NftModel } from '../linux/nft-model.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'drydock-decisions-'));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+describe('quoting', () => {
+  const words = fc.string({ unit: fc.constantFrom(...'aé \n\'"\\`$%#;=*~{},'), maxLength: 6 });
+
+  it('gives a shell the words of a printed command', () => {
+    fc.assert(
+      fc.property(fc.array(words, { minLength: 100 }), (list) => {
+        const output = execFileSync('sh', ['-c', commandLine(['printf', '%s\\0', ...list])], {
+          cwd: directory,
+        });
+        expect(String(output).split('\0')).toEqual([...list, '']);
+      }),
+      { numRuns: 3, endOnFailure: true },
+    );
+  });
+
+  it("gives systemd a unit's flags, with nothing to expand", () => {
+    fc.assert(
+      fc.property(fc.array(words.filter((word) => !word.includes('\n'))), (flags) => {
+        const [, line] = /^ExecStart=(.*)$/m.exec(renderUnit('server', '/data', flags));
+        const parsed = line
+          .match(/"(\\.|[^"\\])*"|\S+/g)
+          .map((word) =>
+            JSON.parse(word).replaceAll(/([%$])(\1?)/g, (_all, _sign, second) => second || 'EXPANDED'),
+          );
+        expect(parsed.slice(5)).toEqual(flags);
+      }),
+    );
+  });
+
+  it('reads the variables that it wrote for a unit', () => {
+    fc.assert(
+      fc.property(fc.dictionary(fc.constantFrom('a', 'B', 'C_1'), words), (variables) => {
+        writeFileSync(join(directory, 'env'), renderEnvironment(variables));
+        expect(readEnvironment(join(directory, 'env'))).toEqual(variables);
+      }),
+      { numRuns: 40 },
+    );
+  });
+});
+
+it("takes each group of a unit's variables from one source", () => {
+  const groups = [
+    ['HTTPS_PROXY', 'no_proxy'],
+    ['AWS_ACCESS_KEY_ID', 'AWS_SESSION_TOKEN'],
+    ['AWS_REGION'],
+    ['HOME'],
+  ];
+  const variables = (value) =>
+    fc.dictionary(fc.constantFrom(...groups.flat()), fc.constant(value), { maxKeys: 4 });
+  fc.assert(
+    fc.property(variables('old'), variables('new'), fc.boolean(), (saved, current, usesS3) => {
+      const expected = groups.flatMap((names, i) => {
+        const isReplaced = i < (usesS3 ? 3 : 1) && names.some((name) => name in current);
+        return names.map((name) => [name, (isReplaced ? current : saved)[name]]);
+      });
+      expect(selectVariables(saved, current, usesS3)).toEqual(Object.fromEntries(expected));
+    }),
+  );
+});
+
+describe('retention', () => {
+  it("keeps a server's newest intact snapshots, and all that are not its scheduled ones", async () => {
+    const own = { kind: 'scheduled', server: 'a', cluster: '0000000a' };
+    const others = fc.constantFrom({ kind: 'on-demand' }, { server: 'a-0000000a' }, { cluster: '0000000b' });
+    const drafts = fc.record({
+      age: fc.integer({ min: -3, max: 20 }).filter(Boolean),
+      isIntact: fc.boolean(),
+      other: fc.option(others, { freq: 2 }),
+    });
+    const lists = fc.uniqueArray(drafts, { selector: ({ age }) => age, minLength: 6 });
+    await fc.assert(
+      fc.asyncProperty(lists, fc.nat(3), async (list, retention) => {
+        const all = [{ age: 0, isIntact: true }, ...list].map((draft) => {
+          const name = formatSnapshotName({ ...own, ...draft.other, timeMillis: 1e12 - draft.age * 1e7 });
+          return { ...draft, ...parseSnapshotName(name), name, location: name };
+        });
+        const rank = ({ age }) => (age < 0 ? 100 + age : age);
+        const better = (one) => all.filter((each) => !each.other && each.isIntact && rank(each) < rank(one));
+        const expired = await findExpired(all, all[0], retention, async ({ isIntact }) => isIntact);
+        expect(new Set(expired)).toEqual(
+          new Set(all.filter((one) => !one.other && retention > 0 && better(one).length >= retention)),
+        );
+      }),
+    );
+  });
+
+  it("keeps a log's newest backups up to their maximum age, and the files of other logs", async () => {
+    const suffixes = fc.array(fc.subarray(['', '.gz']), { maxLength: 5 });
+    await fc.assert(
+      fc.asyncProperty(
+        fc.constantFrom('a.log', 'a', 'a.b.log'),
+        suffixes,
+        fc.nat(4),
+        fc.nat(6),
+        async (log, days, backupsMax, daysMax) => {
+          const [logs, now] = [mkdtempSync(join(directory, 'logs-')), Date.now()];
+          const backups = days.map((list, age) =>
+            list.map((suffix) => basename(backupPathOf(log, now - (age + 0.5) * 86_400_000)) + suffix),
+          );
+          const foreign = [log, backupPathOf(`a-${log}`, 0), backupPathOf('a.txt', 0)];
+          for (const name of [...foreign, ...backups.flat()]) writeFileSync(join(logs, name), '');
+          await applyRetention(join(logs, log), { backupsMax, daysMax, compresses: false });
+          const kept = backups
+            .slice(0, daysMax)
+            .filter((names) => names.length > 0)
+            .slice(0, backupsMax);
+          expect(readdirSync(logs).toSorted()).toEqual([...foreign, ...kept.flat()].toSorted());
+        },
+      ),
+      { numRuns: 30 },
+    );
+  });
+});
+
+it('blames only the minority of hosts whose clocks are wrong, however long the requests took', () => {
+  const wrong = fc.array(fc.constantFrom(-600_000, -30_000, 30_000), { maxLength: 3 });
+  fc.assert(
+    fc.property(
+      wrong,
+      fc.constantFrom(0, 30_000),
+      fc.infiniteStream(fc.nat(5000)),
+      (errors, ownError, delays) => {
+        const reports = [...errors, ...errors.map(() => 0), 0].map((error, i) => ({
+          host: `h${i}`,
+          clock: {
+            minMillis: error - ownError - delays.next().value,
+            maxMillis: error - ownError + delays.next().value,
+          },
+        }));
+        const own = ownError === 0 || errors.includes(ownError) ? [] : [undefined];
+        expect(
+          findClockProblems(reports)
+            .map(({ host }) => host)
+            .toSorted(),
+        ).toEqual([...errors.map((_, i) => `h${i}`), ...own]);
+      },
+    ),
+  );
+});
+
+it('reports a lost quorum unless more voters are reachable than not', () => {
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom('up', 'down', 'learner')), (states) => {
+      const members = ['self', ...states].map((state, id) => ({
+        id,
+        learner: state === 'learner',
+        peerUrls: [],
+        clientUrls: [],
+      }));
+      const member = {
+        id: 0,
+        members: () => members,
+        isConnected: (id) => id > 0 && states[id - 1] !== 'down',
+      };
+      const count = (state) => states.filter((each) => each === state).length;
+      expect(quorumOf(member).isLost).toBe(count('down') > count('up'));
+    }),
+  );
+});
+
+it("predicts a firewall's verdict from the listings of iptables and of nft", () => {
+  const payload = (protocol, field) => ({ payload: { protocol, field } });
+  // Each match as nft text, as iptables text and as nft's JSON. `!` marks the place of a negation.
+  const matches = fc.constantFrom(
+    [
+      'ip saddr !10.0.0.0/31',
+      '!-s 10.0.0.0/31',
+      payload('ip', 'saddr'),
+      { prefix: { addr: '10.0.0.0', len: 31 } },
+    ],
+    ['iifname !br-0', '!-i br-0', { meta: { key: 'iifname' } }, 'br-0'],
+    ['meta l4proto !udp', '!-p 17', { meta: { key: 'l4proto' } }, 'udp'],
+    [
+      'meta l4proto tcp th dport !{ 79, 81-82 }',
+      '-p tcp -m multiport !--dports 79,81:82',
+      payload('tcp', 'dport'),
+      { set: [79, { range: [81, 82] }] },
+    ],
+    [
+      'ct state !related,new',
+      '-m conntrack !--ctstate RELATED,NEW',
+      { ct: { key: 'state' } },
+      ['related', 'new'],
+    ],
+  );
+  const rulesWith = (...jumps) =>
+    fc.array(
+      fc.tuple(
+        fc.array(fc.tuple(matches, fc.boolean()), { maxLength: 2 }),
+        fc.constantFrom('accept', 'drop', 'reject', 'return', ...jumps, ...jumps),
+      ),
+      { maxLength: 4 },
+    );
+  const tables = fc.record({
+    B: rulesWith(),
+    A: rulesWith('jump B', 'goto B'),
+    INPUT: rulesWith('jump A', 'goto A', 'jump B').map((rules) => [...rules, [[], 'drop']]),
+  });
+  fc.assert(
+    fc.property(tables, (chains) => {
+      const kernel = new NftModel(['10.0.0.9']).apply(
+        'add chain ip t A\nadd chain ip t B\nadd chain ip t INPUT hook input',
+      );
+      const [lines, nftables] = [[], [{ chain: { name: 'INPUT', hook: 'input' } }]];
+      for (const [chain, rules] of Object.entries(chains)) {
+        for (const [conditions, verdict] of rules) {
+          const [kind, target = kind.toUpperCase()] = verdict.split(' ');
+          const text = (i, not) =>
+            conditions
+              .map(([forms, isNegated]) => `${forms[i].replace('!', isNegated ? not : '')} `)
+              .join('');
+          const expr = conditions.map(([[, , left, right], isNegated]) => ({
+            match: { op: isNegated ? '!=' : '==', left, right },
+          }));
+          kernel.apply(`add rule ip t ${chain} ${text(0, '!= ')}${verdict}`);
+          lines.push(
+            `-A ${chain} ${text(1, '! ')}-m comment --comment "\\" -j DROP" ${kind === 'goto' ? '-g' : '-j'} ${target}`,
+          );
+          nftables.push({ rule: { chain, expr: [...expr, { [kind]: { target } }] } });
+        }
+      }
+      const listings = [
+        readIptablesRules('iptables', lines.join('\n')),
+        readNftablesRules(JSON.stringify({ nftables })),
+      ];
+      for (const [i, protocol] of ['tcp', 'udp', 'tcp', 'tcp'].entries()) {
+        const packet = {
+          family: 'ipv4',
+          state: 'new',
+          saddr: `10.0.0.${i}`,
+          daddr: '10.0.0.9',
+          iifname: `br-${i % 2}`,
+          protocol,
+          dport: `${80 + i}`,
+        };
+        const isDropped = kernel.send({ ...packet, l4proto: protocol }).verdict !== 'accept';
+        expect(listings.map(([input]) => tracePacket(input, packet).isDropped)).toEqual([
+          isDropped,
+          isDropped,
+        ]);
+      }
+    }),
+  );
+});
