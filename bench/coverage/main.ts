@@ -12,7 +12,7 @@ import { inspect } from 'node:util';
 
 import { Command } from 'commander';
 
-import { parseMinutes, parseSeeds } from '../../sim/runner/seeds.ts';
+import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../sim/runner/seeds.ts';
 import { UserError } from '../../src/base/user-error.ts';
 import { isOutsideCluster } from './real-host-code.ts';
 import {
@@ -36,6 +36,7 @@ const command: Command = new Command('npm run swarm:coverage --')
   .description(`run swarm seeds, and list the functions and branches that never ran in ${listPath}`)
   .option('--seeds <from..to>', 'seeds to run (default: seeds of all scopes until the time is over)')
   .option('--minutes <m>', 'start no seed after this many CPU minutes', '5')
+  .option('--first-seed <n>', 'repeat the search that started at this seed (default: random)')
   .option('--scope <scope>', 'generate only the scenarios of this scope, as `drydock sim --swarm` does')
   .option('--catches', 'also print the catch blocks that never ran')
   .parse();
@@ -57,19 +58,19 @@ const fields = new FieldCoverage();
 
 /** Returns the seeds that failed. */
 async function runSeeds(): Promise<readonly number[]> {
-  const seeds = parseSeeds(options.seeds, undefined);
+  const firstSeed = chooseFirstSeed(options);
+  const seeds = parseSeeds(options.seeds, undefined, firstSeed);
   const minutes = parseMinutes(options.minutes);
   const source = selectSource(undefined, { ...options, swarm: true });
+  const scope = options.scope === undefined ? '' : ` --scope ${options.scope}`;
+  if (firstSeed !== undefined) announceSearch(firstSeed, `${command.name()} --minutes ${minutes}${scope}`);
   const failed: number[] = [];
   const fail = (seed: number, lines: readonly string[]): void => {
     failed.push(seed);
-    const scope = options.scope === undefined ? '' : ` --scope ${options.scope}`;
     console.log([`failed: drydock sim --swarm${scope} --seed ${seed}`, ...lines].join('\n'));
   };
   let count = 0;
-  const order = orderSeeds(source, seeds);
-  for (let seed = order.next(); seed !== undefined; seed = order.next()) {
-    const startMinutes = cpuMinutes();
+  for await (const { seed, record } of orderSeeds(source, seeds)) {
     let report;
     try {
       const scenario = loadAnyScenario(source, seed);
@@ -80,7 +81,7 @@ async function runSeeds(): Promise<readonly number[]> {
       // A bug in a generator or a checker must not discard the coverage of the other seeds.
       fail(seed, [inspect(error)]);
     }
-    order.record(seed, (cpuMinutes() - startMinutes) * 60_000, report);
+    record(report);
     count++;
     if (cpuMinutes() >= minutes) break;
   }

@@ -54,7 +54,7 @@ export function verdictText(report: Pick<TimedReport, 'verdict' | 'untested'>): 
   return verdict === 'passed' ? stdoutColors.green('✔ passed') : stdoutColors.red('✘ failed');
 }
 
-/** An interrupted sweep shows every retained failure in full, because no command repeats the same sweep. */
+/** An interrupted sweep shows every retained failure in full, because repeating it may take hours. */
 export function renderSweep(
   source: ScenarioSource,
   report: SweepReport,

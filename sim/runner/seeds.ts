@@ -1,7 +1,12 @@
+import { randomInt } from 'node:crypto';
+
 import { UserError } from '../../src/base/user-error.ts';
+import { integerOption } from '../../src/host/options.ts';
 
 /** This many seeds take months on one machine, so a larger range is probably a typo. */
 const seedsMax = 100_000_000;
+/** Far below `firstComponentSeed`, which the stores and clusters of a search must not reach. */
+const firstSeedMax = 10_000_000_000;
 
 /** The seeds of a sweep: shard `index` of `of` within the inclusive range `from` to `to`. */
 export interface Seeds {
@@ -13,8 +18,8 @@ export interface Seeds {
 }
 
 /** Parses the values of `--seeds` and `--shard`. @throws UserError (exit code 2) */
-export function parseSeeds(range: string | undefined, shard: string | undefined): Seeds {
-  const { from, to } = range === undefined ? { from: 1, to: Infinity } : parseRange(range);
+export function parseSeeds(range: string | undefined, shard: string | undefined, firstSeed = 1): Seeds {
+  const { from, to } = range === undefined ? { from: firstSeed, to: Infinity } : parseRange(range);
   const match = /^(\d+)\/(\d+)$/.exec(shard ?? '0/1');
   const [index, of] = [Number(match?.[1]), Number(match?.[2])];
   if (!(index < of)) {
@@ -24,6 +29,25 @@ export function parseSeeds(range: string | undefined, shard: string | undefined)
     );
   }
   return { from, to, index, of };
+}
+
+/** Returns the first seed of a search that only time ends, and otherwise undefined. @throws UserError (exit code 2) */
+export function chooseFirstSeed(
+  flags: Partial<Record<'firstSeed' | 'minutes' | 'seeds', string>>,
+): number | undefined {
+  const isTimed = flags.minutes !== undefined && flags.seeds === undefined;
+  if (flags.firstSeed === undefined) return isTimed ? randomInt(firstSeedMax) : undefined;
+  if (isTimed) return integerOption('--first-seed', flags.firstSeed, 0, firstSeedMax);
+  throw new UserError('--first-seed requires --minutes, and cannot be combined with --seeds', {
+    exitCode: 2,
+  });
+}
+
+/** Prints how to repeat a search before it starts, because it may be killed. Returns the fields for its JSON report. */
+export function announceSearch(firstSeed: number, command: string) {
+  const repeat = `${command} --first-seed ${firstSeed}`;
+  process.stderr.write(`searching from seed ${firstSeed}; repeat: ${repeat}\n`);
+  return { firstSeed, repeat };
 }
 
 export function* seedsIn(seeds: Seeds | readonly number[]): Generator<number> {

@@ -97,15 +97,14 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const work = async (): Promise<void> => {
     const thread = new SimulationThread({ source, twice: options.twice });
     try {
-      while (!isOver()) {
-        const seed = order.next();
-        if (seed === undefined) return;
+      for await (const { seed, record } of order) {
+        if (isOver()) return;
         const report = outcome.add(await thread.run(seed));
         totals.add(report);
         if (options.source.type === 'file') totals.addDetails(report);
         if (source.type === 'swarm')
           totals.scopes[report.component === undefined ? (source.scope ?? scopeOf(seed)) : 'component']++;
-        order.record(seed, report.realMillis, report);
+        record(report);
         options.onReport?.(report);
         if (report.verdict === 'failed') progress?.failed(report);
         progress?.show(totals);

@@ -75,6 +75,15 @@ describe('drydock sim', () => {
     expect((await run([...args, '--details'])).stdout).toMatch(/probe .* runs[^]*crash points: /);
   });
 
+  it('repeats a timed sweep with the command that it prints', async () => {
+    const flags = ['--jobs', '1', '--json'];
+    const first = await run([file('failing.yaml'), '--minutes', '2', '--fail-fast', ...flags]);
+    const { firstSeed, repeat, failed } = JSON.parse(first.stdout);
+    expect(first.stderr).toContain(`searching from seed ${failed[0].seed}; repeat: ${repeat}\n`);
+    const second = await run([...repeat.split(' ').slice(3), ...flags]);
+    expect(JSON.parse(second.stdout)).toMatchObject({ repeat, failed: [{ seed: firstSeed }] });
+  });
+
   it('prints the failures of an interrupted sweep', async () => {
     const args = [drydock, 'sim', file('failing.yaml'), '--minutes', '2', '--jobs', '1'];
     const { code, stdout } = await new Promise<CommandResult>((resolve) => {

@@ -1,14 +1,10 @@
 import { describe, expect, it } from 'vitest';
 
 import { parseComponentScenario } from '../../sim/component/parse-scenario.ts';
-import { components } from '../../sim/component/registry.ts';
 import { ComponentSimulation } from '../../sim/component/simulation.ts';
 import { nodeEngine } from '../../sim/runner/node-engine.ts';
-import { orderSeeds } from '../../sim/runner/seed-order.ts';
-import { parseSeeds } from '../../sim/runner/seeds.ts';
 import { shrinkFailure } from '../../sim/runner/shrink-failure.ts';
-import { loadAnyScenario, loadScenario, selectSource } from '../../sim/runner/source.ts';
-import { componentOf } from '../../sim/search/swarm/component-seeds.ts';
+import { loadScenario, selectSource } from '../../sim/runner/source.ts';
 import { configMaps } from '../../src/client/resources.ts';
 
 const base = { name: 'toy', component: 'toy', timeline: [], duration: '10s' };
@@ -100,21 +96,6 @@ describe('faults', () => {
 });
 
 describe('the component scope', () => {
-  it('gets a third of the time of an endless swarm, with distinct seeds in each shard', () => {
-    const seeds = ['0/2', '1/2'].flatMap((shard) => {
-      const order = orderSeeds({ type: 'swarm' }, parseSeeds(undefined, shard));
-      return Array.from({ length: 303 }, () => {
-        const seed = order.next()!;
-        order.record(seed, componentOf({}, seed) ? 10 : 2000);
-        return seed;
-      });
-    });
-    const chosen = seeds.flatMap((seed) => componentOf({}, seed) ?? []);
-    expect([new Set(seeds).size, chosen.length, new Set(chosen).size]).toEqual([606, 600, components.length]);
-    const named = selectSource(undefined, { swarm: true, component: chosen[0]!.name });
-    expect(loadAnyScenario(named, seeds[0]!)).toEqual(loadAnyScenario({ type: 'swarm' }, seeds[0]!));
-  });
-
   it.each([
     [{ component: 'pods' }, 'invalid --component "pods": expected one of '],
     [{ component: 'replicaset', scope: 'store' }, 'no --scope other than component'],

@@ -2,7 +2,7 @@
 
 import { setEnvironmentData } from 'node:worker_threads';
 
-import { orderSeeds } from '../../../sim/runner/seed-order.ts';
+import { orderSeeds, type SeedRun } from '../../../sim/runner/seed-order.ts';
 import { SimulationThread } from '../../../sim/runner/simulation-thread.ts';
 import { scopeOf } from '../../../sim/search/swarm/scopes.ts';
 import { componentOf, type SwarmSelection } from '../../../sim/search/swarm/component-seeds.ts';
@@ -34,7 +34,7 @@ const scopeOfSeed = (seed: number) =>
   componentOf(job.source, seed) ? 'component' : (scope ?? scopeOf(seed));
 let thread = new SimulationThread(job);
 
-async function failureOf(seed: number): Promise<string | undefined> {
+async function failureOf({ seed, record }: SeedRun): Promise<string | undefined> {
   const secondsMax = runCpuSecondsMax[scopeOfSeed(seed)];
   const deadline = cpuSeconds() + secondsMax;
   let timer: NodeJS.Timeout | undefined;
@@ -43,7 +43,7 @@ async function failureOf(seed: number): Promise<string | undefined> {
   });
   try {
     const report = await Promise.race([thread.run(seed), timeout]);
-    order.record(seed, report?.realMillis ?? secondsMax * 1000, report);
+    record(report);
     if (report === undefined) {
       console.log(`seed ${seed} was stopped after ${secondsMax} CPU seconds`);
       await thread.terminate();
@@ -53,17 +53,17 @@ async function failureOf(seed: number): Promise<string | undefined> {
     const [violation] = report.violations;
     return violation && `${violation.checker}: ${violation.message.split('\n')[0]}`;
   } catch (error) {
-    order.record(seed, secondsMax * 1000);
+    record();
     return String(error);
   } finally {
     clearInterval(timer);
   }
 }
 
-async function run(seed: number, bugs: readonly string[]): Promise<Outcome> {
+async function run(next: SeedRun, bugs: readonly string[]): Promise<Outcome> {
   enabled.set(names.map((name) => Number(bugs.includes(name))));
   lastEffects.fill(0);
-  const failure = await failureOf(seed);
+  const failure = await failureOf(next);
   const last = (name: string): number => lastEffects[names.indexOf(name)]!;
   return { failure, reached: bugs.filter((name) => last(name) > 0).toSorted((a, b) => last(b) - last(a)) };
 }
@@ -71,11 +71,12 @@ async function run(seed: number, bugs: readonly string[]): Promise<Outcome> {
 const score = new Score(names);
 const seeds = { store: 0, cluster: 0, component: 0 };
 const repeats = new Map<string, number>();
-while (score.remaining.size > 0 && cpuSeconds() < cpuSecondsMax) {
-  const seed = must(order.next());
+for await (const next of order) {
+  if (score.remaining.size === 0 || cpuSeconds() >= cpuSecondsMax) break;
+  const { seed } = next;
   const component = componentOf(job.source, seed)?.name;
   seeds[scopeOfSeed(seed)]++;
-  const result = await score.test((bugs) => run(seed, bugs), component === undefined ? undefined : Infinity);
+  const result = await score.test((bugs) => run(next, bugs), component === undefined ? undefined : Infinity);
   if (result === undefined) continue;
   if (component !== undefined && !result.startsWith('found')) {
     repeats.set(component, (repeats.get(component) ?? 0) + 1);

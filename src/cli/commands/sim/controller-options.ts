@@ -28,6 +28,7 @@ export interface ControllerFlags {
   readonly ignore?: readonly string[];
   readonly settle?: string;
   readonly minutes?: string;
+  readonly firstSeed?: string;
   readonly continue?: string;
   readonly plan?: readonly string[];
   readonly onlyChanges?: string;
@@ -45,7 +46,14 @@ const runFlags = [
   'ignore',
   'settle',
 ] as const;
-export const controllerFlags = [...runFlags, 'minutes', 'continue', 'plan', 'onlyChanges'] as const;
+export const controllerFlags = [
+  ...runFlags,
+  'minutes',
+  'firstSeed',
+  'continue',
+  'plan',
+  'onlyChanges',
+] as const;
 
 export const settleDefaults = { simulated: '65s', real: '5s' } as const;
 export const minutesDefault = '10';
@@ -85,6 +93,12 @@ export function addControllerOptions(command: Command): Command {
     .option(
       '--minutes <m>',
       `start no more runs after this many minutes, once each kind of fault has had one; without --seeds, random plans fill the time (default: at most ${minutesDefault})`,
+    )
+    .addOption(
+      new Option(
+        '--first-seed <n>',
+        'with --minutes: seed of the first random plan (default: random)',
+      ).conflicts(['plan', 'onlyChanges', 'print', 'save']),
     )
     .addOption(
       new Option(

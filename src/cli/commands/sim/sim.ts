@@ -7,9 +7,11 @@ import { isComponentScenario } from '../../../../sim/component/component-scenari
 import type { Scenario } from '../../../../sim/scenario/scenario.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
 import { UserError } from '../../../base/user-error.ts';
+import { invocation } from '../../../host/command-line.ts';
 import { openSimulatedDecisionLog } from '../../../host/files/decision-log.ts';
 import { integerOption } from '../../../host/options.ts';
 import { requireLinux } from '../../system-support.ts';
+import { flagsText } from './controller-options.ts';
 import { addHistoryCommand } from './history.ts';
 import { addListCommand } from './list.ts';
 import { addReplayCommand } from './replay.ts';
@@ -21,7 +23,7 @@ import { runTimedSimulation } from '../../../../sim/runner/scenario-run.ts';
 import { addScenarioArguments, parseSeed } from './scenario-arguments.ts';
 import { renamedOption } from '../../flags/renamed-option.ts';
 import { addSchemaCommand } from './schema.ts';
-import { parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
+import { announceSearch, chooseFirstSeed, parseMinutes, parseSeeds } from '../../../../sim/runner/seeds.ts';
 import { addShrinkCommand } from './shrink.ts';
 import {
   baseDirectoryOf,
@@ -32,6 +34,7 @@ import {
   loadRawScenario,
   loadScenario,
   selectSource,
+  sourceText,
   type ScenarioSource,
   type SwarmFlags,
 } from '../../../../sim/runner/source.ts';
@@ -45,6 +48,7 @@ interface SimOptions extends SwarmFlags {
   readonly seed?: string;
   readonly seeds?: string;
   readonly minutes?: string;
+  readonly firstSeed?: string;
   readonly failFast?: boolean;
   readonly failOn?: FailLevel;
   readonly details?: boolean;
@@ -71,7 +75,11 @@ export function addSimCommand(program: Command): void {
     .option('--seeds <from..to>', 'sweep: run every seed in this range')
     .option(
       '--minutes <m>',
-      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, components get a third of the time, and coverage steers the other seeds',
+      'sweep: start new seeds until this many minutes have passed; with --swarm and without --seeds, components get about a third of the time, and coverage steers the other seeds',
+    )
+    .option(
+      '--first-seed <n>',
+      'with --minutes: repeat the search that started at this seed (default: random)',
     )
     .option('--fail-fast', 'sweep: start no more seeds after the first failure')
     .option(
@@ -136,7 +144,8 @@ Exit codes:
     )
     .action(async (file: string | undefined, options: SimOptions) => {
       const source = selectSource(file, options);
-      if (options.seeds !== undefined || options.minutes !== undefined) await runSweep(source, options);
+      if ((options.seeds ?? options.minutes ?? options.firstSeed) !== undefined)
+        await runSweep(source, options);
       else await runOne(source, options);
     });
   addTestCommand(sim);
@@ -218,21 +227,25 @@ async function runReal(scenario: Scenario, seed: number, options: SimOptions): P
 }
 
 async function runSweep(source: ScenarioSource, options: SimOptions): Promise<void> {
+  const firstSeed = chooseFirstSeed(options);
   for (const flag of ['seed', 'print', 'log', 'real'] as const) {
     if (options[flag] !== undefined)
       throw new UserError(
-        `--${flag} applies to a single run and cannot be combined with --seeds or --minutes`,
+        `--${flag} applies to a single run and cannot be combined with --seeds or --minutes${flag === 'seed' ? '; --first-seed repeats a timed search' : ''}`,
         {
           exitCode: 2,
         },
       );
   }
-  const seeds = parseSeeds(options.seeds, options.shard);
+  const seeds = parseSeeds(options.seeds, options.shard, firstSeed);
   const minutes = options.minutes === undefined ? undefined : parseMinutes(options.minutes);
   const jobs = integerOption('--jobs', options.jobs ?? String(availableParallelism()), 1, 1024);
   // Report an invalid scenario before any thread starts.
   if (loadComponentScenario(source, seeds.from) === undefined)
     await loadGuests(loadScenario(source, seeds.from).guests);
+  const flags = flagsText(options, ['minutes', 'shard', 'checkDeterminism', 'failOn', 'failFast']);
+  const command = `${invocation()} sim ${sourceText(source)} ${flags}`;
+  const start = firstSeed === undefined ? {} : announceSearch(firstSeed, command);
   let isInterrupted = false;
   const interruption = new Promise<void>((resolve) => {
     // The listeners stay, because npm forwards a signal that the terminal has already sent.
@@ -253,7 +266,7 @@ async function runSweep(source: ScenarioSource, options: SimOptions): Promise<vo
   const report = missedProbes(swept, source).length > 0 ? { ...swept, outcome: 'failed' as const } : swept;
   process.stdout.write(
     options.json === true
-      ? `${JSON.stringify(report, null, 2)}\n`
+      ? `${JSON.stringify({ ...start, ...report }, null, 2)}\n`
       : renderSweep(source, report, { details: options.details === true, isInterrupted }),
     () => void interruption.then(() => process.exit(130)),
   );

@@ -37,11 +37,18 @@ import { loadBehaviours, type ApplicationInput } from '../../../../sim/runner/ap
 import { parseReplaceFlags, replaceFlagsText, replacementsOf } from '../../../../sim/runner/replace-flags.ts';
 import { verdictText } from '../../../../sim/runner/report-text.ts';
 import { loadProgress, saveProgress } from '../../../../sim/runner/search-progress.ts';
-import { parseMinutes, parseSeeds, seedCount, seedsIn } from '../../../../sim/runner/seeds.ts';
+import {
+  announceSearch,
+  chooseFirstSeed,
+  parseMinutes,
+  parseSeeds,
+  seedCount,
+  seedsIn,
+} from '../../../../sim/runner/seeds.ts';
 import { SimulatedExecutor } from '../../../../sim/runner/simulated-executor.ts';
 import { rebaseManifests } from '../../../../sim/runner/source.ts';
 import { scenarioText } from '../../../../sim/search/swarm/generate-scenario.ts';
-import { invocation } from '../../../host/command-line.ts';
+import { invocation, quoteArgument } from '../../../host/command-line.ts';
 import { readInput } from '../../../host/files/input-file.ts';
 import { integerOption, usageError } from '../../../host/options.ts';
 import { stdoutColors } from '../../../host/terminal/colors.ts';
@@ -72,7 +79,7 @@ const stopDefault = '500ms';
 const nativeDifferenceMillis = 35_000;
 const nodesMax = 50;
 const ignoredShownMax = 3;
-/** The flags that the command for continuing a search repeats, besides those of a run. */
+/** The flags that the commands for repeating and continuing a search have, besides those of a run. */
 const searchFlags = [
   'faults',
   'seed',
@@ -106,7 +113,8 @@ export async function testController(
   if (isNative && options.replace !== undefined)
     throw usageError('--replace configures the simulator, which cannot run a native program');
   const isLean = !isNative && options.controlPlane !== 'full';
-  const settings = parseSearchSettings(options, isNative);
+  const firstSeed = chooseFirstSeed(options);
+  const settings = parseSearchSettings(options, isNative, firstSeed);
   const minutes = parseMinutes(options.minutes ?? minutesDefault);
   const jobs = options.jobs === undefined ? undefined : integerOption('--jobs', options.jobs, 1, 1024);
   for (const path of paths) await input.add(path);
@@ -127,6 +135,8 @@ export async function testController(
   const deadline = performance.now() + minutes * 60_000;
   const { faults: _, ...runOptions } = options;
   const command = `${invocation()} sim test ${argumentsText(input.paths, runOptions)}${replaceFlagsText(options)}`;
+  const searchCommand = `${command} ${flagsText(options, searchFlags)}`;
+  const start = firstSeed === undefined || isReplay ? undefined : announceSearch(firstSeed, searchCommand);
   const identity = () => [
     test,
     executor.programHashes,
@@ -141,7 +151,7 @@ export async function testController(
       options.continue === undefined ? undefined : loadProgress(identity(), options.continue),
     saveProgress(progress) {
       const file = saveProgress(identity(), progress);
-      return file && `${command} ${flagsText({ ...options, continue: file }, [...searchFlags, 'continue'])}`;
+      return file && `${start?.repeat ?? searchCommand} --continue ${quoteArgument(file)}`;
     },
     commandsFor(found) {
       const replay = `${command} ${replayText(options, found)}`;
@@ -171,13 +181,15 @@ export async function testController(
   if (options.junit !== undefined) writeOutput('--junit', options.junit, searchJunit(report));
   if (report.error !== undefined)
     process.stderr.write([...scriptLines(report), `error: ${report.error}\n`].join('\n'));
-  if (options.json === true) process.stdout.write(`${JSON.stringify(report, null, 2)}\n`);
+  if (options.json === true) process.stdout.write(`${JSON.stringify({ ...start, ...report }, null, 2)}\n`);
   else if (report.error === undefined) process.stdout.write(renderSearch(report));
   process.exitCode = { passed: 0, failed: 1, error: 2 }[report.verdict];
-  return report.findings.length + report.drydockViolations.length > 0 || report.continue !== undefined;
+  return (
+    report.findings.length + report.drydockViolations.length > 0 || (start ?? report.continue) !== undefined
+  );
 }
 
-function parseSearchSettings(options: TestOptions, isNative: boolean) {
+function parseSearchSettings(options: TestOptions, isNative: boolean, firstSeed: number | undefined) {
   const {
     faults,
     ignore = [],
@@ -193,6 +205,7 @@ function parseSearchSettings(options: TestOptions, isNative: boolean) {
   const seeds = parseSeeds(
     options.seeds ?? (options.minutes === undefined ? randomSeedsDefault : undefined),
     undefined,
+    firstSeed,
   );
   return {
     seed: parseSeed(options.seed ?? '1'),
