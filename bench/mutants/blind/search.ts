@@ -1,15 +1,12 @@
 /** The process that runs the swarm against a blind set. Its argument is a BlindSearch as JSON. */
 
-import { setEnvironmentData } from 'node:worker_threads';
-
 import { orderSeeds, type SeedRun } from '../../../sim/runner/seed-order.ts';
-import { SimulationThread } from '../../../sim/runner/simulation-thread.ts';
 import { scopeOf } from '../../../sim/search/swarm/scopes.ts';
 import { componentOf, type SwarmSelection } from '../../../sim/search/swarm/component-seeds.ts';
 import { must } from '../../../src/base/assert.ts';
 import { cpuSeconds } from '../trial-process.ts';
 import { Score, type Outcome } from './score.ts';
-import { switchesKey, type Switches } from './switches.ts';
+import { SwitchedThread } from './switched-thread.ts';
 
 export interface BlindSearch {
   readonly names: readonly string[];
@@ -18,54 +15,24 @@ export interface BlindSearch {
   readonly scope: SwarmSelection['scope'];
 }
 
-/** A bug may make a run loop forever. Such a run is stopped, and does not count as a failure. */
 const runCpuSecondsMax = { store: 60, cluster: 60, component: 15 };
 /** Thousands of cheap seeds can repeat one failure, so each component prints only this many that find no bug. */
 const repeatsShownMax = 3;
 
 const { names, firstSeed, cpuSecondsMax, scope } = JSON.parse(must(process.argv[2])) as BlindSearch;
-const enabled = new Int32Array(new SharedArrayBuffer(4 * names.length));
-const lastEffects = new Float64Array(new SharedArrayBuffer(8 * names.length));
-setEnvironmentData(switchesKey, { names, enabled, lastEffects } satisfies Switches);
-
 const job = { source: { type: 'swarm', ...(scope && { scope }) }, twice: false } as const;
 const order = orderSeeds(job.source, { from: firstSeed, to: Infinity, index: 0, of: 1 });
 const scopeOfSeed = (seed: number) =>
   componentOf(job.source, seed) ? 'component' : (scope ?? scopeOf(seed));
-let thread = new SimulationThread(job);
+const thread = new SwitchedThread(job, names);
 
-async function failureOf({ seed, record }: SeedRun): Promise<string | undefined> {
+async function run({ seed, record }: SeedRun, bugs: readonly string[]): Promise<Outcome> {
   const secondsMax = runCpuSecondsMax[scopeOfSeed(seed)];
-  const deadline = cpuSeconds() + secondsMax;
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<undefined>((resolve) => {
-    timer = setInterval(() => cpuSeconds() > deadline && resolve(undefined), 1000);
-  });
-  try {
-    const report = await Promise.race([thread.run(seed), timeout]);
-    record(report);
-    if (report === undefined) {
-      console.log(`seed ${seed} was stopped after ${secondsMax} CPU seconds`);
-      await thread.terminate();
-      thread = new SimulationThread(job);
-      return undefined;
-    }
-    const [violation] = report.violations;
-    return violation && `${violation.checker}: ${violation.message.split('\n')[0]}`;
-  } catch (error) {
-    record();
-    return String(error);
-  } finally {
-    clearInterval(timer);
-  }
-}
-
-async function run(next: SeedRun, bugs: readonly string[]): Promise<Outcome> {
-  enabled.set(names.map((name) => Number(bugs.includes(name))));
-  lastEffects.fill(0);
-  const failure = await failureOf(next);
-  const last = (name: string): number => lastEffects[names.indexOf(name)]!;
-  return { failure, reached: bugs.filter((name) => last(name) > 0).toSorted((a, b) => last(b) - last(a)) };
+  const { report, failure, reached } = await thread.run(seed, bugs, secondsMax);
+  record(report);
+  if (report === undefined && failure === undefined)
+    console.log(`seed ${seed} was stopped after ${secondsMax} CPU seconds`);
+  return { failure, reached: reached.filter((name) => bugs.includes(name)) };
 }
 
 const score = new Score(names);
