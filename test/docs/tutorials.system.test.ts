@@ -6,6 +6,7 @@ import { copyRelease } from '../../sim/live/test-hosts/release-install.ts';
 import { TestHosts } from '../../sim/live/test-hosts/test-hosts.ts';
 import { currentArchive } from '../package/release-archive.ts';
 import { requires } from '../requirements.ts';
+import { isThorough } from '../thorough.ts';
 import { findTool } from '../tools.ts';
 import { joinSteps, readSteps } from './pages.ts';
 import { expectSuccess } from './run-guide.ts';
@@ -21,13 +22,15 @@ async function prepare(host, release) {
 }
 
 describe('the manual', { timeout: 900_000 }, () => {
-  it('runs a web server on one host', requires('systemd-hosts', 'archive', 'kubectl'), async () => {
-    await using hosts = await TestHosts.create(1, { init: 'systemd' });
-    const [host] = hosts.all;
-    await prepare(host, await currentArchive());
-    const script = setPath + joinSteps(readSteps('docs/guides/one-host.md'));
-    expect(await runOn(host, script)).toMatch(/^hello$/m);
-  });
+  // The rotations of CI have no room for another installation.
+  if (isThorough)
+    it('runs a workload on one host', requires('systemd-hosts', 'archive', 'kubectl'), async () => {
+      await using hosts = await TestHosts.create(1, { init: 'systemd' });
+      const [host] = hosts.all;
+      await prepare(host, await currentArchive());
+      const script = setPath + joinSteps(readSteps('docs/guides/one-host.md'));
+      expect(await runOn(host, script)).toMatch(/^hello$/m);
+    });
 
   it(
     'builds, operates and restores a cluster on three hosts',
