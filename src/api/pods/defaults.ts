@@ -42,7 +42,7 @@ function withValues(map: JsonMap, values: JsonMap): JsonMap {
 
 /** Applies `complete` to each object in a list. Returns the same list if nothing changes. */
 function eachOf(list: unknown, complete: (item: JsonMap) => JsonMap): unknown {
-  if (list === undefined) return undefined;
+  if (list === undefined || list === null) return undefined;
   const items = listOf(list);
   const result = items.map((item) => complete(mapOf(item)));
   return items === list && result.every((item, index) => item === items[index]) ? list : result;
